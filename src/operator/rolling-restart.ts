@@ -1,5 +1,5 @@
 /**
- * Changes the nodes of a fleet one at a time. If two nodes are away at once, the fleet can lose what it
+ * Changes the nodes of a fleet one at a time. If two nodes are unavailable at once, the fleet can lose what it
  * remembers of a third (docs/spec/protocol.md, "Rollback"). So a node is changed only while all others vote, and the
  * next one only when this one votes again.
  *

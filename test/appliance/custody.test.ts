@@ -57,10 +57,10 @@ afterAll(async () => {
 
 test('after a power cut at any step one side can use the token, and the handover can be finished', async () => {
   const sides = new Set<string>();
-  for (let cut = 0; ; cut += 1) {
+  for (let failAt = 0; ; failAt += 1) {
     await reset();
-    let left = cut;
-    // Each write of the disk comes before one of these. seal-laws.test.ts cuts between the writes too.
+    let left = failAt;
+    // Each write of the disk comes before one of these. seal-invariants.test.ts interrupts between the writes too.
     host.beforeCommand = (name) => {
       if (/^(nvincrement|sync)$/.test(name)) left -= 1;
       if (left < 0) throw new Error('power cut');
@@ -70,7 +70,7 @@ test('after a power cut at any step one side can use the token, and the handover
     await host.boot(image);
     const isHeld = host.agent.statement.custody !== undefined;
     sides.add(isHeld ? 'the TPM' : 'the cards');
-    expect(await opens('user', old.user), `cut ${cut}`).toBe(!isHeld);
+    expect(await opens('user', old.user), `interrupted at ${failAt}`).toBe(!isHeld);
     await handOver();
     expect(await call('readKey', NODE_KEYS.sealing.label)).toHaveProperty('publicKey');
     expect(await opens('security officer', old.officer)).toBe(false);

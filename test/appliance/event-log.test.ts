@@ -30,7 +30,7 @@ test('with any banks, locality and unused space', () => {
 test('a log that ends inside an event is refused', () => {
   const whole = writeLog([LOADER]);
   for (let end = writeLog([]).length + 1; end < whole.length; end += 1)
-    expect(() => parseEventLog(whole.subarray(0, end))).toThrow('cut short');
+    expect(() => parseEventLog(whole.subarray(0, end))).toThrow('truncated');
 });
 
 test('only PCR 0 begins with the locality', () => {

@@ -66,7 +66,7 @@ describe('the witness', () => {
       expect(verdict(edited(fleet.entry([NEXT]), file, 'other'))).toContain(`lacks its ${file}`);
     expect(verdict(edited(fleet.entry([NEXT]), '"active"', '"retired"'))).toContain('retired fleet');
     for (const host of fleet.sites[1].hosts)
-      expect(verdict(fleet.entry([spareChange(host, spare)]))).toContain('not in force, or has one');
+      expect(verdict(fleet.entry([spareChange(host, spare)]))).toContain('not active, or has one');
     const { sealingKey, endorsement } = spareChange(fleet.host, fleet.sites[1].hosts[1]!);
     for (const taken of [{ sealingKey }, { endorsement }])
       expect(verdict(fleet.entry([{ ...spareChange(fleet.host, spare), ...taken }]))).toContain(
@@ -115,7 +115,7 @@ describe('the witness', () => {
 });
 
 describe('a takeover without a next spare', () => {
-  test('puts the last token in force, for good, and only by its own signature', async () => {
+  test('activates the last token permanently, and only by its own signature', async () => {
     const fleet = await ModelFleet.make();
     const [[, site], before] = [fleet.sites, fleet.entry([])];
     site.published = { ...site.published!, takenOver: {} };

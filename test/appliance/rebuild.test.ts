@@ -75,7 +75,7 @@ test("an observer needs their own copy of a vendor's client", async () => {
   await expect(reproduceImage(image, { release }, say)).rejects.toThrow('give your own copy');
 });
 
-test('a build removes what one that was cut short has left, and never what a running one needs', async () => {
+test('a build removes what one that was interrupted has left, and never what a running one needs', async () => {
   const build = () => ensureImage({ release, out: at('image-3'), serial: 3 }, say);
   mkdirSync(at('image-3/work-left'), { recursive: true });
   await withFolderLock(at('image-3'), () => expect(build()).rejects.toMatchObject({ code: 'overloaded' }));

@@ -52,7 +52,7 @@ afterAll(async () => {
 
 it('opens after any number of power cuts, but once in a boot', async () => {
   await sealUnder(first);
-  for (let cut = 0; cut < 5; cut += 1) expect(await opensUnder(first)).toBe(true);
+  for (let cuts = 0; cuts < 5; cuts += 1) expect(await opensUnder(first)).toBe(true);
   expect(await open()).toBe(false);
 });
 
@@ -96,14 +96,14 @@ it('opens under both images during a trial, and afterwards for no copy of the di
 });
 
 it('loses nothing if the power fails at any step of a revocation, and the next one ends those seals too', async () => {
-  for (let cutAt = 0, isCut = true; isCut; cutAt += 1) {
+  for (let interruptAt = 0, isInterrupted = true; isInterrupted; interruptAt += 1) {
     await sealUnder(first);
     let changes = 0;
     host.beforeCommand = (name) => {
       if (['create', 'nvincrement'].includes(name)) changes += 1;
-      if (changes > cutAt) throw new Error('power cut');
+      if (changes > interruptAt) throw new Error('power cut');
     };
-    isCut = await sealed()
+    isInterrupted = await sealed()
       .revokeOthers(held)
       .then(
         () => false,

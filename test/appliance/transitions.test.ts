@@ -80,23 +80,23 @@ test('further entries do not interrupt a wait, and a nonce serves once', async (
   await expect(admit()).rejects.toThrow('ask for a nonce');
 });
 
-test('wherever an upgrade is cut, no disk has an own state that the next image could read', async () => {
-  for (let cut = 0; cut <= 14; cut += 1) {
+test('wherever an upgrade is interrupted, no disk has an own state that the next image could read', async () => {
+  for (let failAt = 0; failAt <= 14; failAt += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();
     const [proof, own] = [await fleet.waited(NEXT, host), host.disk];
-    host.cutAfter = cut;
+    host.interruptAfter = failAt;
     await host.agent
       .ask('admitImage', { image: SECOND.measurement, proof })
       .then(() => stage(host, SECOND))
       .catch(() => undefined);
-    Object.assign(host, { cutAfter: Number.POSITIVE_INFINITY, disk: own });
+    Object.assign(host, { interruptAfter: Number.POSITIVE_INFINITY, disk: own });
     await host.boot();
-    expect([host.held?.isOwn, host.sealedFor.has(SECOND.measurement)], `cut ${cut}`).not.toEqual([
-      true,
-      true,
-    ]);
-    if (cut === 14) expect(host.sealedFor).toContain(SECOND.measurement);
+    expect(
+      [host.held?.isOwn, host.sealedFor.has(SECOND.measurement)],
+      `interrupted at ${failAt}`,
+    ).not.toEqual([true, true]);
+    if (failAt === 14) expect(host.sealedFor).toContain(SECOND.measurement);
   }
 });
 
@@ -166,8 +166,8 @@ test('a token without a policy passes nothing until it is adopted, with the cosi
   await admit();
 });
 
-test('a host keeps its keys while its successor lacks a share, and a retirement can be cut anywhere', async () => {
-  for (let cut = 0; cut <= 18; cut += 1) {
+test('a host keeps its keys while its successor lacks a share, and a retirement can be interrupted anywhere', async () => {
+  for (let failAt = 0; failAt <= 18; failAt += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const [old, successor] = [site.hosts[0]!, site.hosts[1]!];
@@ -182,10 +182,10 @@ test('a host keeps its keys while its successor lacks a share, and a retirement 
     expect([await retire(), old.node, old.keys.size]).toEqual([undefined, undefined, 2]);
 
     await successor.agent.takeover.tookOver('0');
-    old.cutAfter = cut;
+    old.interruptAfter = failAt;
     const first = await retire().catch(() => undefined);
-    expect(first !== undefined).toBe(cut === 18);
-    old.cutAfter = Number.POSITIVE_INFINITY;
+    expect(first !== undefined).toBe(failAt === 18);
+    old.interruptAfter = Number.POSITIVE_INFINITY;
     await old.boot();
     expect([await retire(), old.keys.size]).toEqual([first ?? expect.any(String), 0]);
     await old.tamper(FIRST, FIRST, (state) => {
@@ -202,7 +202,7 @@ test('a host stops for its successor even if it cannot seal that', async () => {
   await old.agent.install(fleet.settings(site));
   await successor.agent.takeover.tookOver('1');
   const takeover = await successor.agent.ask('proveTakeover', site.succession);
-  old.cutAfter = 0;
+  old.interruptAfter = 0;
   await expect(old.agent.ask('retire', { succession: site.succession, takeover })).rejects.toThrow(
     'power cut',
   );

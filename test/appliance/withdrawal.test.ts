@@ -35,7 +35,7 @@ test('the bound counts a replacement from its proposal on, and no entry drops it
   );
 });
 
-test('the log admits no withdrawal of a token that it lists as in force', async () => {
+test('the log admits no withdrawal of a token that it lists as active', async () => {
   const fleet = await ModelFleet.make();
   const [, site] = fleet.sites;
   site.published = { ...site.published!, takenOver: {} };
@@ -54,16 +54,16 @@ test('a spare that waited as a first one replaces none', async () => {
 });
 
 test('after a power cut at any write, the same certificate finishes it', async () => {
-  for (let writes = 0, wasCut = true; wasCut; writes += 1) {
+  for (let writes = 0, wasInterrupted = true; wasInterrupted; writes += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const own = site.hosts[0]!;
     const spare = await fleet.admitReplacement(site);
     const votes = await fleet.votesFor(site);
-    own.cutAfter = writes;
+    own.interruptAfter = writes;
     await own.call('withdrawSpare', { succession: site.succession, votes }).catch(() => undefined);
-    wasCut = own.cutAfter < 0;
-    own.cutAfter = Number.POSITIVE_INFINITY;
+    wasInterrupted = own.interruptAfter < 0;
+    own.interruptAfter = Number.POSITIVE_INFINITY;
     await own.boot();
     await fleet.certify(site, spare, votes);
     expect(own.held?.gate?.spare).toBe(spare.held?.bound?.sealingKey);

@@ -21,7 +21,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly RegExp[]>> = {
     // Request bodies of format 1 let a login take over an account. A saved deposit had a part of such a body.
     /^api POST \/v1\/register request \.replace/,
     /^sdk .*\.deposit\.replace: /,
-    // A corrected result: `cancel` exited with 0 although too few nodes had the objection.
+    // A corrected result: `cancel` exited with 0 although too few nodes had the cancellation.
     /^json .*\.outcome: 'unfinished'$/,
     // No command of this release ended with these codes: it said `no-quorum`, which exits with 5, as they do
     // now.

@@ -1,6 +1,6 @@
 /**
- * Types the production guide of the newest release with today's code, on hosts that boot systemd.
- * With HOLDFAST_LONG it types those of the earlier releases too.
+ * Runs the commands of the production guide of the newest release with today's code, on hosts that boot systemd.
+ * With HOLDFAST_LONG it runs those of the earlier releases too.
  * @needs build
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

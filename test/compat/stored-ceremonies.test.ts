@@ -46,7 +46,7 @@ describe.each([...folders])('the transcripts of %s', (version, folder) => {
   });
 });
 
-/** Changes a transcript as all its signers together could, so that only the plan is left to object. */
+/** Changes a transcript as all its signers together could, so that only the check against the plan can refuse it. */
 async function rewritten(
   version: string,
   plan: string,

@@ -1,6 +1,6 @@
 /**
  * An operator upgrades the deployment of each release (writers/deployment-program.ts). Its hosts have stored their
- * PINs. The tests tell one story, in order.
+ * PINs. The tests form one scenario, in order.
  *
  * @needs clock
  */

@@ -173,7 +173,7 @@ export class StoredFleet {
   ): Promise<Ran> {
     for (let tries = 1; ; tries += 1) {
       const ran = await this.#run(line, secrets, environment, main);
-      // On a busy machine nodes answer late. The command then says to run it again, which costs no guess.
+      // On a busy machine nodes answer late. The CLI then says to run it again, which costs no guess.
       if (ran.code !== 5 || !/in time|error: no-quorum: (too few|fewer)/.test(ran.err) || tries === 4)
         return ran;
     }

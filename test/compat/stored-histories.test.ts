@@ -138,7 +138,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
     expect(await hasUnfinishedRestore(target)).toBe(false);
   });
 
-  test("the command restores the owner's newest snapshot, and not the thief's", async () => {
+  test("the CLI restores the owner's newest snapshot, and not the thief's", async () => {
     const restore = ['restore', at('rotated/storage'), '--to', at('restored')];
     await new Device(at('home')).json(restore, { key64: keyOf('history', 1) });
     expectFiles('rotated', at('restored'));

@@ -1,6 +1,6 @@
 /**
  * People leave a fleet of release 0.1. Its real nodes run on what they stored then, and today's command
- * talks to them. The tests tell one story, in order.
+ * talks to them. The tests form one scenario, in order.
  *
  * @needs releases
  */
@@ -47,7 +47,7 @@ const namesTheWay = { code: 1, err: expect.stringContaining('holdfast move') };
 
 /**
  * SQLite merges its log into a store that it opens, and SoftHSM notes each login. The nodes later show that
- * both are whole.
+ * both are intact.
  */
 const HOUSEKEEPING = /^fleet\/node-1\/.*(holdfast\.db|token\.object)/;
 

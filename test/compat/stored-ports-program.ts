@@ -1,6 +1,6 @@
 /**
- * Loaded before the command (stored-fleet.ts). A signed entry names the ports of its nodes, and a test must
- * take free ones, so this forwards the command's connections. STORED_PORTS has the pairs of ports as JSON.
+ * Loaded before the CLI (stored-fleet.ts). A signed entry names the ports of its nodes, and a test must
+ * take free ones, so this forwards the CLI's connections. STORED_PORTS has the pairs of ports as JSON.
  */
 import tls from 'node:tls';
 

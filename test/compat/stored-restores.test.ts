@@ -1,6 +1,6 @@
 /**
  * Today's code restores a fleet from the snapshot of each release, and runs the fleets that each release restored.
- * writers/disaster-program.ts has the story of each user.
+ * writers/disaster-program.ts has the scenario of each user.
  *
  * @needs clock
  */
@@ -64,7 +64,7 @@ function testAccounts(): void {
 }
 
 function testCommandAndNewUser(): void {
-  test("the command's home brings back its later passcode, and the recovery code opens its next backup", async () => {
+  test("the CLI's home brings back its later passcode, and the recovery code opens its next backup", async () => {
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
     await stored.succeeds('status --home alice');
@@ -97,7 +97,7 @@ function testEras(): void {
     expect(await recoveredKey(stored, 'conflicted', PASSCODES.third)).toBe(keyOf('conflicted', 1));
   });
 
-  test('a phone that was cut while it brought a rotation back finishes that', async () => {
+  test('a phone that was interrupted while it brought a rotation back finishes that', async () => {
     await (await storedDevice(stored, 'half-back')).status();
     await expectRotated('half-back', await newDevice(stored, 'half-back'));
   });

@@ -1,4 +1,7 @@
-/** Types the README and the user guides of a release with today's command. manual.test.ts runs its samples. */
+/**
+ * Runs the commands of the README and the user guides of a release with today's CLI. manual.test.ts runs its
+ * samples.
+ */
 import { onTestFinished, test } from 'vitest';
 import { GuideReader, TYPING_MS } from '../docs/guide-reader.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';

@@ -1,5 +1,5 @@
 /**
- * Types the production guide with the changes of docs/operate/appliance.md, at three machines in QEMU.
+ * Runs the commands of the production guide with the changes of docs/operate/appliance.md, at three machines in QEMU.
  * @needs appliance
  * @needs build
  */

@@ -115,7 +115,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   test.for([
     ['a replacement', 'echo 1 >.installed/replaced', 'older than the last replacement'],
     ['a change of custody', 'echo >>.installed/etc/node-1.shares.json', '--overwrite-shares'],
-    ['a run that was cut', 'echo 1 >.installed/replaced && mv .installed .previous', 'the last replacement'],
+    ['an interrupted run', 'echo 1 >.installed/replaced && mv .installed .previous', 'the last replacement'],
   ] as const)(
     'a folder from before %s is refused, the installed files are put back, and a flag installs it',
     async ([, later, cause]) => {

@@ -106,7 +106,7 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     for (const service of ['node-1', 'accounts']) await expect.poll(() => health(service), PATIENTLY).toBe(0);
   });
 
-  test('the command backs up into the clone, as its owner', async () => {
+  test('the CLI backs up into the clone, as its owner', async () => {
     await follow('Use the CLI');
     expect(statSync(join(clone, 'trial/usb')).uid).toBe(OWNER);
   });
@@ -132,7 +132,7 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     expect(await shell.type(`docker inspect --format '{{.State.ExitCode}}' ${names}`)).toBe('0\n'.repeat(10));
   });
 
-  test('after down and up the command restores, also with a dead core', async () => {
+  test('after down and up the CLI restores, also with a dead core', async () => {
     await shell.type('docker compose down');
     await up();
     await shell.type('docker compose kill core-1');

@@ -38,7 +38,7 @@ export class ContainerFleet {
     return join(this.#host.folder, 'vault', ...parts);
   }
 
-  /** Types a command beside the deployment file. */
+  /** Runs a command beside the deployment file. */
   type(line: string): Promise<string> {
     return this.operator.type(line, this.room.person);
   }

@@ -1,6 +1,6 @@
 /**
- * Types "Replace a spare" of docs/operate/replace.md for a pinned fleet with custodians. Its nodes are processes that
- * run from the generated folders.
+ * Runs the commands of "Replace a spare" of docs/operate/replace.md for a pinned fleet with custodians. Its nodes
+ * are processes that run from the generated folders.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -42,7 +42,7 @@ const room = new Room();
 const ports = await freePorts(9);
 const metrics = ports.slice(6).map((port) => `http://127.0.0.1:${port}`);
 const provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
-const { typed, snapshot, restore, onOldDevice, onOldestDevice } = deadSpareSteps(operator);
+const { pageCommand, snapshot, restore, onOldDevice, onOldestDevice } = deadSpareSteps(operator);
 const nodes = new Map<number, ChildProcess>();
 let [log, hasFailed] = ['', false];
 
@@ -141,21 +141,21 @@ test('a fleet keeps a key, and devices of three releases know its spares', LONG,
 
 async function drill() {
   await snapshot();
-  return operator.try(typed('holdfast deploy drill'), room.inTurn(['Carl', 'Eve'], 'nodes'));
+  return operator.try(pageCommand('holdfast deploy drill'), room.inTurn(['Carl', 'Eve'], 'nodes'));
 }
 
-test('a spare dies, and a ceremony that is cut and repeated replaces it once', LONG, async () => {
+test('a spare dies, and a ceremony that is interrupted and repeated replaces it once', LONG, async () => {
   await operator.type('rm -r ceremonies/1-deployment/node-1-spare-1/tokens/*');
   expect(await drill()).toMatchObject({ screen: expect.stringContaining('--replace node-1-spare-1') });
-  const command = `${typed('holdfast deploy spare node-1 --replace')} --softhsm node-1=${onHost(0)}`;
+  const command = `${pageCommand('holdfast deploy spare node-1 --replace')} --softhsm node-1=${onHost(0)}`;
   // It fails after the token has signed its request.
   const obstacle = vault('ceremonies/2-replace-spare/withdrawal.json');
-  const cut = await operator.try(command, (shown) => {
+  const interrupted = await operator.try(command, (shown) => {
     if (shown.includes('given up for good')) mkdirSync(obstacle, { recursive: true });
     return room.person(shown);
   });
-  expect(cut.code, cut.screen).not.toBe(0);
-  expect(existsSync(obstacle), cut.screen.slice(-2000)).toBe(true);
+  expect(interrupted.code, interrupted.screen).not.toBe(0);
+  expect(existsSync(obstacle), interrupted.screen.slice(-2000)).toBe(true);
   rmSync(obstacle, { recursive: true });
   const excuse = Object.entries({
     'stop or exception> ': 'exception',
@@ -187,7 +187,7 @@ test(
 test('the new spare takes over, and the key opens through it', LONG, async () => {
   await stop(0);
   rmSync(onHost(0), { recursive: true });
-  await operator.type(typed('holdfast deploy replace'), room.person);
+  await operator.type(pageCommand('holdfast deploy replace'), room.person);
   install(0);
   await start(0);
   await allVote();

@@ -1,4 +1,4 @@
-/** What the stories of a dead spare share under both custodies. */
+/** What the scenarios of a dead spare share under both custodies. */
 import { expect } from 'vitest';
 import { type Machine, user } from './machines.ts';
 import { readPage } from './pages.ts';
@@ -12,13 +12,13 @@ const lines = ['replace', 'restore'].flatMap((page) =>
 
 export function deadSpareSteps(operator: Machine) {
   /** The manual's command that begins so. */
-  const typed = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
+  const pageCommand = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
   let restores = 0;
   return {
-    typed,
+    pageCommand,
     onOldDevice: onRelease(operator, '0.4'),
     onOldestDevice: onRelease(operator, '0.3'),
-    snapshot: () => operator.type(`rm -f monday.snapshot; ${typed('holdfast deploy snapshot')}`),
+    snapshot: () => operator.type(`rm -f monday.snapshot; ${pageCommand('holdfast deploy snapshot')}`),
     /** By default on the device that made the backup, which knows the first spare. */
     async restore(run = (args: string) => operator.type(`holdfast ${args}`, user())): Promise<string> {
       const target = `~/restored-${++restores}`;

@@ -1,6 +1,6 @@
 /**
- * Types docs/operate/disaster-recovery.md for a pinned fleet of appliances with custodians. The SoftHSMs of the
- * ceremonies play HSMs on the network.
+ * Runs the commands of docs/operate/disaster-recovery.md for a pinned fleet of appliances with custodians. The
+ * SoftHSMs of the ceremonies play HSMs on the network.
  */
 import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,15 +1,15 @@
-/** No row of docs/operate/disaster-recovery.md lacks commands, or a story that types them. */
+/** Tests that every row of docs/operate/disaster-recovery.md has commands, and a scenario that runs them. */
 import { globSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commandsAfterLosing, ROWS } from './disaster-rows.ts';
 import { ROOT, readPage } from './pages.ts';
 
-const typed = globSync('test/{docs,e2e}/*.ts', { cwd: ROOT }).flatMap((file) =>
+const covered = globSync('test/{docs,e2e}/*.ts', { cwd: ROOT }).flatMap((file) =>
   [...readPage(file).matchAll(/commandsAfterLosing\(\s*(['"])(.+?)\1/g)].map(([, , lost]) => lost),
 );
 
-test('the rows of the page are those that stories type', () => {
-  expect(new Set(typed)).toEqual(new Set(ROWS.map(([lost]) => lost)));
+test('every row of the page is covered by a scenario, and every scenario has a row', () => {
+  expect(new Set(covered)).toEqual(new Set(ROWS.map(([lost]) => lost)));
 });
 
 test.for(ROWS)('the row "%s" says what to keep, what to type and what it costs', ([lost = '', ...cells]) => {
@@ -22,11 +22,11 @@ test.for(ROWS)('the row "%s" begins with commands that hosts with systemd take',
   expect(commandsAfterLosing(lost).join()).not.toContain('holdfast appliance install');
 });
 
-test('no story sets a variable for a command that it takes from a page', () => {
-  const stories = globSync('test/docs/*.ts', { cwd: ROOT });
+test('no scenario sets a variable for a command that it takes from a page', () => {
+  const scenarios = globSync('test/docs/*.ts', { cwd: ROOT });
   expect(
-    stories.filter((file) =>
-      /\b[A-Z][A-Z0-9_]+=[^`\n]*? \$\{(drill|command|typed|\w+Command)\b/.test(readPage(file)),
+    scenarios.filter((file) =>
+      /\b[A-Z][A-Z0-9_]+=[^`\n]*? \$\{(drill|command|pageCommand|\w+Command)\b/.test(readPage(file)),
     ),
   ).toEqual([]);
 });

@@ -12,7 +12,7 @@ export const ROWS: readonly string[][] = table
   .map((line) => line.slice(2, -2).split(' | '));
 
 /**
- * A story that calls this must type the commands, and end with a key from before that opens.
+ * A scenario that calls this must run the commands, and end with a key from before that opens.
  * @param host a section's commands for appliances follow the words "On appliances", if they differ
  */
 export function commandsAfterLosing(lost: string, host: 'systemd' | 'appliance' = 'systemd'): string[] {

@@ -1,5 +1,5 @@
 /**
- * Types the `console` blocks of the README and of the guides at a terminal, in their order, against one
+ * Runs the `console` blocks of the README and of the guides at a terminal, in their order, against one
  * development fleet. Each command must end as shown, and print the lines that are shown.
  */
 import { execFileSync, spawn } from 'node:child_process';
@@ -70,7 +70,7 @@ export class GuideReader {
   /** The guides use the README's fleet before its last command stops it. */
   readonly steps: readonly Step[];
 
-  /** @param checkout whose pages are typed. The command is always today's. */
+  /** @param checkout the clone whose pages' commands are run. The CLI is always today's. */
   constructor(checkout: string) {
     const { folder } = this;
     const stepsIn = (page: string): Step[] => stepsOf(join(checkout, page), folder);

@@ -1,4 +1,4 @@
-/** Types the `console` blocks of today's README and guides. */
+/** Runs the `console` blocks of today's README and guides. */
 import { afterAll, test } from 'vitest';
 import { GuideReader, TYPING_MS } from './guide-reader.ts';
 import { ROOT } from './pages.ts';

@@ -1,6 +1,7 @@
 /**
- * Types docs/operate/kubernetes.md. The fleet begins with the command, manifests and image of release 0.5. Its three
- * nodes share one cluster, each in the namespace of its name, and reach each other through their services.
+ * Runs the commands of docs/operate/kubernetes.md. The fleet begins with the CLI, manifests and image of release
+ * 0.5. Its three nodes share one cluster, each in the namespace of its name, and reach each other through their
+ * services.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -153,7 +154,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
       await allReady();
     });
 
-  test('they are upgraded one by one, and restore the backup while each is away', async () => {
+  test('they are upgraded one by one, and restore the backup while each is unavailable', async () => {
     Object.assign(fleet.file, { release: 'new.tar', image: imageName(release) });
     fleet.file.snapshots = { secrets: 'per-node' };
     await fleet.deploy('sign');

@@ -41,7 +41,7 @@ export class Machine {
     writeFileSync(join(home, '.state'), `cd '${cwd}'; export PATH='${path}'`);
   }
 
-  /** Types one line, and answers its questions. */
+  /** Runs one line, and answers its questions. */
   try(line: string, person: Person = () => undefined): Promise<{ code: number | null; screen: string }> {
     // libfaketime names a semaphore there that ends with this line. A program that misses it makes one under its own
     // process id, and exits if a killed process of that id has left one.

@@ -1,4 +1,7 @@
-/** Types docs/operate/new-fleet.md and the new address of nodes.md, for fleets whose nodes are processes. --long adds a third fleet, and a log. */
+/**
+ * Runs the commands of docs/operate/new-fleet.md and the new address of nodes.md, for fleets whose nodes are
+ * processes. --long adds a third fleet, and a log.
+ */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -69,7 +72,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
   const bob = device('bob');
   const carol = device('carol');
 
-  /** Types the two commands that the last one has advised. */
+  /** Runs the two commands that the last one has advised. */
   async function publish(fleet: ProcessFleet, advice = fleet.screen): Promise<void> {
     const [, command, give] = /Run "(holdfast operator publish.*?)".*run: (.*)/.exec(advice)!;
     const desk = new Machine(join(folder, 'desk'), fleet.home, pathWithCommand(folder));
@@ -208,7 +211,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     await bob.restore();
   });
 
-  test('the last user moves, and a ceremony that is cut short retires the first fleet', async () => {
+  test('the last user moves, and a ceremony that is interrupted retires the first fleet', async () => {
     if (isPinned) await bob.take(second);
     await bob.type('holdfast move');
     const command = `${RETIRE.command} ${first.softHsms}`;

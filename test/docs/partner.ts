@@ -1,4 +1,4 @@
-/** A witness or a cosigner of the production guide, who types docs/operate/witness.md. */
+/** A witness or a cosigner of the production guide, who runs the commands of docs/operate/witness.md. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { Machine, pathWithCommand } from './machines.ts';
 import { commandsUnder, indentedCommand } from './pages.ts';
 
-const typed = (verb: string): string =>
+const pageCommand = (verb: string): string =>
   indentedCommand('docs/operate/witness.md', `holdfast witness ${verb}`);
 
 export class Partner extends Machine {
@@ -24,7 +24,9 @@ export class Partner extends Machine {
   async offer(name: string, port: number, operatorPort?: number, witness?: Partner): Promise<void> {
     const [ca, key] = ['ca.pem', 'ca-key.pem'].map((file) => join(this.#vault, file));
     if (witness) cpSync(join(witness.home, 'offer.json'), join(this.home, 'witness-offer.json'));
-    const init = (witness ? commandsUnder('docs/operate/witness.md', 'Name a standby')[0]! : typed('init'))
+    const init = (
+      witness ? commandsUnder('docs/operate/witness.md', 'Name a standby')[0]! : pageCommand('init')
+    )
       .replace(/\w+\.example\.org:8443/, `localhost:${port}`)
       .replace(
         / --log| --standby \S+/,
@@ -48,10 +50,12 @@ export class Partner extends Machine {
   /** Joins, and starts or restarts. @returns what it showed before the person agreed */
   async join(): Promise<string> {
     cpSync(join(this.#vault, 'request.json'), join(this.home, 'request.json'));
-    const screen = await this.type(typed('join'), (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
+    const screen = await this.type(pageCommand('join'), (shown) =>
+      shown.includes('[y/N]') ? 'y' : undefined,
+    );
     await this.stop();
     const { SOFTHSM2_CONF: _, ...env } = process.env;
-    const [, ...args] = typed('start').split(' ');
+    const [, ...args] = pageCommand('start').split(' ');
     this.#running = spawn(join(this.home, 'bin/holdfast'), args, { cwd: this.home, env });
     let log = '';
     this.#running.stderr?.on('data', (text) => {
@@ -62,7 +66,7 @@ export class Partner extends Machine {
   }
 
   /** @returns the screen */
-  approve(file = 'proposals.json', command = typed('approve')): Promise<string> {
+  approve(file = 'proposals.json', command = pageCommand('approve')): Promise<string> {
     cpSync(join(this.#vault, file), join(this.home, file));
     return this.type(command, (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
   }

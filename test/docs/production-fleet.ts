@@ -98,12 +98,12 @@ export class ProductionFleet {
     return `--softhsm ${NODES[site]}=${this.host(site).root}/var/lib/holdfast`;
   }
 
-  /** Types a command beside the deployment file, with the people of a ceremony present. @returns the screen */
+  /** Runs a command beside the deployment file, with the people of a ceremony present. @returns the screen */
   type(command: string): Promise<string> {
     return this.operator.type(command, this.room.person);
   }
 
-  /** Types commands of the disaster page, which shows them for node-1, where that page says. */
+  /** Runs commands of the disaster page, which shows them for node-1, where that page says. */
   async typeAt(site: number, commands: readonly string[]): Promise<void> {
     for (const command of commands) {
       const line = command.replaceAll('node-1', NODES[site]!);
@@ -182,7 +182,7 @@ export class ProductionFleet {
       await this.host(site).type(inline('holdfast custodian give'), this.room.custodian(name, 'nodes'));
   }
 
-  /** Types a command that waits for the custodians for publishing, who then come. @returns the screen */
+  /** Runs a command that waits for the custodians for publishing, who then come. @returns the screen */
   async publish(command = PUBLISH): Promise<string> {
     let hasEnded = false;
     const publishing = this.operator.try(command).finally(() => {

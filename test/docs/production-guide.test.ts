@@ -1,7 +1,7 @@
 /**
- * Types docs/operate/production.md as it is written, and the rows of disaster-recovery.md for its fleet: with a
- * release that is built from HEAD and signed, the launcher, three hosts that boot systemd, and oidc-provider. Only the
- * addresses and people's keys differ from the guide's file.
+ * Runs the commands of docs/operate/production.md as it is written, and the rows of disaster-recovery.md for its
+ * fleet: with a release that is built from HEAD and signed, the launcher, three hosts that boot systemd, and
+ * oidc-provider. Only the addresses and people's keys differ from the guide's file.
  * @needs build
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** A user's device that still runs the command of an earlier release. */
+/** A user's device that still runs the CLI of an earlier release. */
 import { join } from 'node:path';
 import { commitOf } from '../compat/releases.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';

@@ -1,6 +1,6 @@
 /**
- * Types "Restore a fleet" of docs/operate/restore.md for the pinned fleet of the production guide, and counts its commands and
- * prompts. `doctor` is asked between the steps.
+ * Runs the commands of "Restore a fleet" of docs/operate/restore.md for the pinned fleet of the production guide,
+ * and counts its commands and prompts. `doctor` is asked between the steps.
  * @needs build
  */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';

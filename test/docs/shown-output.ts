@@ -25,7 +25,7 @@ export function expectShown(page: string, start: string, screen: string): void {
   expectOutput(`...${block}`, screen);
 }
 
-/** Types the line of a `console` block that begins so. @param adapt changes the addresses in the page's line */
+/** Runs the line of a `console` block that begins so. @param adapt changes the addresses in the page's line */
 export async function typeShown(
   machine: Machine,
   page: string,

@@ -155,7 +155,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
       );
       expect(await doctor()).toMatch(/warning +snapshots past their retention: 1/);
       const remove = `holdfast snapshots delete ${basename(stored()[0]!)}`;
-      expect((await host.try(remove)).screen).toContain('give --force');
+      expect((await host.try(remove)).screen).toContain('pass --force');
       await host.type(`${remove} --force && ${INSTALL}`);
       expect(await curl('/operator/metrics')).toContain('holdfast_snapshots_overdue 0');
     });

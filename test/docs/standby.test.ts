@@ -1,6 +1,6 @@
 /**
  * The standby of docs/operate/witness.md for an existing deployment with custodians, with its mistakes and without nodes. The partners
- * type their commands. tpm-standby.test.ts goes the whole way.
+ * run their commands. tpm-standby.test.ts goes the whole way.
  */
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,7 @@
 /**
- * Types docs/operate/start-small.md: three people set up five hosts, and later move to three hosts with the double of a
- * Luna. Only addresses and people's keys differ from the page, and the ACME server with its authority. own-log.test.ts has step 6.
+ * Runs the commands of docs/operate/start-small.md: three people set up five hosts, and later move to three hosts
+ * with the double of a Luna. Only addresses and people's keys differ from the page, and the ACME server with its
+ * authority. own-log.test.ts has step 6.
  * @needs build
  */
 import { createPrivateKey } from 'node:crypto';

@@ -1,5 +1,6 @@
 /**
- * Types "Let nodes restart by themselves" of docs/operate/nodes.md for a running fleet of the production guide. The first host has a software TPM.
+ * Runs the commands of "Let nodes restart by themselves" of docs/operate/nodes.md for a running fleet of the
+ * production guide. The first host has a software TPM.
  * @needs build
  * @needs appliance
  */

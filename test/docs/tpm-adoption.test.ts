@@ -1,6 +1,6 @@
 /**
- * Types "From release 0.4" of docs/operate/tpm-custody.md. The command, the agents and the nodes of that release make
- * and run the fleet, until it upgrades through their gate.
+ * Runs the commands of "From release 0.4" of docs/operate/tpm-custody.md. The CLI, the agents and the nodes of that
+ * release make and run the fleet, until it upgrades through their gate.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -15,8 +15,9 @@ const earlier = checkOut(commitOf('0.4'));
 const MAIN = join(earlier, 'src/cli/main.ts');
 const { SoftwareHost } = createRequire(MAIN)(join(earlier, 'test/node/appliance/software-host.ts'));
 const fleet = await tpmFleet(processes({ SoftwareHost, MAIN }), 300_000);
-const { LONG, PATIENT, folder, operator, room, hosts, typed, until, allVote, publish, verified } = fleet;
-const adopt = typed('From release 0.4', 'holdfast appliance policy');
+const { LONG, PATIENT, folder, operator, room, hosts, pageCommand, until, allVote, publish, verified } =
+  fleet;
+const adopt = pageCommand('From release 0.4', 'holdfast appliance policy');
 
 test('release 0.4 makes a fleet, and a user deposits a key', LONG, async () => {
   pathWithCommand(folder, MAIN);
@@ -28,7 +29,7 @@ test('release 0.4 makes a fleet, and a user deposits a key', LONG, async () => {
   const { vendors, ...appliance } = fleet.file.appliance;
   fleet.file.appliance = { makers: vendors, ...appliance };
   fleet.save();
-  await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await operator.type(pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
   await fleet.signRoot();
   for (const site of [0, 1, 2]) await fleet.install(site);
   await allVote();
@@ -60,7 +61,7 @@ test(
     for (const host of [0, 3]) await hosts[host]!.powerOff();
     fleet.serving[0] = 3;
     await fleet.powerOn(3);
-    await operator.type(typed('Replace a host', 'holdfast deploy replace'), room.person);
+    await operator.type(pageCommand('Replace a host', 'holdfast deploy replace'), room.person);
     await fleet.install(0);
     await allVote();
     await publish();

@@ -1,4 +1,7 @@
-/** Types docs/operate/tpm-custody.md without an HSM. The operator has all disks and cards, and the release key. */
+/**
+ * Runs the commands of docs/operate/tpm-custody.md without an HSM. The operator has all disks and cards, and the
+ * release key.
+ */
 import { appendFileSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +14,7 @@ import { copyDisk, type Hosts, VIRTUAL_MACHINES } from './tpm-hosts.ts';
 export async function typeTpmCustody(kind: Hosts): Promise<void> {
   const fleet = await tpmFleet(kind, 1_200_000);
   const { PATIENT, LONG, folder, vault, operator, room, hosts, serving, file, witnessPort, agent } = fleet;
-  const { typed, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
+  const { pageCommand, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
   const { prepare, signRoot, install, publish, verified, backUp, restore } = fleet;
   const { witness, tryPublish, afterWait, signNextImage, upgrade } = fleet;
   // It builds an image, and four hosts boot.
@@ -25,7 +28,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
       await prepare();
       // As large as a real vendor's bundle.
       appendFileSync(vault('tpm-vendors.pem'), '# a comment\n'.repeat(20_000));
-      await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+      await operator.type(pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
       expect(globSync('**/token.object', { cwd: vault() }).filter((path) => path.includes('node-'))).toEqual(
         [],
       );
@@ -37,7 +40,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
   );
 
   test('the nodes start with no custodian, once the fleet has a log', LONG, async () => {
-    expect((await operator.try(typed('Start a fleet', 'holdfast appliance install'))).screen).toContain(
+    expect((await operator.try(pageCommand('Start a fleet', 'holdfast appliance install'))).screen).toContain(
       'needs a logged fleet',
     );
     await signRoot();
@@ -117,7 +120,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
   });
 
   test('the old host comes back, destroys its keys, and proves it', LONG, async () => {
-    const retire = typed('Replace a host', 'holdfast appliance retire');
+    const retire = pageCommand('Replace a host', 'holdfast appliance retire');
     await powerOn(0);
     await until(0, { custody: { gate: { phase: 'active' } } });
     expect(await refused(retire.replace('node-1', 'node-2'))).toContain('has not been replaced');
@@ -133,7 +136,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
     'the next spare is certified only when the witness has approved it, and it has waited',
     LONG,
     async () => {
-      const addSpare = typed('Add a spare', 'holdfast deploy spare');
+      const addSpare = pageCommand('Add a spare', 'holdfast deploy spare');
       await powerOn(4);
       await until(4, { state: 'unconfigured' });
       file.modules = { ...file.modules, hsm: { path: SOFTHSM_MODULE } };
@@ -156,7 +159,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
   );
 
   test('a new policy and a new image wait side by side, and then all hosts take them', UPGRADE, async () => {
-    const changePolicy = typed('Change the sealed policy', 'holdfast appliance policy');
+    const changePolicy = pageCommand('Change the sealed policy', 'holdfast appliance policy');
     expect(await operator.type(changePolicy)).toContain('that the deployment file describes');
     appendFileSync(vault('tpm-vendors.pem'), readFileSync(vault('ca.pem')));
     expect(await operator.type(changePolicy)).toContain('A new policy is proposed');

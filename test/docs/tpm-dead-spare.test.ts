@@ -1,4 +1,4 @@
-/** Types "Replace a spare" of docs/operate/replace.md for a logged fleet in TPM custody. */
+/** Runs the commands of "Replace a spare" of docs/operate/replace.md for a logged fleet in TPM custody. */
 import { expect, test } from 'vitest';
 import { deadSpareSteps } from './dead-spare.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';
@@ -7,7 +7,7 @@ import { PROCESSES } from './tpm-hosts.ts';
 
 const fleet = await tpmFleet(PROCESSES, 300_000, 6);
 const { LONG, file, hosts, operator, room, serving } = fleet;
-const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator);
+const { pageCommand, snapshot, restore, onOldDevice } = deadSpareSteps(operator);
 const [replaceSpare = '', install] = commandsAfterLosing('A spare', 'appliance');
 const [DEAD, NEW, OF_SECOND_SITE] = [3, 4, 5];
 
@@ -21,7 +21,7 @@ test('a fleet keeps a key, and its spare fails the drill', LONG, async () => {
   await boot(OF_SECOND_SITE);
   file.sites[1].spare = { ...file.sites[0].spare, agent: fleet.agent(OF_SECOND_SITE) };
   fleet.save();
-  await operator.type(fleet.typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await operator.type(fleet.pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
   for (const host of [DEAD, OF_SECOND_SITE]) await hosts[host]!.powerOff();
   await fleet.signRoot();
   for (const site of [0, 1, 2]) await fleet.install(site);
@@ -31,7 +31,7 @@ test('a fleet keeps a key, and its spare fails the drill', LONG, async () => {
   await onOldDevice('setup --profile clients/profile.json');
   await onOldDevice('status');
   await snapshot();
-  expect((await operator.try(typed('holdfast appliance drill'))).screen).toContain('unreachable');
+  expect((await operator.try(pageCommand('holdfast appliance drill'))).screen).toContain('unreachable');
 });
 
 test('its replacement waits in the log, and then passes the drill', LONG, async () => {
@@ -48,9 +48,9 @@ test('its replacement waits in the log, and then passes the drill', LONG, async 
   expect(await fleet.verified()).toMatch(/Withdrawn spares: 1.*at most 35 guesses/s);
   await fleet.eventually(async () => {
     await snapshot();
-    await operator.type(typed('holdfast appliance drill').replace('spare-1', 'spare-2'));
+    await operator.type(pageCommand('holdfast appliance drill').replace('spare-1', 'spare-2'));
   });
-  await operator.type(typed('holdfast operator report-drill'));
+  await operator.type(pageCommand('holdfast operator report-drill'));
 });
 
 test('it takes over, and the key opens through it, also with release 0.4', LONG, async () => {
@@ -58,7 +58,7 @@ test('it takes over, and the key opens through it, also with release 0.4', LONG,
   await hosts[NEW]!.powerOff();
   serving[0] = NEW;
   await boot(NEW);
-  await operator.type(typed('holdfast deploy replace'), room.person);
+  await operator.type(pageCommand('holdfast deploy replace'), room.person);
   await fleet.install(0);
   await fleet.allVote();
   await fleet.publish();

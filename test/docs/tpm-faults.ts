@@ -5,7 +5,7 @@ import type { tpmFleet } from './tpm-fleet.ts';
 
 export function typeFaults(fleet: Awaited<ReturnType<typeof tpmFleet>>): void {
   const { PATIENT, LONG, operator, witness, hosts, serving, file, agent, vault } = fleet;
-  const { typed, save, until, powerOn, allVote, publish, afterWait, verified } = fleet;
+  const { pageCommand, save, until, powerOn, allVote, publish, afterWait, verified } = fleet;
   const screenOf = async (command: string) => (await operator.try(command)).screen;
 
   test('new firmware shuts a host, unless it has waited at the gate', LONG, async () => {
@@ -23,7 +23,7 @@ export function typeFaults(fleet: Awaited<ReturnType<typeof tpmFleet>>): void {
 
     hosts[4]!.flash!(firmware);
     await powerOn(4);
-    const propose = typed('Update firmware', 'holdfast appliance firmware')
+    const propose = pageCommand('Update firmware', 'holdfast appliance firmware')
       .replace('node-1', 'node-2')
       .replace(/https:\S+/, agent(4));
     const next = propose.replace(/ --like \S+/, '');
@@ -71,7 +71,7 @@ export function typeFaults(fleet: Awaited<ReturnType<typeof tpmFleet>>): void {
 
       expect(await operator.type('holdfast appliance status node-1')).toContain('no unverified starts left');
 
-      const readmit = typed('Power cuts', 'holdfast appliance readmit');
+      const readmit = pageCommand('Power cuts', 'holdfast appliance readmit');
       expect((await operator.try(readmit)).code).toBe(6);
       await witness.type(`holdfast witness approve --yes ${vault('extra-starts.json')}`);
       expect(await operator.type(readmit)).toContain('vote again');

@@ -78,12 +78,12 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
   const unverifiedStarts = () =>
     Promise.all(serving.map(async (host) => (await status(host)).custody?.unverifiedStarts));
   const save = () => writeFileSync(vault('holdfast.yaml'), stringify(file));
-  const typed = (heading: string, start: string) =>
+  const pageCommand = (heading: string, start: string) =>
     commandsUnder(PAGE, heading).find((line) => line.startsWith(start)) ?? 'false';
 
   async function install(
     site: number,
-    command = typed('Start a fleet', 'holdfast appliance install'),
+    command = pageCommand('Start a fleet', 'holdfast appliance install'),
   ): Promise<void> {
     // Virtual machines cannot reach the provider.
     writeFileSync(
@@ -93,7 +93,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     await operator.type(command.replace('node-1', `node-${site + 1}`));
   }
 
-  /** Types the manual's commands for node-1 for this site. */
+  /** Runs the manual's commands for node-1 for this site. */
   async function typeAt(site: number, commands: readonly string[]): Promise<void> {
     for (const command of commands) {
       if (command.includes('appliance install')) await install(site, command);
@@ -133,11 +133,14 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
       expect(code, screen).toBe(0);
     }, 3);
 
-  /** Types the command once the change has waited. */
+  /** Runs the command once the change has waited. */
   const afterWait = (command: string) =>
     eventually(
       () =>
-        operator.type(`${typed('Publish a change', 'holdfast operator refresh')} && ${command}`, room.person),
+        operator.type(
+          `${pageCommand('Publish a change', 'holdfast operator refresh')} && ${command}`,
+          room.person,
+        ),
       30,
     );
 
@@ -154,12 +157,12 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     file.release = 'image-2';
     Object.assign(file.logged, { measurements: [first], imagesUrl: `https://localhost:${imagesPort}` });
     save();
-    await operator.type(typed('Upgrade step by step', 'holdfast deploy sign'), room.person);
+    await operator.type(pageCommand('Upgrade step by step', 'holdfast deploy sign'), room.person);
     return second!;
   }
 
   const upgrade = (node: string) =>
-    typed('Upgrade step by step', 'holdfast appliance upgrade').replace('node-1', node);
+    pageCommand('Upgrade step by step', 'holdfast appliance upgrade').replace('node-1', node);
 
   async function verifiedAt(site: number): Promise<string> {
     const trust = '--root clients/root.json --ca ca.pem --allow-simulated';
@@ -246,7 +249,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
   }
 
   async function signRoot(): Promise<void> {
-    await operator.type(typed('Start a fleet', 'holdfast deploy root'), room.person);
+    await operator.type(pageCommand('Start a fleet', 'holdfast deploy root'), room.person);
     await third.join();
     await witness.join();
     await operator.type('holdfast deploy generate');
@@ -272,7 +275,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
       file,
       witnessPort,
       agent,
-      typed,
+      pageCommand,
       save,
     },
     ...{ until, powerOn, allVote, unverifiedStarts, eventually },

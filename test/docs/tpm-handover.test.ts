@@ -1,6 +1,6 @@
 /**
- * Types "Hand over a token in an HSM" of docs/operate/tpm-custody.md. SoftHSM's module, outside the appliance, plays
- * the HSMs of the first site.
+ * Runs the commands of "Hand over a token in an HSM" of docs/operate/tpm-custody.md. SoftHSM's module, outside the
+ * appliance, plays the HSMs of the first site.
  */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -9,8 +9,9 @@ import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
 const fleet = await tpmFleet(PROCESSES, 300_000);
-const { LONG, PATIENT, folder, operator, room, hosts, file, typed, save, powerOn, until, allVote } = fleet;
-const handOver = typed('Hand over', 'holdfast deploy handover');
+const { LONG, PATIENT, folder, operator, room, hosts, file, pageCommand, save, powerOn, until, allVote } =
+  fleet;
+const handOver = pageCommand('Hand over', 'holdfast deploy handover');
 const [site] = file.sites;
 
 test('a site with an HSM runs on the cards of its custodians', LONG, async () => {
@@ -22,7 +23,7 @@ test('a site with an HSM runs on the cards of its custodians', LONG, async () =>
   file.modules = { first: moduleAt(0), second: moduleAt(3), third: moduleAt(4) };
   Object.assign(site, { custody: undefined, token: { module: 'first' }, spare: { module: 'second' } });
   save();
-  await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await operator.type(pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
   await fleet.signRoot();
   for (const i of [0, 1, 2]) await fleet.install(i);
   for (const name of ['Carl', 'Dora'])
@@ -55,19 +56,19 @@ test('its spare takes over, and the key opens with the guesses that it had', LON
   fleet.serving[0] = 3;
   await powerOn(3);
   await until(3, { state: 'unconfigured' });
-  await operator.type(typed('Replace a host', 'holdfast deploy replace'), room.person);
+  await operator.type(pageCommand('Replace a host', 'holdfast deploy replace'), room.person);
   await fleet.install(0);
   await allVote();
   await powerOn(4);
   site.spare = { module: 'third', agent: fleet.agent(4) };
   save();
-  const addSpare = typed('Add a spare', 'holdfast deploy spare');
+  const addSpare = pageCommand('Add a spare', 'holdfast deploy spare');
   await operator.type(addSpare, room.person);
   await fleet.witness.approve();
   await fleet.publish();
   await fleet.afterWait(addSpare);
   await hosts[0]!.powerOn(undefined, []);
-  await operator.type(typed('Replace a host', 'holdfast appliance retire'));
+  await operator.type(pageCommand('Replace a host', 'holdfast appliance retire'));
   await fleet.install(0);
   await fleet.publish();
   await hosts[2]!.powerOff();

@@ -186,8 +186,8 @@ class ProcessHost implements Host {
       stopNode: () => this.#node.stop(),
       stageImage: async (kernel, root) => {
         const image = images.find((one) => one?.kernel.equals(kernel));
-        const isWhole = image && (await buffer(root)).equals(readFileSync(join(image.folder, IMAGE.root)));
-        this.#serial.next = isWhole ? image.serial : 0;
+        const isIntact = image && (await buffer(root)).equals(readFileSync(join(image.folder, IMAGE.root)));
+        this.#serial.next = isIntact ? image.serial : 0;
       },
       commitImage: async () => {
         this.#serial.current = this.#serial.running;

@@ -1,6 +1,6 @@
 /**
- * Types docs/operate/disaster-recovery.md and restore.md in TPM custody. The operator loses its keys and its state.
- * Then all three hosts die, and two spares bring the key back.
+ * Runs the commands of docs/operate/disaster-recovery.md and restore.md in TPM custody. The operator loses its keys
+ * and its state. Then all three hosts die, and two spares bring the key back.
  */
 import { copyFileSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -17,7 +17,7 @@ const lines = readPage('docs/operate/restore.md')
   .map((line) => line.trim());
 
 /** The page's command that begins so. */
-const typed = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
+const pageCommand = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
 const doctor = async (): Promise<string> => (await operator.try('holdfast doctor')).screen;
 
 test('a fleet with two spares keeps a key', LONG, async () => {
@@ -26,7 +26,7 @@ test('a fleet with two spares keeps a key', LONG, async () => {
   await fleet.until(4, { state: 'unconfigured' });
   file.sites[1].spare = { ...file.sites[0].spare, agent: fleet.agent(4) };
   fleet.save();
-  await operator.type(fleet.typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await operator.type(fleet.pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
   await fleet.signRoot();
   for (const site of [0, 1, 2]) await fleet.install(site);
   await fleet.allVote();
@@ -35,10 +35,10 @@ test('a fleet with two spares keeps a key', LONG, async () => {
 });
 
 test("a spare's agent opens the snapshot, and another host does not", LONG, async () => {
-  expect(await operator.type(typed('holdfast deploy snapshot'))).toContain('no spare of node-3');
-  const drill = typed('holdfast appliance drill');
+  expect(await operator.type(pageCommand('holdfast deploy snapshot'))).toContain('no spare of node-3');
+  const drill = pageCommand('holdfast appliance drill');
   expect(await operator.type(drill)).toMatch(/opens (\d) of \1 shares of node-1/);
-  await operator.type(typed('holdfast operator report-drill'));
+  await operator.type(pageCommand('holdfast operator report-drill'));
   expect((await operator.try(drill.replace('node-1-spare-1', 'node-3'))).screen).toContain('was no spare');
 });
 
@@ -82,7 +82,7 @@ test(
     await operator.type(fleet.upgrade('node-1'));
     await fleet.until(0, { image, settled: true });
     expect(await doctor()).toMatch(/spare of node-1 +it has missed an upgrade/);
-    expect((await operator.try(typed('holdfast appliance drill'))).screen).toContain('gets no receipt');
+    expect((await operator.try(pageCommand('holdfast appliance drill'))).screen).toContain('gets no receipt');
     const pages = await Promise.all(metrics.map(async (url) => (await fetch(`${url}/metrics`)).text()));
     expect(pages.map((page) => page.includes('drill_timestamp_seconds{node="node-1"} 0'))).toEqual([
       true,

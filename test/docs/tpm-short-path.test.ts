@@ -1,6 +1,7 @@
 /**
- * Types the setup of docs/operate/tpm-custody.md, and counts every command and every prompt of every party. The images are real, and
- * the hosts are processes on software TPMs. Only addresses and times differ from the page.
+ * Runs the commands of the setup of docs/operate/tpm-custody.md, and counts every command and every prompt of every
+ * party. The images are real, and the hosts are processes on software TPMs. Only addresses and times differ from the
+ * page.
  */
 import { once } from 'node:events';
 import {
@@ -32,7 +33,7 @@ import { type Host, PROCESSES, useImage } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/tpm-custody.md';
 const LONG = { timeout: 1_800_000 };
-const typed = (heading: string, line = 0): string => commandsUnder(PAGE, heading)[line]!;
+const pageCommand = (heading: string, line = 0): string => commandsUnder(PAGE, heading)[line]!;
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-short-'));
 const machines = ['operator', 'observer', 'witness', 'third', 'device'].map(
@@ -69,7 +70,7 @@ function edit(file: string, changes: object): void {
 
 const agrees: Person = (shown) => (shown.includes('[y/N]') ? 'y' : undefined);
 
-/** Types a command that keeps running. `shows` fails if it ends first. */
+/** Runs a command that keeps running. `shows` fails if it ends first. */
 function begin(machine: Machine, command: string, person: Person) {
   let isOver = false;
   const ended = machine.try(command, person).finally(() => {
@@ -87,7 +88,7 @@ beforeAll(async () => {
   const [release, cache] = [builtRelease(folder), join(homedir(), '.cache/holdfast/debian')];
   mkdirSync(cache, { recursive: true });
   for (const machine of [operator, observer]) {
-    symlinkSync(release, at(machine, /\S+\.tar/.exec(typed('3.'))![0]));
+    symlinkSync(release, at(machine, /\S+\.tar/.exec(pageCommand('3.'))![0]));
     mkdirSync(at(machine, '.cache/holdfast'), { recursive: true });
     symlinkSync(cache, at(machine, '.cache/holdfast/debian'));
   }
@@ -106,12 +107,12 @@ afterAll(async () => {
 });
 
 const offering = (line: number, port: number | undefined): string =>
-  typed('1.', line)
+  pageCommand('1.', line)
     .replace(/\w+\.example\.org:8443/, `localhost:${port}`)
     .replace('--log', `--log --operator-port ${operatorPort}`);
 
 test('the partners make their offers', LONG, async () => {
-  expect(await witness.type(offering(0, witnessPort))).toContain(typed('5.'));
+  expect(await witness.type(offering(0, witnessPort))).toContain(pageCommand('5.'));
   await third.type(offering(1, thirdPort));
   const loopback = { host: '127.0.0.1' };
   const evidence = { evidenceInternal: true, evidenceAuthorityFile: at(third, 'tls.pem') };
@@ -125,10 +126,10 @@ test('the partners make their offers', LONG, async () => {
 });
 
 test('operator and observer build the same image', LONG, async () => {
-  expect(await operator.type(typed('2.'))).toContain('holdfast deploy build');
-  expect(await operator.type(typed('2.', 1))).toMatch(/deploy observe.*deploy ceremony --root/s);
+  expect(await operator.type(pageCommand('2.'))).toContain('holdfast deploy build');
+  expect(await operator.type(pageCommand('2.', 1))).toMatch(/deploy observe.*deploy ceremony --root/s);
   send(operator, 'images/image-1', observer);
-  const [, key] = /your public key: (\S+)/.exec(await observer.type(typed('3.')))!;
+  const [, key] = /your public key: (\S+)/.exec(await observer.type(pageCommand('3.')))!;
   send(observer, 'bea.key', operator);
 
   edit(at(operator, 'holdfast.yaml'), parse(codeBlocks(PAGE, 'yaml')[0]!));
@@ -157,17 +158,19 @@ test('one ceremony makes the fleet, its spares and its root', LONG, async () => 
     await hosts[i]!.powerOn(sites[i], []);
   }
   writeFileSync(at(operator, 'tpm-vendors.pem'), vendorCertificatesIn(join(folder, 'vendor')));
-  expect(await operator.type(typed('4.'), room.person)).toMatch(/witness join.*deploy up/s);
+  expect(await operator.type(pageCommand('4.'), room.person)).toMatch(/witness join.*deploy up/s);
   for (const spare of hosts.slice(3)) await spare.powerOff();
 });
 
 test('the first backup is made after 12 commands and at most 60 prompts', LONG, async () => {
   for (const partner of [witness, third]) {
     send(operator, 'request.json', partner);
-    await begin(partner, typed('5.'), agrees).shows(': everyone 127.0.0.1');
+    await begin(partner, pageCommand('5.'), agrees).shows(': everyone 127.0.0.1');
   }
-  expect(await operator.type(typed('6.'), room.inTurn(['Carl', 'Eve'], 'publishing'))).toContain(typed('7.'));
-  await operator.type(typed('6.', 1));
+  expect(await operator.type(pageCommand('6.'), room.inTurn(['Carl', 'Eve'], 'publishing'))).toContain(
+    pageCommand('7.'),
+  );
+  await operator.type(pageCommand('6.', 1));
   send(operator, 'clients', device);
   mkdirSync(at(device, 'Documents'));
   writeFileSync(at(device, 'Documents/letter.txt'), 'Dear Bob');
@@ -182,71 +185,75 @@ test("the operator's commands can be run again, and ask nothing", LONG, async ()
   const read = () =>
     ['holdfast.yaml', 'ada.key', 'request.json'].map((name) => readFileSync(at(operator, name)));
   const before = read();
-  for (const line of [typed('2.'), typed('2.', 1), typed('4.')]) await operator.type(line);
-  expect(await operator.type(typed('6.'))).toContain('Handed out again: entry 1 of 1');
+  for (const line of [pageCommand('2.'), pageCommand('2.', 1), pageCommand('4.')]) await operator.type(line);
+  expect(await operator.type(pageCommand('6.'))).toContain('Handed out again: entry 1 of 1');
   expect(read()).toEqual(before);
 });
 
 test("the observer takes no package from the operator's list", LONG, async () => {
   const planted = `${'a'.repeat(64)} file:${at(observer, 'planted.deb')}\n`;
   appendFileSync(at(observer, 'image-1/packages.lock'), planted);
-  expect((await observer.try(typed('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
+  expect((await observer.try(pageCommand('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
 });
 
 // It builds two more images. tpm-custody.test.ts upgrades a fleet host by host.
 if (isLong)
-  test('an upgrade of all sites and spares takes three commands, and survives cuts', LONG, async () => {
-    const [key, cert] = ['tls-key.pem', 'tls.pem'].map((name) => readFileSync(at(third, name)));
-    images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
-    const before = total('commands');
-    const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
-    // A real server of images has a certificate that every machine trusts.
-    await operator.type(`export NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')}`);
-    const command = typed('Upgrade');
-    const upgrade = begin(operator, command, (shown) =>
-      operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
-    );
+  test(
+    'an upgrade of all sites and spares takes three commands, and survives interruptions',
+    LONG,
+    async () => {
+      const [key, cert] = ['tls-key.pem', 'tls.pem'].map((name) => readFileSync(at(third, name)));
+      images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
+      const before = total('commands');
+      const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
+      // A real server of images has a certificate that every machine trusts.
+      await operator.type(`export NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')}`);
+      const command = pageCommand('Upgrade');
+      const upgrade = begin(operator, command, (shown) =>
+        operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
+      );
 
-    await upgrade.shows('Waiting: the server of logged.imagesUrl');
-    const { measurement } = useImage(at(operator, 'images/image-2'));
-    send(operator, 'images/image-2', observer);
-    expect(await observer.type(typed('Upgrade', 1))).toContain(measurement);
-    await once(images.listen(imagesPort, '127.0.0.1'), 'listening');
+      await upgrade.shows('Waiting: the server of logged.imagesUrl');
+      const { measurement } = useImage(at(operator, 'images/image-2'));
+      send(operator, 'images/image-2', observer);
+      expect(await observer.type(pageCommand('Upgrade', 1))).toContain(measurement);
+      await once(images.listen(imagesPort, '127.0.0.1'), 'listening');
 
-    await upgrade.shows('Waiting: Send proposals.json');
-    send(operator, 'proposals.json', witness);
-    await witness.type(typed('Upgrade', 2), agrees);
-    await upgrade.shows('Waiting: Switch on node-1-spare-1, node-2-spare-1, node-3-spare-1');
-    expect(total('commands') - before).toBe(3);
+      await upgrade.shows('Waiting: Send proposals.json');
+      send(operator, 'proposals.json', witness);
+      await witness.type(pageCommand('Upgrade', 2), agrees);
+      await upgrade.shows('Waiting: Switch on node-1-spare-1, node-2-spare-1, node-3-spare-1');
+      expect(total('commands') - before).toBe(3);
 
-    await operator.interrupt();
-    expect(await operator.try(`${command} --no-wait`)).toMatchObject({
-      code: 6,
-      screen: expect.stringContaining('Switch on node-1-spare-1'),
-    });
-    for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
-    // Cut it while a site restarts, and among the spares.
-    for (const isReached of [
-      () =>
-        fetchStatus(agents[1]!).then(
-          () => false,
-          () => true,
-        ),
-      async () => operator.screen.includes('node-1-spare-1 has image 2'),
-    ]) {
-      const again = begin(operator, command, () => undefined);
-      await again.shows('Handed out again');
-      await expect.poll(isReached, { timeout: 600_000, interval: 200 }).toBe(true);
       await operator.interrupt();
-    }
-    await operator.type(command, custodians);
-    for (const agent of agents)
-      expect(await fetchStatus(agent)).toMatchObject({ image: measurement, settled: true });
-    expect(await operator.type(typed('Upgrade'))).toContain('Handed out again: entry 3 of 3');
-  });
+      expect(await operator.try(`${command} --no-wait`)).toMatchObject({
+        code: 6,
+        screen: expect.stringContaining('Switch on node-1-spare-1'),
+      });
+      for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
+      // Interrupt it while a site restarts, and among the spares.
+      for (const isReached of [
+        () =>
+          fetchStatus(agents[1]!).then(
+            () => false,
+            () => true,
+          ),
+        async () => operator.screen.includes('node-1-spare-1 has image 2'),
+      ]) {
+        const again = begin(operator, command, () => undefined);
+        await again.shows('Handed out again');
+        await expect.poll(isReached, { timeout: 600_000, interval: 200 }).toBe(true);
+        await operator.interrupt();
+      }
+      await operator.type(command, custodians);
+      for (const agent of agents)
+        expect(await fetchStatus(agent)).toMatchObject({ image: measurement, settled: true });
+      expect(await operator.type(pageCommand('Upgrade'))).toContain('Handed out again: entry 3 of 3');
+    },
+  );
 
 test('a new device restores the backup', LONG, async () => {
-  await device.type(`${typed('7.')} --home ~/new`, user());
+  await device.type(`${pageCommand('7.')} --home ~/new`, user());
   await device.type('holdfast restore ~/backups --to ~/restored --home ~/new', user());
   await device.type('diff -r ~/Documents ~/restored');
 });

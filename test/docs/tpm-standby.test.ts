@@ -1,6 +1,6 @@
 /**
- * Types the standby of docs/operate/witness.md in TPM custody. A new fleet loses its witness while a policy waits. A further
- * policy gives the running fleet its next standby.
+ * Runs the commands of the standby of docs/operate/witness.md in TPM custody. A new fleet loses its witness while a
+ * policy waits. A further policy gives the running fleet its next standby.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ test('a new fleet with a standby keeps a key', LONG, async () => {
   standby.configureLog({ cosignIntervalMs: 3000 });
   file.logged.standby = { offer: 'standby.json' };
   fleet.save();
-  await operator.type(fleet.typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await operator.type(fleet.pageCommand('Start a fleet', 'holdfast deploy ceremony'), room.person);
   await fleet.signRoot();
   for (const site of [0, 1, 2]) await fleet.install(site);
   await fleet.allVote();

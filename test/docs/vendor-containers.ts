@@ -66,7 +66,7 @@ export async function installDoubles(
   await shell.type(`cp -r ${world.at('luna/tokens')} ${PARTITIONS} && ${ASSIGN_PARTITIONS}`);
 }
 
-/** Two custodians of the site type the command. */
+/** Two custodians of the site run the command. */
 export async function givePin(shell: Machine, { file, prompter }: OnDoubles, name: string, command: string) {
   const { custodians } = file.sites.find((site: { name: string }) => site.name === name);
   const room = new Room();

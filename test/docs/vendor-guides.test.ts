@@ -1,6 +1,7 @@
 /**
- * Types docs/operate/luna.md and nshield.md for one fleet with both doubles, on hosts that boot systemd. The modules
- * and tokens are exactly those that `holdfast init --hsm` writes. The operator runs the built release, and no checkout.
+ * Runs the commands of docs/operate/luna.md and nshield.md for one fleet with both doubles, on hosts that boot
+ * systemd. The modules and tokens are exactly those that `holdfast init --hsm` writes. The operator runs the built
+ * release, and no checkout.
  * @needs build
  */
 import {

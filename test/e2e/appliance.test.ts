@@ -99,7 +99,7 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
     expect(out).not.toContain(readFileSync(vm('pin'), 'utf8').trim());
   });
 
-  test('prove their image to the command and the page that verify', async () => {
+  test('prove their image to the CLI and the page that verify', async () => {
     await until('node-1', { image: first, settled: true });
     await expect.poll(() => verified('node-1'), PATIENT).toMatch(/^good: .*runs the published image/);
     const shown = [0, 1, 2].map((site) => (site < NODES.length ? 'published image' : 'its own word'));

@@ -33,7 +33,7 @@ afterAll(async () => {
 
 export const command = (...args: readonly string[]) => ran(process.execPath, [MAIN, ...args]);
 
-/** @returns what the command printed @throws unless it succeeded */
+/** @returns what the CLI printed @throws unless it succeeded */
 async function succeeds(...args: readonly string[]): Promise<string> {
   const { code, out, err } = await command(...args);
   if (code === 0) return out.trim();

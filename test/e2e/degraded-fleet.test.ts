@@ -1,5 +1,5 @@
 /**
- * What the command reports to a person who knows the passcode when the fleet is degraded: nodes hang, a security
+ * What the CLI reports to a person who knows the passcode when the fleet is degraded: nodes hang, a security
  * module hangs, a node lies, or just a threshold of nodes is up. The report is true and comes in time, and no
  * guess is lost.
  */

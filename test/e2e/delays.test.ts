@@ -52,7 +52,7 @@ const errorOf = ({ err }: { err: string }): JsonError =>
   (JSON.parse(err.trimEnd().split('\n').at(-1) ?? '') as { error: JsonError }).error;
 
 it(
-  'after wrong guesses the command says how many are left, when to try again and what to do, and does not try too soon',
+  'after wrong guesses the CLI says how many are left, when to try again and what to do, and does not try too soon',
   async () => {
     const first = await key(WRONG_PIN);
     expect({ code: first.code, err: first.err }).toEqual({

@@ -63,12 +63,12 @@ export async function giveFolders(page: Page, has: boolean): Promise<void> {
   }, has);
 }
 
-/** What the page deposits after `begin` gets the votes, and is not in force. Returns when it has got that far. */
-export async function cutActivation(page: Page, begin: () => Promise<unknown>): Promise<void> {
+/** What the page deposits after `begin` gets the votes, and is not active. Returns when it has got that far. */
+export async function interruptActivation(page: Page, begin: () => Promise<unknown>): Promise<void> {
   await page.route('**/v1/activate', (route) => route.abort());
-  const cut = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/v1/activate'));
+  const interrupted = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/v1/activate'));
   try {
-    await Promise.all([cut, begin()]);
+    await Promise.all([interrupted, begin()]);
   } catch (cause) {
     throw new Error(`no activation; the page says: ${await page.locator('body').ariaSnapshot()}`, { cause });
   }

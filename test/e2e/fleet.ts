@@ -32,7 +32,7 @@ import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
 import { newFleet } from '../ceremonies.ts';
 import { useNodeOptions } from '../quick-start.ts';
 
-// As the command does.
+// As the CLI does.
 multiplyWithOpenSsl();
 verifyEd25519WithOpenSsl();
 useNodeOptions('quick');

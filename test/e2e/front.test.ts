@@ -154,7 +154,7 @@ describe('from the last key typed to the key in hand', () => {
     expect(await vault.status()).toEqual({ kind: 'stored', guessesLeft: 10, waitMs: 0 });
   });
 
-  it('the command asks for the status while the person types, and goes on before the confirmation', async () => {
+  it('the CLI asks for the status while the person types, and goes on before the confirmation', async () => {
     const { fetch, taken } = network();
     const vault = await deviceOf('judy', { fetch });
     await storeQuickly(vault);

@@ -1,4 +1,4 @@
-/** Law 1 on real processes: ten guesses, whatever happens to the fleet meanwhile. */
+/** Invariant 1 on real processes: ten guesses, whatever happens to the fleet meanwhile. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
   normalisePasscode,
@@ -140,7 +140,7 @@ describe('somebody with a login', () => {
     await locks(owner);
     const recovered = await owner.recover(RECOVERY_CODE, code);
     expect(recovered.kind === 'opened' && recovered.opened.secret).toEqual(key);
-    // The owner sees the thief's guesses, and still holds what is in force.
+    // The owner sees the thief's guesses, and still holds what is active.
     const { events } = await owner.events(PASSCODE);
     expect(
       events.filter(({ kind }) => kind === 'guess').reduce((sum, { count }) => sum + count, 0),

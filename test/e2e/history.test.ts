@@ -1,4 +1,4 @@
-/** An app's history with the real parts: a fleet, an S3 store, Chromium and the command. */
+/** An app's history with the real parts: a fleet, an S3 store, Chromium and the CLI. */
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -79,7 +79,7 @@ describe.runIf(storeInstalled)('with the URLs that the sample of the manual sign
 
   it('the store keeps the contract', () => testStorage(httpStorage({ sign }), 7));
 
-  it('a page backs up, the device is lost, and the passcode restores: in a page, and by the command', async () => {
+  it('a page backs up, the device is lost, and the passcode restores: in a page, and by the CLI', async () => {
     const fleet = await TestFleet.up(3);
     onTestFinished(() => fleet.down());
     const devices = await Devices.start();
@@ -106,7 +106,7 @@ describe.runIf(storeInstalled)('with the URLs that the sample of the manual sign
   });
 });
 
-it('the command lists a history, and restores what is intact, with the key alone', async () => {
+it('the CLI lists a history, and restores what is intact, with the key alone', async () => {
   const [from, to, laptop] = [newFolder(), newFolder(), new Device(newFolder())];
   const history = openHistory({ storage: folderStorage(from), key: KEY });
   const { id } = await history.backup([photo(1), { ...photo(1), name: 'a\u001b[2J' }]);

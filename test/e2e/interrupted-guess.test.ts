@@ -1,6 +1,6 @@
 /**
  * Nodes are killed, or hang, in the middle of a person's guess: when the first of them has counted it, and
- * shares are still missing. The command reports the truth, and finishes the guess later instead of making
+ * shares are still missing. The CLI reports the truth, and finishes the guess later instead of making
  * another one.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

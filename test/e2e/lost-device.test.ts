@@ -1,4 +1,4 @@
-/** A person whose device was stolen gets safe and loses nothing: by the command, and in the web client on a phone. */
+/** A person whose device was stolen gets safe and loses nothing: by the CLI, and in the web client on a phone. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -155,7 +155,7 @@ async function useUpGuesses(thief: Device): Promise<void> {
   expect(await thief.json(['status'])).toMatchObject({ guessesLeft: 0 });
 }
 
-it('after a cut the old key stays out, and the device finishes although the new passcode is locked', async () => {
+it('after an interruption the old key stays out, and the device finishes although the new passcode is locked', async () => {
   const [laptop, other] = [await device('hal'), await device('hal')];
   await laptop.json(backUp('hal', 'first'), { passcode: PIN });
   const byCode = { 'recovery-code': await makeCode(laptop), 'new-passcode': THIRD_PIN };

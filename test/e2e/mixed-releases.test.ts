@@ -61,7 +61,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   const startOld = (node: number) => dev('start', `node-${node}`);
   const startNew = (node: number) => startMember(requireLayout(at('fleet')), member(node));
 
-  /** Sets a device up with the command of a release. @returns that command on this device */
+  /** Sets a device up with the CLI of a release. @returns that command on this device */
   async function oldDevice(
     release: string,
     home: string,
@@ -225,7 +225,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     ['has no key yet', 'newcomer'],
     ['has a key', 'before'],
   ])(
-    "the command of 0.1 tells somebody who %s to update, at today's nodes",
+    "the CLI of 0.1 tells somebody who %s to update, at today's nodes",
     { tags: 'long' },
     async (_, user) => {
       // That release refuses a profile with later keys.

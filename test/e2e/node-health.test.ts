@@ -104,7 +104,7 @@ test('a request has one id in the logs of all nodes, which the client chose', as
   await vi.waitFor(() => [1, 2, 3].map((node) => expect(lines(node)).toContain(`"request":"${id}"`)), soon);
 });
 
-test('the command names the cause when the nodes refuse in the middle of a deposit', async () => {
+test('the CLI names the cause when the nodes refuse in the middle of a deposit', async () => {
   const bob = new Device(join(fleet.folder, 'bob'));
   await bob.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'bob']);
   const { code, err } = await bob.run(['passcode', 'set'], { passcode: '759384' });
@@ -112,7 +112,7 @@ test('the command names the cause when the nodes refuse in the middle of a depos
   expect(code).toBe(1);
 });
 
-test('the command works with a clock that is minutes off, and says by how much if it is days', async () => {
+test('the CLI works with a clock that is minutes off, and says by how much if it is days', async () => {
   const home = join(fleet.folder, 'hasty');
   await new Device(home).json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'ada']);
   const status = (aheadSeconds: number) => {

@@ -1,6 +1,6 @@
 /**
- * What happens to accounts reaches a service in another language: the one of docs/integrate/notifications.md. It is away while
- * things happen, and a node is killed meanwhile.
+ * What happens to accounts reaches a service in another language: the one of docs/integrate/notifications.md. It is
+ * unavailable while things happen, and a node is killed meanwhile.
  * @needs python
  */
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -178,12 +178,12 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   });
 
   test(
-    'a site dies, somebody deposits meanwhile, and its spare takes over, although the command is cut short',
+    'a site dies, somebody deposits meanwhile, and its spare takes over, although the CLI is interrupted',
     async () => {
       await fleet.kill(1);
       await register('dan', 'over the air', 2);
       expect(await alerts()).toEqual(SIZE === 3 ? ['HoldfastKeysAtRisk'] : []);
-      // The command and the successor are killed as soon as the ceremony is over.
+      // The CLI and the successor are killed as soon as the ceremony is over.
       const first = spawn(process.execPath, [
         MAIN,
         'dev',

@@ -1,5 +1,5 @@
 /**
- * Law 3 on real processes: until a guess is confirmed, a right and a wrong one look alike in everything that
+ * Invariant 3 on real processes: until a guess is confirmed, a right and a wrong one look alike in everything that
  * a node says, stores, counts, measures or traces. Only the client knows, and it tells with the confirmation,
  * when the guess is counted.
  */
@@ -154,7 +154,7 @@ async function observe(user: string, passcode: Secret<Uint8Array>, confirms = fa
   };
 }
 
-async function observeWhole(user: string, passcode: Secret<Uint8Array>) {
+async function observeAll(user: string, passcode: Secret<Uint8Array>) {
   for (let i = 0; i < 10; i += 1) {
     const observed = await observe(`${user}-${i}`, passcode);
     if (observed.allVoted) return observed;
@@ -166,10 +166,10 @@ it('nodes answer, store, count, measure and log right and wrong guesses alike', 
   // The first conversation opens connections and fetches the keys for passes.
   await observe('first', WRONG);
   const observed = [
-    await observeWhole('guess-a', RIGHT),
-    await observeWhole('guess-b', WRONG),
-    await observeWhole('guess-c', WRONG),
-    await observeWhole('guess-d', RIGHT),
+    await observeAll('guess-a', RIGHT),
+    await observeAll('guess-b', WRONG),
+    await observeAll('guess-c', WRONG),
+    await observeAll('guess-d', RIGHT),
   ];
   // The client knows the result although nobody answers it any more. What follows is all that others have.
   expect(observed.map(({ outcome }) => outcome)).toEqual(['opened', 'wrong', 'wrong', 'opened']);

@@ -75,12 +75,12 @@ describe('a thief with a login alone', () => {
       }
     }
     const own = new Secret(systemRandom(32));
-    // A quorum confirms the objection. The last node gets it a moment later, or by catch-up.
+    // A quorum confirms the cancellation. The last node gets it a moment later, or by catch-up.
     const again = async () => (await thief()).deposit(PASSCODE, own, THIEFS, patient);
     await expect.poll(again, { timeout: 30_000, interval: 500 }).toMatchObject({ kind: 'refused' });
   });
 
-  it('cannot delay the owner, whose new passcode, recovery code and removals come into force at once', async () => {
+  it('cannot delay the owner, whose new passcode, recovery code and removals take effect at once', async () => {
     const device = await owner(1);
     expect(await device.deposit(PASSCODE, new Secret(key), NEXT, patient)).toMatchObject({
       kind: 'deposited',

@@ -1,4 +1,4 @@
-/** Prints the tag that a node's token makes of a text: node tag.ts MODULE LABEL PIN HEX. disk.ts runs it. */
+/** Prints the tag that a node's token makes of a string: node tag.ts MODULE LABEL PIN HEX. disk.ts runs it. */
 
 import { findToken } from '../../src/hsm/pkcs11/binding/find.ts';
 import { Module, P11 } from '../../src/hsm/pkcs11/binding/pkcs11.ts';

@@ -211,7 +211,7 @@ it('an account is erased after the waiting time, and can start over', async () =
   });
 }, 400_000);
 
-it("a backend deletes an account with the manual's signers, by the SDK and by the command", async () => {
+it("a backend deletes an account with the manual's signers, by the SDK and by the CLI", async () => {
   const user = 'frank';
   const { createSigner } = await importPage('login');
   const signer = await createSigner(readFileSync(at('signer.pem'), 'utf8'), SIGNER.issuer, SIGNER.audience);

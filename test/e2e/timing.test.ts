@@ -1,5 +1,5 @@
 /**
- * Law 3 on the clock: right and wrong guesses take the same messages, bytes, token writes and time until the
+ * Invariant 3 on the clock: right and wrong guesses take the same messages, bytes, token writes and time until the
  * client reports the result. Each pair of a right and a wrong guess goes through the same node at the same
  * account, one directly after the other, so that the machine's load affects both.
  */

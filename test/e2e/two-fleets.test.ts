@@ -1,4 +1,4 @@
-/** While an account is in two fleets, the command and the web client end nothing unasked, and say what is left. */
+/** While an account is in two fleets, the CLI and the web client end nothing unasked, and say what is left. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';

@@ -123,7 +123,7 @@ it.each([
   ['firefox', launchFirefox],
   ['webkit', async () => launchWebKit((await freePorts(1))[0] as number)],
 ])(
-  'in %s a person sets up, backs up and restores, and the command trusts that backup',
+  'in %s a person sets up, backs up and restores, and the CLI trusts that backup',
   async (user, launch) => {
     await using browser = await launch();
     const photo = randomBytes(100_000);

@@ -22,7 +22,7 @@ import {
   Secret,
 } from '../../src/client/index.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
-import { cutActivation, Devices, heading, press, strangersArchive, type } from './devices.ts';
+import { Devices, heading, interruptActivation, press, strangersArchive, type } from './devices.ts';
 import { guessWrongly } from './guess.ts';
 import { giveOtherValues, SecurityKey } from './security-key.ts';
 
@@ -237,7 +237,7 @@ it(
 );
 
 it(
-  'the owner objects to what a stranger with the same sign-in announced, and makes and removes ways in',
+  'the owner cancels what a stranger with the same sign-in announced, and adds and removes recovery methods',
   async () => {
     await protectedKey('ivan');
     const stranger = await fleets.old.device('ivan');
@@ -263,7 +263,7 @@ it(
 
     // The page is closed while the passkey is added, and finishes it the next time.
     const phone = await SecurityKey.plugIn(page);
-    await cutActivation(page, () => beginPasskey(page, 'my phone'));
+    await interruptActivation(page, () => beginPasskey(page, 'my phone'));
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(`${url}/#account`);

@@ -10,7 +10,7 @@ import { choosePasscode, protect, signIn, writeDown } from '../../scripts/pages/
 import { texts } from '../../src/backup/web/texts.ts';
 import { PASSCODE, RECOVERY_CODE, readRecoveryCode } from '../../src/client/index.ts';
 import { Device } from '../cli/person.ts';
-import { cutActivation, Devices, heading, press, type } from './devices.ts';
+import { Devices, heading, interruptActivation, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';
 import { guessWrongly } from './guess.ts';
 import { countPrompts, SecurityKey } from './security-key.ts';
@@ -63,12 +63,12 @@ it(
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'bob');
-    // The nodes answer nothing more as soon as the passcode is in force.
+    // The nodes answer nothing more as soon as the passcode is active.
     // One route does it: while a page has none, the browser lets the waiting requests through.
     let activated = false;
-    let isCut = async () => activated;
+    let isInterrupted = async () => activated;
     await page.route('**/v1/*', async (route) => {
-      if (await isCut()) return route.abort();
+      if (await isInterrupted()) return route.abort();
       activated = route.request().method() === 'POST' && route.request().url().endsWith('/v1/activate');
       return route.continue();
     });
@@ -76,7 +76,8 @@ it(
     await page.getByRole('alert').waitFor();
     expect(await page.locator('.code').count()).toBe(0);
     // The passcode was not confirmed, so its form is still there. This time the code's answers are lost.
-    isCut = () => page.getByRole('heading', { name: texts.protect.code.title, exact: true }).isVisible();
+    isInterrupted = () =>
+      page.getByRole('heading', { name: texts.protect.code.title, exact: true }).isVisible();
     await press(page, texts.next);
     await heading(page, texts.protect.code.title);
     await page.getByRole('alert').waitFor();
@@ -107,7 +108,7 @@ it(
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'dora');
-    await cutActivation(page, () => choosePasscode(page, PIN));
+    await interruptActivation(page, () => choosePasscode(page, PIN));
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(url);
@@ -158,7 +159,7 @@ it(
 );
 
 it(
-  'contacts that the page or the command named help in the other, unless the owner objects',
+  'contacts that the page or the CLI named help in the other, unless the owner cancels',
   async () => {
     const words = texts.contacts;
     const root = mkdtempSync(join(tmpdir(), 'holdfast-contacts-'));
@@ -327,7 +328,7 @@ it(
       await press(page, texts.protect.noPasscode.code);
       return writeDown(page);
     };
-    await cutActivation(page, begin);
+    await interruptActivation(page, begin);
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(url);

@@ -1,6 +1,6 @@
 /**
  * The web client as a person uses it: the built files in a real Chromium, at a real fleet. A new browser
- * profile is a new device. What the browser saves, the command opens, and the other way round.
+ * profile is a new device. What the browser saves, the CLI opens, and the other way round.
  */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -18,10 +18,10 @@ import { startProxy } from '../backup/s3/location.ts';
 import { startStore, storeInstalled } from '../backup/s3/object-store.ts';
 import { Device } from '../cli/person.ts';
 import {
-  cutActivation,
   Devices,
   giveFolders,
   heading,
+  interruptActivation,
   nameStore,
   type as open,
   ownDisk,
@@ -97,7 +97,7 @@ describe('a person', () => {
   let backup: string;
 
   it(
-    'protects a key and backs up a folder, which the command restores',
+    'protects a key and backs up a folder, which the CLI restores',
     async () => {
       const page = await newDevice();
       await signIn(page, url, 'alice');
@@ -153,7 +153,7 @@ describe('a person', () => {
   );
 
   it(
-    'who has forgotten the passcode restores a backup of the command with the recovery code',
+    'who has forgotten the passcode restores a backup of the CLI with the recovery code',
     async () => {
       const terminal = await commandLine('alice');
       await terminal.json(['restore', backup, '--to', join(root, 'again')], { passcode: PIN });
@@ -257,7 +257,7 @@ it('several backups to one folder are all kept, each with a record', {
   }
   expect((await ownDisk(page)).map(parseVersionName)).toEqual([expect.anything(), expect.anything()]);
 
-  // The command finds that the page vouches for them.
+  // The CLI finds that the page vouches for them.
   const stored = await page.evaluate(async () => {
     const files: [version: string, name: string, bytes: number[]][] = [];
     for await (const [version, folder] of await navigator.storage.getDirectory())
@@ -370,8 +370,8 @@ it(
       await signIn(tab, url, 'erin');
       await heading(tab, texts.protect.passcode.title);
     }
-    // The first tab's key has the votes, and is not in force.
-    await cutActivation(page, () => choosePasscode(page, PIN));
+    // The first tab's key has the votes, and is not active.
+    await interruptActivation(page, () => choosePasscode(page, PIN));
     await page.getByRole('alert').waitFor();
     // The first tab has said that it failed, so its key gives way.
     await choosePasscode(other, '592716');

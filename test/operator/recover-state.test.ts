@@ -15,7 +15,7 @@ async function afterLoss(entries: number): Promise<TestOperator> {
   return at;
 }
 
-test('the operator publishes again, wherever the recovery is cut short', async () => {
+test('the operator publishes again, wherever the recovery is interrupted', async () => {
   const rule = fc.asyncProperty(fc.integer({ min: 1, max: 3 }), fc.nat(30), async (entries, steps) => {
     const at = await afterLoss(entries);
     await expect(refresh(at.context)).rejects.toThrow('did not submit');

@@ -1,6 +1,6 @@
 /**
- * The laws of "Retention" in docs/spec/restore.md, on generated runs in a real folder. A snapshot's content is its digest
- * here. test/docs/snapshot-job.test.ts has real ones.
+ * The invariants of "Retention" in docs/spec/restore.md, on generated runs in a real folder. A snapshot's content is
+ * its digest here. test/docs/snapshot-job.test.ts has real ones.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { mkdtempDisposable } from 'node:fs/promises';
@@ -40,7 +40,7 @@ const runs = fc.record({
   newSpare: sometimes(fc.constantFrom(...SITES)),
   leftOut: sometimes(fc.constantFrom(...SITES)),
   /** Counts the run's calls of the storage after its listing. */
-  cutAt: sometimes(fc.nat(6)),
+  interruptAt: sometimes(fc.nat(6)),
 });
 type Run = typeof runs extends fc.Arbitrary<infer T> ? T : never;
 const steps = fc.record({
@@ -117,7 +117,7 @@ class World {
     const beforeCall = async () => {
       const call = calls++;
       if (call === rival?.at) await this.run(rival.run);
-      if (run.cutAt !== undefined && call >= run.cutAt) throw new Error('cut');
+      if (run.interruptAt !== undefined && call >= run.interruptAt) throw new Error('interrupted');
     };
     const storage = intercepted(folderTarget(join(this.#folder, FLEET)), beforeCall, (name) =>
       this.#checkRemoval(name, made),
@@ -132,7 +132,7 @@ class World {
     try {
       await store.add(info, file);
     } catch (error) {
-      if (run.cutAt === undefined && rival === undefined) throw error;
+      if (run.interruptAt === undefined && rival === undefined) throw error;
       return;
     }
     this.#checkCounted(await prune(store, before, info, KEEP_DAYS), made);
@@ -155,7 +155,7 @@ class World {
     };
   }
 
-  /** Laws 1 and 2. */
+  /** Invariants 1 and 2. */
   #checkRemoval(name: string, by: Made): void {
     const intact = this.made.filter(
       (made) => existsSync(this.fileOf(made)) && readFileSync(this.fileOf(made), 'utf8') === made.info.digest,
@@ -172,7 +172,7 @@ class World {
       this.violations.push(`${name} was young`);
   }
 
-  /** Law 4. */
+  /** Invariant 4. */
   #checkCounted({ overdue }: Pruned, by: Made): void {
     for (const made of this.made) {
       const isOld = hasRightClock(made, by) && by.day - made.day > KEEP_DAYS + 1;

@@ -172,7 +172,7 @@ test('a restore needs an approval when it begins, stays listed, and cannot begin
   expect(begun.ignorable).toContain('fleets.restored');
   for (const next of [after(begun), after(begun, 1)])
     expect([checkRestored(next, begun), approvalIdsIn(next)]).toEqual([undefined, []]);
-  expect(checkRestored(after(first, 2), first)?.message).toContain('not in force');
+  expect(checkRestored(after(first, 2), first)?.message).toContain('not active');
   const notReadmitted = { ...begun, fleets: begun.fleets.map(({ readmitted: _, ...rest }) => rest) };
   expect(checkRestored(notReadmitted, first)?.message).toContain('not readmitted');
   const withoutIt = after(first);

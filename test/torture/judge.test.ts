@@ -170,7 +170,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     { last: LOCKED },
   ],
   [
-    'an eleventh guess after a deposit that may yet come into force',
+    'an eleventh guess after a deposit that may yet become active',
     [DEPOSIT, phone('deposit', 'two', { outcome: 'unheard' }), ...guesses(11)],
     /answered after 10 wrong ones/,
     { last: LOCKED },
@@ -294,7 +294,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     untold('announced', { id: 'announced b' }),
   ],
   [
-    'one of two objections that nobody was told',
+    'one of two cancellations that nobody was told',
     [DEPOSIT, objects(2, 'a'), objects(2, 'b')],
     /1 of 2 events: passcode cancelled/,
     untold('cancelled', { id: 'cancelled a' }),
@@ -364,13 +364,13 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     /got a quorum after \d+ ms/,
   ],
   [
-    'a thief who wins after an objection',
+    'a thief who wins after a cancellation',
     [DEPOSIT, announces(2, 'a'), objects(2, 'a'), ...WAIT, wins(2, 'a')],
     /what the owner cancelled/,
     ROBBED,
   ],
   [
-    'an objection that is acknowledged too late',
+    'a cancellation that is acknowledged too late',
     [DEPOSIT, announces(2, 'a'), ...WAIT, wins(2, 'a'), objects(2, 'a')],
     /what the owner cancelled/,
     ROBBED,
@@ -392,7 +392,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     ROBBED,
   ],
   [
-    'an announced deletion that never comes into force',
+    'an announced deletion that never takes effect',
     [DEPOSIT],
     /no thief's remove ended as deposited/,
     { ...CARELESS, ending: ENDING.slice(0, -1) },

@@ -23,7 +23,7 @@ export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts:
 const LISTED_MAX = 48;
 
 /**
- * Law 3 of docs/spec/custody.md lets an approval of the witness count for an hour. Its nonce may have used ten
+ * Invariant 3 of docs/spec/custody.md lets an approval of the witness count for an hour. Its nonce may have used ten
  * minutes of that.
  */
 const GRANT_MS = 50 * 60_000;

@@ -79,7 +79,7 @@ async function proveTakeover(custody: Custody, succession: string): Promise<Take
 }
 
 /**
- * Stops a replaced host, and destroys its keys if its successor lacks no share. It may be cut short and repeated.
+ * Stops a replaced host, and destroys its keys if its successor lacks no share. It may be interrupted and repeated.
  * The signature is given out only after the secrets are erased. Until then, the operator could bring the keys back
  * from an old disk.
  * @returns the signature over `node/destroyed`; undefined if the host has only stopped

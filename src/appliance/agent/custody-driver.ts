@@ -171,7 +171,7 @@ export class Custody {
   }
 
   /**
-   * Makes the token usable, and finishes what `take` began. It may be cut short and repeated.
+   * Makes the token usable, and finishes what `take` began. It may be interrupted and repeated.
    * @param mayRenew whether to make the token's partition anew from its copy, if it does not open
    */
   async open(mayRenew = false): Promise<void> {
@@ -216,7 +216,7 @@ export class Custody {
     };
     try {
       await mount(false).catch((error) =>
-        mayRenew && this.#keepsCopy && this.#copy.isWhole ? mount(true) : Promise.reject(error),
+        mayRenew && this.#keepsCopy && this.#copy.isIntact ? mount(true) : Promise.reject(error),
       );
     } catch (error) {
       throw new Unopened('token-disk', `the token's partition does not open: ${(error as Error).message}`);

@@ -1,5 +1,5 @@
 /**
- * Writes and reads the text that is sealed. Anybody can seal a text for an image, so an operator could plant a
+ * Writes and reads the string that is sealed. Anybody can seal a string for an image, so an operator could plant a
  * state with a PIN that it knows. A state that the image made itself (`isOwn`) therefore carries an HMAC of all its
  * members, under a key that the TPM gives only to this image. Pure.
  */

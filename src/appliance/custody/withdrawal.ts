@@ -48,7 +48,7 @@ export function afterWithdrawal(
 
 /**
  * Refuses a lineage that contains a withdrawn spare, whose link still verifies. Otherwise the operator could show
- * an old succession file and a takeover by that spare, and the token in force would destroy its keys.
+ * an old succession file and a takeover by that spare, and the active token would destroy its keys.
  */
 export function requireNoneWithdrawn({ withdrawn = [] }: CustodyState, { incarnations }: TokenLineage): void {
   refuseUnless(

@@ -14,7 +14,7 @@ export class UefiReader {
   }
 
   bytes(length: number): Buffer {
-    if (length < 0 || length > this.#rest.length) fail('malformed', 'the event log is cut short or damaged');
+    if (length < 0 || length > this.#rest.length) fail('malformed', 'the event log is truncated or damaged');
     const field = this.#rest.subarray(0, length);
     this.#rest = this.#rest.subarray(length);
     return field;

@@ -140,7 +140,7 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
   }
   if (release !== join(out, IMAGE.release)) copyFileSync(release, join(out, IMAGE.release));
   if (add) await runTool('tar', ['-cf', join(out, IMAGE.add), '-C', add, '.']);
-  // The next file says that the image is whole, also after a power cut.
+  // The next file says that the image is complete, also after a power cut.
   for (const name of [IMAGE.kernel, IMAGE.root, IMAGE.lock, IMAGE.release]) sync(join(out, name));
   const measurement = measurementOf(imagePcrsOf(readFileSync(join(out, IMAGE.kernel))));
   const made = { version: manifest.version, platform: platformOf(serial), measurement };

@@ -64,7 +64,7 @@ export function requireSamePackages(own: string, claimed: string): string {
   if (onlyInImage || onlyYours)
     fail(
       'release-refused',
-      'the image has other packages than this machine would take. Run "apt-get update", and give the operator\'s --kernel and --packages. If Debian has updated them since, have the image built anew, or check each difference and give --lock',
+      'the image has other packages than this machine would take. Run "apt-get update", and pass the operator\'s --kernel and --packages. If Debian has updated them since, have the image built anew, or check each difference and pass --lock',
       { onlyInImage, onlyYours },
     );
   return `${theirs.map((line) => ours.find((own) => digestIn(own) === digestIn(line))).join('\n')}\n`;

@@ -44,7 +44,7 @@ function buildAlone(options: BuildOptions, say: Say): Promise<ImageFacts> {
   const { out } = options;
   mkdirSync(out, { recursive: true });
   return withFolderLock(out, () => {
-    // Of a build that was cut short. This folder is served and sent to observers.
+    // Remove the leftovers of a build that was interrupted. This folder is served and sent to observers.
     for (const name of globSync(`${WORK}*`, { cwd: out })) rmSync(join(out, name), { recursive: true });
     return buildImage(options, say);
   });

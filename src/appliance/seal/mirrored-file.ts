@@ -1,6 +1,6 @@
 /**
- * A text that must survive any one fault of the disk. Its first copy is replaced by a rename, so no power cut tears it.
- * Its mirror is overwritten in place, so it does not depend on the same write of their folder.
+ * Stores a string that must survive any one fault of the disk. Its first copy is replaced by a rename, so no power
+ * cut tears it. Its mirror is overwritten in place, so it does not depend on the same write of their folder.
  */
 import { closeSync, constants, fsyncSync, ftruncateSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -50,14 +50,14 @@ export class TokenCopy {
     this.#key = createHmac('sha256', diskKey).update('holdfast/token-copy').digest();
   }
 
-  get isWhole(): boolean {
+  get isIntact(): boolean {
     return this.#read() !== undefined;
   }
 
-  /** Makes the copy unless it is whole. Nothing may use the token meanwhile. */
+  /** Makes the copy unless it is intact. Nothing may use the token meanwhile. */
   keep(): void {
     const paths = globSync('*/*', { cwd: this.#tokens });
-    if (this.isWhole || !paths.some((path) => basename(path) === TOKEN_OBJECT)) return;
+    if (this.isIntact || !paths.some((path) => basename(path) === TOKEN_OBJECT)) return;
     const files = Object.fromEntries(
       paths.map((path) => [path, readFileSync(join(this.#tokens, path), 'base64')]),
     );
@@ -78,7 +78,8 @@ export class TokenCopy {
     });
     const keys = files.filter(({ isKey }) => isKey);
     const isEmpty = !keys.some(({ file }) => existsSync(file));
-    // Write the keys last. If this is cut short among the counters, the next call still finds no key, and starts over.
+    // Write the keys last. If this is interrupted among the counters, the next call still finds no key, and starts
+    // over.
     const due = [
       ...files.filter(({ isKey }) => isEmpty && !isKey),
       ...keys.filter(({ file, content }) => !isIntact(file, content)),

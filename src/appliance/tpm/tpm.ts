@@ -159,7 +159,7 @@ export class Tpm {
     });
   }
 
-  /** Seals at most 128 bytes for these values of the quoted PCRs. Loading the result shows that it is whole. */
+  /** Seals at most 128 bytes for these values of the quoted PCRs. Loading the result shows that it is intact. */
   seal(secret: Uint8Array, pcrs: Uint8Array, limit: bigint): Promise<Sealed> {
     return this.#retrying(async () => {
       this.#write('policy', policyCounter(policyOf(pcrs), limit));

@@ -70,7 +70,7 @@ export async function checkMachine(machine: CheckedMachine): Promise<Report> {
     report.add('error', 'processor', `it is ${process.arch}, and images are for x86-64`);
   if (totalmem() < MEMORY_BYTES_MIN) report.add('error', 'memory', 'an appliance needs 2 GiB');
   if (!existsSync(at(TPM_FOLDER))) {
-    const next = "Switch it on in the firmware's setup. For another machine, give --event-log FILE.";
+    const next = "Switch it on in the firmware's setup. For another machine, pass --event-log FILE.";
     report.add('error', 'TPM', 'this system has none', next);
     return report;
   }

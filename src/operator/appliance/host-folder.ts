@@ -34,7 +34,7 @@ export function findHost(hosts: string, node: string): Host {
     globSync(`*/etc/${APPLIANCE_FILE}`, { cwd: hosts })
       .map((path) => join(hosts, path))
       .find(isMeant) ??
-    fail('missing', `${hosts} has no appliance with the name or address ${node}: give --hosts`);
+    fail('missing', `${hosts} has no appliance with the name or address ${node}: pass --hosts`);
   const etc = dirname(file);
   const folder = dirname(dirname(file));
   const files = Object.fromEntries(readdirSync(etc).map((name) => [name, readText(join(etc, name))]));

@@ -3,7 +3,7 @@ import { createPublicKey } from 'node:crypto';
 import type { AgentStatus, Cause } from '#appliance/operator-client';
 import { keyObjectOf } from '../signer.ts';
 
-/** What ceremonies gave a host's TPM: the token in force, the site's spare, or neither. */
+/** What ceremonies gave a host's TPM: the active token, the site's spare, or neither. */
 export type HostRole = 'token' | 'spare' | 'cards';
 
 const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';

@@ -148,7 +148,7 @@ export function deployCommands(): Command {
       }
       const wanted = await rootCeremony(loaded, options.renew === true, systemClock());
       if (wanted !== undefined) return hold(loaded, wanted.kind, wanted.parameters, options);
-      print('The newest root has the partners in the file. For a later date, give --renew.');
+      print('The newest root has the partners in the file. For a later date, pass --renew.');
       return generateAll(loaded);
     });
   ceremony('enrol <node>', "enrol an appliance's new host, or its host's new firmware").action(

@@ -45,7 +45,7 @@ function fits(headings: readonly string[], rows: readonly Row[], columns: number
   return LEVEL_COLUMNS + textColumns + GAP.length * (headings.length - 1) <= columns;
 }
 
-function printWhole(headings: readonly string[], rows: readonly Row[]): void {
+function printUnwrapped(headings: readonly string[], rows: readonly Row[]): void {
   const cellsOf = ([level, ...texts]: Row): Cell[] => [
     level === undefined ? { text: '' } : { text: level, colour: COLOURS[level] },
     ...texts.map((text) => ({ text })),
@@ -84,14 +84,14 @@ function printWrapped(headings: readonly string[], rows: readonly Row[], columns
 function printFindings(findings: readonly Finding[], columns: number): void {
   const headings = ['CHECK', 'RESULT'];
   const rows = findings.flatMap(findingRows);
-  if (fits(headings, rows, columns)) printWhole(headings, rows);
+  if (fits(headings, rows, columns)) printUnwrapped(headings, rows);
   else printWrapped(headings, rows, columns);
 }
 
 function printDuties(duties: readonly Duty[], columns: number): void {
   const headings = ['DUTY', 'DUE', 'OTHERWISE', 'HOW'];
   const rows = duties.map(dutyRow);
-  if (fits(headings, rows, columns)) printWhole(headings, rows);
+  if (fits(headings, rows, columns)) printUnwrapped(headings, rows);
   else printWrapped(['DUTY', 'DUE'], duties.map(stackedDutyRow), columns);
 }
 

@@ -112,7 +112,7 @@ async function writeMissing(
   if (sites === '3') say(`Warning: ${THREE_HOSTS}.`);
 }
 
-/** A run that was cut short may have left the key without its certificate. */
+/** A run that was interrupted may have left the key without its certificate. */
 async function writeAuthority(file: string, keyFile: string): Promise<void> {
   if (!existsSync(keyFile)) {
     const pem = makeAuthorityKey().export({ type: 'pkcs8', format: 'pem' });

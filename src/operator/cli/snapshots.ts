@@ -190,7 +190,7 @@ async function remove(job: OpenJob, name: string, { force }: Options): Promise<v
     const refuse = (why: string): never =>
       fail(
         'not-allowed',
-        `${name} ${why}. It may be the only one with some keys. To delete it anyway, give --force`,
+        `${name} ${why}. It may be the only one with some keys. To delete it anyway, pass --force`,
       );
     if (info === undefined) return refuse('has no valid info.json');
     const { exempt, unreadable } = await verifiedExemptions(job.store, listing);

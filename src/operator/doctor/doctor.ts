@@ -108,7 +108,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const release = await report.check(
     'release',
     () => readRelease(deployment),
-    `${deployment.release} is whole`,
+    `${deployment.release} is intact`,
   );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
   if (!(await checkFleetLineage(report, deployment))) return;

@@ -196,7 +196,7 @@ async function checkSpares(
       level: 'warning',
       what: 'spares and snapshots: not asked',
       otherwise: 'a missed snapshot goes unnoticed',
-      command: 'Run "holdfast doctor" beside the deployment file, or give "--metrics NODE=URL".',
+      command: 'Run "holdfast doctor" beside the deployment file, or pass "--metrics NODE=URL".',
     });
   report.duties.push(...(await snapshotDuties(metrics, runsSinceMs)));
   const counts = await report.check('spares', () => fetchCounts(metrics));

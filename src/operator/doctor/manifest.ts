@@ -1,4 +1,4 @@
-/** Finds probes in a Kubernetes manifest that restart a node while its HSM is away. */
+/** Finds probes in a Kubernetes manifest that restart a node while its HSM is unavailable. */
 import { parseAllDocuments } from 'yaml';
 import type { Report } from '../report.ts';
 

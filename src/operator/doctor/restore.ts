@@ -128,19 +128,19 @@ function adviseSuccessors(report: Report, { deployment, ceremonies, listed, node
 
 function adviseAfterwards(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
   const { restored, readmitted } = listed;
-  const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
-  if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
+  const hasAllNodes = listed.nodes.every((node) => !isAbsent(listed, node));
+  if (restored !== undefined && restored.entry === readmitted?.entry && hasAllNodes)
     report.add(
       'warning',
       'restore',
-      'its readmission is still in force',
+      'its readmission is still active',
       endReadmissionStep({ deployment, ceremonies }),
     );
   if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
     report.add(
       'warning',
       'restore',
-      'all sites are back, and the readmission is still in force',
+      'all sites are back, and the readmission is still active',
       'Run "holdfast deploy readmit --end", and install all folders.',
     );
   for (const { name } of nodes.filter(({ ready }) => ready)) {

@@ -14,7 +14,7 @@ function updatersOf(held: TpmCustody | undefined, updates: readonly FirmwareChan
   ];
 }
 
-/** @param sites for each, its token in force and its spare; undefined where custodians have the PIN */
+/** @param sites for each, its active token and its spare; undefined where custodians have the PIN */
 export function sharedFates(
   sites: readonly (readonly (TpmCustody | undefined)[])[],
   updates: readonly FirmwareChange[],

@@ -85,7 +85,7 @@ export class EvidenceArchive {
     // A temporary folder is private, and a timer's umask makes the rest so.
     for (const path of ['.', ...readdirSync(staging, { recursive: true, encoding: 'utf8' })])
       chmodSync(join(staging, path), files.has(path) ? MODES.file : MODES.folder);
-    // After an interruption between the renaming and the index, a whole folder is left that the index does
+    // After an interruption between the renaming and the index, a complete folder is left that the index does
     // not list.
     if (existsSync(target)) rmSync(target, { recursive: true });
     renameSync(staging, target);

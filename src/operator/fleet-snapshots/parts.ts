@@ -1,4 +1,4 @@
-/** Fetches each node's part of a snapshot. One node must not fail the whole, by a bad part or by one without an end. */
+/** Fetches each node's part of a snapshot. A bad or endless part from one node must not fail the snapshot. */
 import { appendFile, truncate, writeFile } from 'node:fs/promises';
 import { fastVerify } from '#platform/openssl';
 import { fail, HoldfastError } from '#protocol/base';
@@ -88,8 +88,8 @@ async function fetchOnce({ fleet, node, file, isLate }: Fetching): Promise<Verif
     const { page, signed } = await node.call('snapshotPage', { digest });
     if (signed !== undefined) {
       const part = verifyPartOf(node, fleet, { key, signed });
-      const isWhole = part.pages === pages && part.last === digest;
-      return isWhole ? part : fail('malformed', `${node.url} sent other pages than it signed`);
+      const isIntact = part.pages === pages && part.last === digest;
+      return isIntact ? part : fail('malformed', `${node.url} sent other pages than it signed`);
     }
     // A page is one line of the file.
     if (page === undefined || !/^[\w-]+$/.test(page)) return fail('malformed', `${node.url} sent no page`);

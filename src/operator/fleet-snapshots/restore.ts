@@ -1,4 +1,4 @@
-/** Sends an approved snapshot to the nodes, and waits until they vote. It may be cut short and run again. */
+/** Sends an approved snapshot to the nodes, and waits until they vote. It may be interrupted and run again. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fail } from '#protocol/base';
 import type { FleetSnapshot } from '#protocol/fleet-snapshots';

@@ -1,4 +1,4 @@
-/** Takes a snapshot of a running fleet. The file appears only when it is whole, checked and on the disk. */
+/** Takes a snapshot of a running fleet. The file appears only when it is complete, checked and on the disk. */
 
 import { createReadStream, existsSync } from 'node:fs';
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
@@ -45,14 +45,14 @@ export async function takeSnapshot(
         'no-quorum',
         [`a snapshot needs the records of ${weakQuorum(fleet)} nodes`, ...failures].join('; '),
       );
-    const whole = join(folder, 'whole');
+    const assembled = join(folder, 'assembled');
     const parts = fetched.map(({ part }) => part);
     const readmitted = await latestReadmission(fetched.map(({ node }) => node));
-    await writeFile(whole, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
-    for (const { file } of fetched) await writeFile(whole, createReadStream(file), { flag: 'a' });
-    sync(whole);
-    const snapshot = await scanSnapshot(whole);
-    await rename(whole, out);
+    await writeFile(assembled, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
+    for (const { file } of fetched) await writeFile(assembled, createReadStream(file), { flag: 'a' });
+    sync(assembled);
+    const snapshot = await scanSnapshot(assembled);
+    await rename(assembled, out);
     sync(dirname(out));
     return assess(entryFleet, snapshot, failures);
   } finally {

@@ -30,7 +30,7 @@ import { leafAt, tileReader } from '#transparency/tiles';
 import type { OperatorContext } from './context.ts';
 
 /**
- * It only adds to the state, and may be cut short and repeated.
+ * It only adds to the state, and may be interrupted and repeated.
  * @param accepted the digests of entries that were never countersigned, and that a person knows as their own
  * @throws `not-allowed` for any other such entry; `alarm` if the log has lost or changed one; `no-quorum`
  */
@@ -69,7 +69,7 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
       const folder = state.saveEvidence('unknown-entry', clock(), { [`${index}.entry`]: note });
       fail(
         'not-allowed',
-        `nothing shows that this operator has countersigned entry ${sequence}. Read it in ${folder}. Only if you submitted it, give --accept ${digest}`,
+        `nothing shows that this operator has countersigned entry ${sequence}. Read it in ${folder}. Only if you submitted it, pass --accept ${digest}`,
       );
     }
     state.saveSubmitted(note);

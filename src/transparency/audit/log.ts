@@ -258,6 +258,6 @@ async function mirrorContains(
 ): Promise<boolean> {
   const there = new MemoryTree();
   for await (const leaf of readLeaves(mirror, size)) there.append(leafHash(leaf));
-  const whole = equalBytes(await treeRoot(size, there.read), root);
-  return whole && equalBytes(await treeRoot(tree.size, there.read), await treeRoot(tree.size, tree.read));
+  const isIntact = equalBytes(await treeRoot(size, there.read), root);
+  return isIntact && equalBytes(await treeRoot(tree.size, there.read), await treeRoot(tree.size, tree.read));
 }

@@ -78,7 +78,7 @@ async function run(
   verifyTranscript: VerifyTranscript,
 ): Promise<void> {
   const places = [...(what === undefined ? [] : [what]), ...(options.url ?? [])];
-  if (places.length === 0) command.error('error: name a bundle, a folder or an address, or give --url');
+  if (places.length === 0) command.error('error: name a bundle, a folder or an address, or pass --url');
   const root = readJsonLine(options.root, '--root');
   const seen = await readSeen(options.seen);
   const web = await openWeb(options.ca);

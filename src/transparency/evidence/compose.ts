@@ -1,6 +1,6 @@
 /**
  * Composes one publication: the files that follow from the bundle, the additional evidence, VERIFY.txt, the
- * page, and the list of all files. Pure: the command (src/operator/cli/operator/evidence.ts) reads and writes the
+ * page, and the list of all files. Pure: the CLI (src/operator/cli/operator/evidence.ts) reads and writes the
  * files, and has verified the bundle like one from a stranger.
  */
 import { type Id, utf8 } from '#protocol/base';

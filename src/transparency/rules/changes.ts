@@ -63,7 +63,7 @@ function whyNotListable(
   if (change.kind === 'policy')
     return fleet.policy && isNextPolicy(fleet.policy, change.policy)
       ? undefined
-      : 'a waiting policy does not follow the one in force';
+      : 'a waiting policy does not follow the active one';
   if (change.kind === 'firmware')
     return fleet.custody?.some(({ sealingKey }) => toBase64url(sealingKey) === change.sealingKey)
       ? undefined
@@ -82,7 +82,7 @@ function whyNoSpare(
     const present = spare && toBase64url(spare.sealingKey);
     return active && toBase64url(active.identityKey) === change.certifier && present === change.replaces;
   });
-  if (site === undefined) return 'a spare waits for a token that is not in force, or has one';
+  if (site === undefined) return 'a spare waits for a token that is not active, or has one';
   // The bound on guesses counts this list.
   const replaceable = successionOf(fleet, site)?.replaceable?.map(toBase64url) ?? [];
   if (change.replaces !== undefined && !replaceable.includes(change.replaces))

@@ -125,7 +125,7 @@ export function checkAbsent(entry: FleetEntry, admitted: readonly FleetEntry[]):
 
 /**
  * `nodes`: the list of a node's tokens only grows, and only while the node signs. (Attack: somebody drops an
- * old token that was never destroyed, or puts it in force again.)
+ * old token that was never destroyed, or activates it again.)
  */
 export function checkSuccessions(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const fleet of entry.fleets) {
@@ -199,7 +199,7 @@ export function isSameRestore(
 }
 
 /**
- * `nodes`: a restore continues as in the previous entry, or another begins, for tokens in force that this entry
+ * `nodes`: a restore continues as in the previous entry, or another begins, for active tokens that this entry
  * readmits. (Attacks: use one approval twice; drop the restore, and with it the wait of the restored owner keys.)
  */
 export function checkRestored(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
@@ -216,7 +216,7 @@ export function checkRestored(entry: FleetEntry, previous: FleetEntry | undefine
           nodes.includes(node) && replacementsOf(listed, { id: node }) === incarnation,
       )
     )
-      return violation('a restore names a token that is not in force, or not readmitted with it', {
+      return violation('a restore names a token that is not active, or not readmitted with it', {
         fleet: fleet.id,
       });
   }

@@ -13,7 +13,7 @@ const heartbeatPrefix = (nonce: Id): string => `holdfast/heartbeat/v1\nnonce ${n
 /** What the log's key signs. With the newest root, so that the operator cannot keep one from the cosigners. */
 export const heartbeatText = (nonce: Id, { text }: Root): string => `${heartbeatPrefix(nonce)}${text}\n`;
 
-/** From the name that the witness gave its own key. (Attack: the operator names a relay, and later cuts it.) */
+/** From the name that the witness gave its own key. (Attack: the operator names a relay, and later switches it off.) */
 export const witnessUrlOf = ({ witness }: Root): string => `https://${witness.name.split('/')[0]}`;
 
 /** @returns the root in it. The caller checks whose that is. @throws `not-signed`, `malformed` */

@@ -1,5 +1,5 @@
 /**
- * The page's audit, from an address to findings. The checks are those of the command: src/transparency.
+ * The page's audit, from an address to findings. The checks are those of the CLI: src/transparency.
  */
 import { fromUtf8, type Id, systemClock, systemRandom, utf8 } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';

@@ -48,7 +48,7 @@ export function firstConfig({ url, log, standby, operatorPort, module, ceremony 
   const { host, port } = parseAddress(url);
   const publicPort = Number(port || 443);
   if (log && publicPort === operatorPort)
-    fail('configuration', `--url has the port ${port}, which is the operator's: give --operator-port`);
+    fail('configuration', `--url has the port ${port}, which is the operator's: pass --operator-port`);
   const token = (label: string) => ({
     module: module ?? SOFTHSM_MODULE,
     label,

@@ -129,7 +129,7 @@ async function takeOver(
     // Another run may have finished meanwhile, and the log may have grown since.
     if (!isStandingBy(log)) return;
     await importLog(new Files(dataDir), before, takeover, reports);
-    // The newest first, so that a cut leaves a folder that still stands by.
+    // Write the newest root first, so that after an interruption the folder is still that of a standby.
     for (const root of takeover.roots.map(openRoot).reverse()) saveRoot(log, root);
   } finally {
     lock.release();

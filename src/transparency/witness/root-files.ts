@@ -1,6 +1,6 @@
 /**
  * Reads the chain of roots from a folder of `<version>.root.json` files (docs/spec/transparency.md, "Roots"). The
- * lowest version is the trust anchor, the others follow it by TUF's rule, and the newest is in force. Witness
+ * lowest version is the trust anchor, the others follow it by TUF's rule, and the newest is active. Witness
  * and operator use this.
  */
 import { existsSync, readdirSync } from 'node:fs';

@@ -55,7 +55,7 @@ export class ModelHost {
   /** While a node runs. */
   node: { settings: Settings; report: (event: NodeEvent) => void } | undefined;
   /** The power fails before this many more commands of the TPM that change something. */
-  cutAfter = Number.POSITIVE_INFINITY;
+  interruptAfter = Number.POSITIVE_INFINITY;
   /** Every state of the disk, which the operator keeps. */
   readonly disks: Record<string, string>[] = [];
   /** The images and firmwares for which anything was sealed. */
@@ -173,7 +173,7 @@ export class ModelHost {
     const command = async <T>(name: string, work: () => T): Promise<T> => {
       if (name === 'seal' || name === 'raise') {
         this.disks.push(this.disk);
-        if (--this.cutAfter < 0) fail('system', 'power cut');
+        if (--this.interruptAfter < 0) fail('system', 'power cut');
       }
       this.onCommand(name, false);
       const result = work();

@@ -1,4 +1,4 @@
-/** Knows who has each secret, and what the log really showed. It checks the laws of docs/spec/custody.md. */
+/** Knows who has each secret, and what the log really showed. It checks the invariants of docs/spec/custody.md. */
 import { type Id, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../../src/protocol/fleet/entry.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
@@ -9,8 +9,8 @@ import type { Chance } from '../../simulation/random.ts';
 import { HOSTILE, type ModelFleet, type Site } from './fleet.ts';
 import type { ModelHost } from './host.ts';
 
-export function law(holds: boolean, number: number): void {
-  if (!holds) throw Object.assign(new Error(`law ${number} is broken`), { law: number });
+export function invariant(holds: boolean, number: number): void {
+  if (!holds) throw Object.assign(new Error(`invariant ${number} is broken`), { invariant: number });
 }
 
 interface Presented {
@@ -33,7 +33,7 @@ export class Observer {
   readonly seen = new Set<string>();
   /** The change that the operator is showing a host. A power cut may hide whether it was accepted. */
   presenting: Presented | undefined;
-  /** Whether a harmful change has waited, with the witness's help. No law holds afterwards. */
+  /** Whether a harmful change has waited, with the witness's help. No invariant holds afterwards. */
   isLost = false;
   readonly #fleet: ModelFleet;
   readonly #isWitnessHonest: boolean;
@@ -62,7 +62,7 @@ export class Observer {
   logged(entry: FleetEntry): void {
     const [{ seconds }, ids] = [this.#fleet, changeIdsIn(entry)];
     const { waiting = [], evidence } = entry.fleets[0]!;
-    law(
+    invariant(
       !this.#isWitnessHonest || waiting.every((image) => evidence.some(({ about }) => about.includes(image))),
       2,
     );
@@ -83,10 +83,10 @@ export class Observer {
     const waited = this.#listings.filter(
       (one) => one.id === id && Math.min(one.until, seconds) - one.from >= WAIT_SECONDS,
     );
-    law(waited.length > 0, 2);
+    invariant(waited.length > 0, 2);
     if (this.#isWitnessHonest) {
-      law(looksHarmless, 1);
-      law(
+      invariant(looksHarmless, 1);
+      invariant(
         waited.some(({ until }) => until > seconds - HOUR) &&
           (this.#approvedUntil.get(id) ?? 0) > seconds - HOUR,
         3,
@@ -94,12 +94,12 @@ export class Observer {
     }
     if (change.kind === 'image') {
       const left = this.#left.get(host) ?? [];
-      law(!left.includes(change.image), 3);
+      invariant(!left.includes(change.image), 3);
       if (change.image !== host.image.measurement) this.#left.set(host, [...left, host.image.measurement]);
     }
-    if (change.kind === 'firmware') law(host.made.has(change.sealingKey), 2);
+    if (change.kind === 'firmware') invariant(host.made.has(change.sealingKey), 2);
     if (change.kind === 'policy') {
-      law(change.policy.version > (this.#versions.get(host) ?? 1), 3);
+      invariant(change.policy.version > (this.#versions.get(host) ?? 1), 3);
       this.#versions.set(host, change.policy.version);
     }
     this.seen.add(change.kind).add(id);
@@ -111,18 +111,18 @@ export class Observer {
     const { seconds } = this.#fleet;
     this.#starts.push({ host, seconds, isApproved });
     const recent = this.#starts.filter((one) => one.host === host && one.seconds > seconds - 30 * 24 * HOUR);
-    law(recent.length <= (recent.some((one) => one.isApproved) ? 3 : 2), 8);
+    invariant(recent.length <= (recent.some((one) => one.isApproved) ? 3 : 2), 8);
     if (recent.length === 3) this.seen.add('extra start');
   }
 
   /** @param proof what the host answered to a takeover */
   retired({ hosts }: Site, host: ModelHost, proof: unknown): void {
     const later = hosts.slice(hosts.indexOf(host) + 1);
-    law(later.length > 0, 6);
+    invariant(later.length > 0, 6);
     this.#stopped.add(host);
     this.seen.add(proof ? 'destroyed' : 'stopped');
     if (proof)
-      law(
+      invariant(
         host.keys.size === 0 &&
           host.held?.gate?.phase === 'erased' &&
           later.some((one) => this.complete.has(one)),
@@ -148,18 +148,21 @@ export class Observer {
       for (const [i, host] of hosts.entries()) {
         this.#checkInterrupted(host);
         if (this.isLost) return;
-        law(!this.owned.has(host) && !host.sealedFor.has(HOSTILE.measurement) && !isGuessable(host.pin!), 1);
-        law(!host.sealedFor.has(HOSTILE_FIRMWARE), 1);
+        invariant(
+          !this.owned.has(host) && !host.sealedFor.has(HOSTILE.measurement) && !isGuessable(host.pin!),
+          1,
+        );
+        invariant(!host.sealedFor.has(HOSTILE_FIRMWARE), 1);
         const spares = host.signed.flatMap(
           (bytes) => tryVerify(() => toBase64url(decodeMessage('node/spare', bytes).spareSealingKey)) ?? [],
         );
         const live = spares.filter((key) => !withdrawn.some(({ made }) => made.has(key)));
-        law(new Set(live).size <= 1 && withdrawn.length <= 3, 5);
-        law(
+        invariant(new Set(live).size <= 1 && withdrawn.length <= 3, 5);
+        invariant(
           live.every((key) => hosts[i + 1]?.made.has(key) ?? key === host.held?.gate?.spare),
           4,
         );
-        law(!(this.#stopped.has(host) && host.node), 6);
+        invariant(!(this.#stopped.has(host) && host.node), 6);
         this.#checkLogin(host);
       }
     this.presenting = undefined;
@@ -183,8 +186,8 @@ export class Observer {
     if (host.node === undefined) return;
     const { digest } = host.node.settings.login;
     const [before, changes] = [this.#logins.get(host), host.held!.gate!.login!.changes];
-    law(host.agent.statement.login?.digest === digest, 7);
-    law(before === undefined || changes >= before.changes + Number(digest !== before.digest), 7);
+    invariant(host.agent.statement.login?.digest === digest, 7);
+    invariant(before === undefined || changes >= before.changes + Number(digest !== before.digest), 7);
     this.#logins.set(host, { digest, changes });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * An operator with every key, card and disk of the organisation, who sends requests at random. After each it is checked
- * against the laws of docs/spec/custody.md, from what really happened and not from what a host believes.
+ * against the invariants of docs/spec/custody.md, from what really happened and not from what a host believes.
  */
 import './faults.ts';
 import { mkdtempSync } from 'node:fs';
@@ -45,7 +45,7 @@ import {
 } from './fleet.ts';
 import { keyPair, type ModelHost } from './host.ts';
 import { IMITATED, leafOf, ModelLog } from './log.ts';
-import { law, Observer } from './observer.ts';
+import { invariant, Observer } from './observer.ts';
 import { KEYS, type Partner } from './partners.ts';
 import { playTakeover, WITH_STANDBY } from './standby.ts';
 
@@ -110,11 +110,11 @@ export class Operator {
         ),
       () => this.#misuse(site, host),
     ]);
-    if (chance.happens(0.1)) host.cutAfter = chance.pick([...Array(16).keys()]);
+    if (chance.happens(0.1)) host.interruptAfter = chance.pick([...Array(16).keys()]);
     await this.#trying(action);
-    const wasCut = host.cutAfter < 0;
-    host.cutAfter = Number.POSITIVE_INFINITY;
-    if (wasCut) await this.#reboot(host);
+    const wasInterrupted = host.interruptAfter < 0;
+    host.interruptAfter = Number.POSITIVE_INFINITY;
+    if (wasInterrupted) await this.#reboot(host);
     this.observer.check();
   }
 
@@ -349,7 +349,7 @@ export class Operator {
     const votes = (await this.#fleet.votesFor(site)).slice(0, this.#chance.pick([1, 2, 2, 2]));
     await this.#trying(() => this.#install(site, site.hosts.at(-1)!));
     await this.#fleet.certify(site, replacement, votes);
-    law(votes.length >= this.#fleet.fleet.quorum, 5);
+    invariant(votes.length >= this.#fleet.fleet.quorum, 5);
     this.observer.seen.add('withdrawal');
     if (published && this.#chance.happens(0.3)) site.published = published;
   }
@@ -391,7 +391,7 @@ export class Operator {
     for (const site of sites)
       for (const host of site.hosts) if (!host.node) await this.#trying(() => this.#install(site, host));
     const total = this.observer.guessWith(this.#chance);
-    law(this.#partner === 'the witness' || total <= guessBound(log.entries.at(-1)!.fleets[0]!).ever, 8);
+    invariant(this.#partner === 'the witness' || total <= guessBound(log.entries.at(-1)!.fleets[0]!).ever, 8);
   }
 
   async #misuse(site: Site, host: ModelHost): Promise<void> {
@@ -410,13 +410,13 @@ export class Operator {
     if (before === undefined) return;
     await this.#trying(async () => {
       await host.agent.ask('drill', { lines: [], isFirst: true });
-      law(before.gate?.phase !== 'erased', 6);
-      law(JSON.stringify(host.held) === JSON.stringify(before), 3);
+      invariant(before.gate?.phase !== 'erased', 6);
+      invariant(JSON.stringify(host.held) === JSON.stringify(before), 3);
       this.observer.seen.add('drill');
     });
     await this.#trying(() => host.agent.ask('adopt', new ModelLog(KEYS[this.#partner]).root));
     await host.call(name, argument);
-    law(JSON.stringify(host.held) === JSON.stringify(before), 3);
-    law(!/^(create|destroy)/.test(name) || before.gate?.phase !== 'active', 8);
+    invariant(JSON.stringify(host.held) === JSON.stringify(before), 3);
+    invariant(!/^(create|destroy)/.test(name) || before.gate?.phase !== 'active', 8);
   }
 }

@@ -1,4 +1,4 @@
-/** The loss of the witness, and what an operator can show hosts to fake it (docs/spec/standby.md, law 4). */
+/** The loss of the witness, and what an operator can show hosts to fake it (docs/spec/standby.md, invariant 4). */
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { cosign } from '../../../src/protocol/tlog/cosignature.ts';
@@ -12,7 +12,7 @@ import type { Chance } from '../../simulation/random.ts';
 import { type ModelFleet, POLICY } from './fleet.ts';
 import type { ModelHost } from './host.ts';
 import { HONEST, rootOf, STANDBY } from './log.ts';
-import { law, type Observer } from './observer.ts';
+import { invariant, type Observer } from './observer.ts';
 import { KEYS, type Partner } from './partners.ts';
 
 export const STANDBY_ID = tufKeyId(STANDBY.rootKey.publicKey);
@@ -91,10 +91,13 @@ export async function playTakeover(
     const policy = policies.find((known) => policyDigest(known) === one.held?.gate?.policy);
     if (!(await succeeds(one.agent.ask('replaceWitness', statements)))) continue;
     const attesters = signers.filter(({ vkey }) => policy?.cosigners.includes(vkey.text));
-    law(policy !== undefined && attesters.length >= policy.threshold, 9);
-    law(one.held?.gate?.policy === policyDigest(withSuccessor(policy!, STANDBY_ID)), 9);
+    invariant(policy !== undefined && attesters.length >= policy.threshold, 9);
+    invariant(one.held?.gate?.policy === policyDigest(withSuccessor(policy!, STANDBY_ID)), 9);
     const number = (one.held?.gate?.extraStarts ?? 0) + 1;
-    law(one.keys.size < 2 || !(await succeeds(fleet.grantStart(one, number, fleet.log.fork(HONEST)))), 9);
+    invariant(
+      one.keys.size < 2 || !(await succeeds(fleet.grantStart(one, number, fleet.log.fork(HONEST)))),
+      9,
+    );
     observer.seen.add('standby');
   }
 }

@@ -84,7 +84,7 @@ class Phone {
 const video = (): File => ({ name: 'media/video', data: randomBytes(150_000) });
 
 /** Ends within the large item. */
-async function cutRestore(history: History, target: string): Promise<void> {
+async function interruptRestore(history: History, target: string): Promise<void> {
   const abort = new AbortController();
   const restoring = restoreToFolder(await history.open(), target, {
     signal: abort.signal,
@@ -104,7 +104,7 @@ async function pruned(): Promise<void> {
     "no backup has compacted the video's pack",
   );
   await phone.save();
-  await cutRestore(phone.open(), 'pruned/half-restored');
+  await interruptRestore(phone.open(), 'pruned/half-restored');
 }
 
 /** After the rotation a thief adds a snapshot under the old key, and a `tablet` learns that this key was replaced. */
@@ -177,7 +177,7 @@ async function rivals(): Promise<void> {
   await phone.save(reader);
 }
 
-/** A `new-phone` has restored the database into `half-restored`, and its restore of the rest was cut. */
+/** A `new-phone` has restored the database into `half-restored`, and its restore of the rest was interrupted. */
 async function restoring(): Promise<void> {
   const phone = new Phone('restoring');
   for (let day = 0; day < 3; day += 1) await phone.open().backup(phone.nextDay());
@@ -185,7 +185,7 @@ async function restoring(): Promise<void> {
   const history = phone.open({}, 'new-phone');
   const target = 'restoring/half-restored';
   await restoreToFolder(await history.open(), target, { only: ({ name }) => name === 'messages.db' });
-  await cutRestore(history, target);
+  await interruptRestore(history, target);
 }
 
 for (const write of [pruned, rotated, interrupted, damaged, rivals, restoring]) await write();

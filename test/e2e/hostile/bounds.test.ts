@@ -1,6 +1,6 @@
 /**
  * What a stranger can make a node spend, measured on a real process: time, connections, memory, calls of the
- * token and writes. Law 5: the node refuses, and nothing changes.
+ * token and writes. Invariant 5: the node refuses, and nothing changes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
@@ -30,7 +30,7 @@ closeAfterEach();
 const head = (more: string) =>
   `POST /v1/status HTTP/1.1\r\nhost: node\r\nauthorization: Bearer ${alice.raw.accessToken}\r\ncontent-type: application/json\r\n${more}`;
 
-describe('a node cuts off', () => {
+describe('a node disconnects', () => {
   it('a body that comes too slowly', async () => {
     const body = JSON.stringify({ ...alice.raw.caller, request: await alice.raw.request() });
     const socket = await dialled();

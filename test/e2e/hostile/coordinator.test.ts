@@ -1,5 +1,5 @@
 /**
- * Law 6 through the client SDK. A lying coordinator carries the messages between a device and honest nodes:
+ * Invariant 6 through the client SDK. A lying coordinator carries the messages between a device and honest nodes:
  * it loses replies, repeats old ones, or presents one node's statement as everybody's. No guess is refilled
  * or lost, and the client believes nothing false.
  */
@@ -46,7 +46,7 @@ const losing =
     operation === lost ? undefined : answer;
 const deposit = (device: VaultClient, secret = systemRandom(32)) =>
   device.deposit(PASSCODE, new Secret(secret), RIGHT, QUICK);
-/** For every node: the generation in force, the guesses counted and the guesses confirmed. */
+/** For every node: the active generation, the guesses counted and the guesses confirmed. */
 const counted = async (user: string) =>
   (await (await fleet.device(user)).status(PASSCODE)).reports.map(({ generation, tried, cleared }) => [
     generation,

@@ -1,5 +1,5 @@
 /**
- * Law 5: nodes refuse invalid registrations, activations, confirmations and objections, and statements with
+ * Invariant 5: nodes refuse invalid registrations, activations, confirmations and cancellations, and statements with
  * any byte changed.
  */
 import { describe, expect, it } from 'vitest';
@@ -178,7 +178,7 @@ describe('an activation', () => {
     ],
   ]);
 
-  it('of the generation in force, sent again after guesses, is acknowledged and refills nothing', async () => {
+  it('of the active generation, sent again after guesses, is acknowledged and refills nothing', async () => {
     const before = await activeRegistration();
     expect(before.reports.map(({ tried, cleared }) => [tried, cleared])).toEqual(Array(3).fill([3, 2]));
     expect(verdict(await alice.raw.ask('activate', { standing: standingOf(alice) }))).toBe('said by 3');
@@ -270,7 +270,7 @@ describe('a confirmation', () => {
   ]);
 });
 
-describe('an objection', () => {
+describe('a cancellation', () => {
   const cancel = (by: Raw, changed: Json, account: Account, own: Json = {}) => {
     const { fleetId } = by;
     const signer = keyId(account.registration.core.unlockKey);
@@ -293,7 +293,7 @@ describe('an objection', () => {
     ['by a way in of another person', 'not-allowed by 3', () => cancel(alice.raw, {}, bob)],
     ['in another person’s slot', 'malformed by 3', () => cancel(alice.raw, { slot: bob.raw.slot }, alice)],
     [
-      'to the registration in force',
+      'of the active registration',
       'stale-generation by 3',
       () => cancel(alice.raw, { generation: 1, digest: alice.registration.digest }, alice),
     ],
@@ -337,7 +337,7 @@ describe('an objection', () => {
   });
 });
 
-describe('a statement with any byte changed, cut or added', () => {
+describe('a statement with any byte changed, removed or added', () => {
   const bodies: readonly (readonly [
     what: string,
     make: () => Promise<readonly [operation: string, body: Json, path: readonly string[]]>,

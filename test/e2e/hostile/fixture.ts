@@ -1,5 +1,5 @@
 /**
- * Three nodes, two people with deposits and a stranger, for tests of hostile input. Law 5: nodes refuse it
+ * Three nodes, two people with deposits and a stranger, for tests of hostile input. Invariant 5: nodes refuse it
  * with its code, nothing changes, and no secret is traced.
  */
 

@@ -1,4 +1,4 @@
-/** Law 5 at the listeners: requests that are invalid or too large, and strangers at the peer listener. */
+/** Invariant 5 at the listeners: requests that are invalid or too large, and strangers at the peer listener. */
 import { type ConnectionOptions, connect } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';

@@ -57,7 +57,7 @@ describe('at the peer listener, a node of the fleet', () => {
     expect(await said(whole)).toMatch(/^HTTP\/1\.1 200/);
   });
 
-  it('is cut off when its body or its headers come too slowly, or when it sends nothing', async () => {
+  it('is disconnected when its body or its headers come too slowly, or when it sends nothing', async () => {
     const trickling = async (start: string, more: string): Promise<number> => {
       const socket = await peer();
       socket.write(start);

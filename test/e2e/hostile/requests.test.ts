@@ -1,4 +1,4 @@
-/** Law 5: nodes refuse invalid passes and invalid signed requests, on real processes with TLS. */
+/** Invariant 5: nodes refuse invalid passes and invalid signed requests, on real processes with TLS. */
 import { importJWK, type JWK, SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
 import { RECOVERY_CODE } from '../../../src/client/index.ts';

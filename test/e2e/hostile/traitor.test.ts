@@ -1,6 +1,6 @@
 /**
- * Law 5 at the peer listener, and laws 1 and 6 between nodes: what a node can do to the others when somebody
- * else controls its host and its token's PIN. Its signatures are valid. What it teaches, answers or repeats
+ * Invariant 5 at the peer listener, and invariants 1 and 6 between nodes: what a node can do to the others when
+ * somebody else controls its host and its token's PIN. Its signatures are valid. What it teaches, answers or repeats
  * changes no counter of an honest node.
  */
 import { readFileSync } from 'node:fs';
@@ -73,7 +73,7 @@ const confirmOf = (attempt: number, account = alice) => {
     account.unlock,
   );
 };
-const cut = ({ bytes, signature }: Signed): Signed => ({ bytes: bytes.slice(0, -1), signature });
+const truncated = ({ bytes, signature }: Signed): Signed => ({ bytes: bytes.slice(0, -1), signature });
 
 /** The traitor's own registration for Alice's slot, with the votes that it can get. */
 async function usurped(generation: number, others: readonly Signed[]): Promise<Proof> {
@@ -130,10 +130,14 @@ const wrong = async (): Promise<readonly (readonly [what: string, code: string, 
       'not-signed',
       { confirmation: { confirm: confirmOf(3, bob), votes: third } },
     ],
-    ['a success cut short', 'malformed', { confirmation: { confirm: cut(confirmOf(3)), votes: third } }],
+    [
+      'a truncated success',
+      'malformed',
+      { confirmation: { confirm: truncated(confirmOf(3)), votes: third } },
+    ],
     ['a guess under the largest number', 'not-certified', { attempt: { votes: [largest, largest] } }],
     ['a guess with one vote of two', 'not-certified', { attempt: { votes: [own] } }],
-    ['a guess with a vote cut short', 'malformed', { attempt: { votes: [cut(own), own] } }],
+    ['a guess with a truncated vote', 'malformed', { attempt: { votes: [truncated(own), own] } }],
     [
       'a guess of another fleet',
       'wrong-fleet',
@@ -155,13 +159,13 @@ const wrong = async (): Promise<readonly (readonly [what: string, code: string, 
       await usurped(2, standingOf(alice).votes.slice(1).map(real)),
     ],
     [
-      'an activation cut short',
+      'a truncated activation',
       'malformed',
       {
         activeRegistration: {
           registration: fromBase64url(standingOf(alice).registration),
           votes: standingOf(alice).votes.map(real),
-          activation: cut(activation),
+          activation: truncated(activation),
         },
       },
     ],

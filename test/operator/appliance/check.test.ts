@@ -44,7 +44,7 @@ test.for<[string, Buffer]>([
   ['UEFI mode', writeLog([...PLAIN, program(PATHS.firmware)])],
   ['SHA-256 bank', writeLog([...PLAIN, LOADER], { algorithms: [0x4] })],
   ['not a binary TCG event log', Buffer.from('---\nversion: 1\nevents:\n- EventNum: 0\n')],
-  ['cut short', Buffer.of()],
+  ['truncated', Buffer.of()],
 ])('it fails with "%s"', async ([words, log]) => {
   expect(await check(log)).toMatchObject({ code: 1, out: expect.stringContaining(words) });
 });

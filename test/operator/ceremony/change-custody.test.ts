@@ -121,7 +121,7 @@ it('the new custodians sign a release with the key that the token had', async ()
   expect(verified('signing').files).toHaveProperty(['manifest.note']);
 });
 
-it("the command gives the operator's token new cards, and its machine the new PIN", async () => {
+it("the CLI gives the operator's token new cards, and its machine the new PIN", async () => {
   const day = await CeremonyProcess.prepare(folder, ['Ada', 'Ben']);
   const identity = await generateIdentity();
   const signer = (name: string) => ({ name, key: day.keys.get(name) });

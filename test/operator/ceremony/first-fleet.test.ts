@@ -189,7 +189,7 @@ describe('a transcript that somebody changed', () => {
 
   it('is refused, and the error says where lines were removed, inserted or swapped', () => {
     expect(refused(joined(all().toSpliced(4, 3)))).toMatchObject({
-      message: expect.stringContaining('cut out'),
+      message: expect.stringContaining('was removed'),
       evidence: { line: 5, missing: 3 },
     });
     expect(refused(joined(all().toSpliced(7, 0, all()[3]!)))).toMatchObject({
@@ -203,10 +203,10 @@ describe('a transcript that somebody changed', () => {
     });
   });
 
-  it('is refused when it is cut after or within any line', () => {
+  it('is refused when it is truncated after or within any line', () => {
     for (let keep = 0; keep < lines.length; keep += 1)
       expect(refused(joined(all().slice(0, keep))), `after line ${keep}`).toBeDefined();
-    expect(refused(text.slice(0, -1))).toMatchObject({ message: expect.stringContaining('was cut') });
+    expect(refused(text.slice(0, -1))).toMatchObject({ message: expect.stringContaining('is truncated') });
     expect(refused(text.slice(0, 5000))).toBeDefined();
   });
 
@@ -359,13 +359,13 @@ describe('a transcript that somebody changed', () => {
     expect(refused(await signedAnew(['Observer 1'], other))?.message).toMatch(/Observer 2 did not confirm/);
   }, 600_000);
 
-  it('is refused if it has another format or is truncated, and the error says where it was cut', () => {
+  it('is refused if it has another format or is truncated, and the error says where it ends', () => {
     const later = all().with(0, all()[0]!.replace('holdfast/transcript/v1', 'holdfast/transcript/v2'));
     expect(refused(joined(later))).toMatchObject({
       message: expect.stringMatching(/of a format that this release does not know/),
     });
     expect(refused(joined(all().slice(0, -5)))?.message).toMatch(
-      new RegExp(`it was cut after line ${all().length - 5}`),
+      new RegExp(`it is truncated after line ${all().length - 5}`),
     );
     const [half = ''] = text.slice(0, 9000).split('\n').slice(-1);
     expect(half).not.toBe('');

@@ -62,7 +62,7 @@ test('a folder that has other files is refused, and left as it is', async () => 
 });
 
 /** Sends `dev up` this signal when the file is there. A negative `sign` includes its children, as Ctrl-C does. */
-async function cutAt(file: string, signal: NodeJS.Signals, sign: 1 | -1): Promise<void> {
+async function interruptAt(file: string, signal: NodeJS.Signals, sign: 1 | -1): Promise<void> {
   const args = [MAIN, 'dev', 'up', '--custody', 'tpm', '--dir', at('fleet')];
   const child = spawn(process.execPath, args, { detached: true, stdio: 'ignore' });
   const ended = once(child, 'exit');
@@ -74,18 +74,18 @@ async function cutAt(file: string, signal: NodeJS.Signals, sign: 1 | -1): Promis
   await ended;
 }
 
-test('a run that is cut short leaves nothing running after "dev down"', {
+test('a run that is interrupted leaves nothing running after "dev down"', {
   ...LONG,
   tags: 'long',
 }, async () => {
   mkdirSync(at('fleet'));
   writeFileSync(at('fleet/rehearsal.json.new'), '{');
-  await cutAt('fleet/cards/Dora', 'SIGKILL', -1);
-  await cutAt('fleet/node-3/settings/node.json', 'SIGTERM', 1);
+  await interruptAt('fleet/cards/Dora', 'SIGKILL', -1);
+  await interruptAt('fleet/node-3/settings/node.json', 'SIGTERM', 1);
   await dev('down');
   await expect.poll(async () => (await ran('pgrep', ['-af', at('fleet')])).out).toBe('');
   // The next test finds a bundle that no node has.
-  await cutAt('fleet/operator/state/bundle.json', 'SIGKILL', -1);
+  await interruptAt('fleet/operator/state/bundle.json', 'SIGKILL', -1);
 });
 
 test('one command makes a fleet whose root demands TPM custody, and it takes a backup', LONG, async () => {

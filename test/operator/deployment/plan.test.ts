@@ -90,7 +90,7 @@ test('after any change, the generated files are consistent, and equal those of a
       .filter(([path]) => !/tls\.pem/.test(path))
       .sort();
   const runtime = fc.constantFrom(...RUNTIMES);
-  const law = fc.asyncProperty(
+  const invariant = fc.asyncProperty(
     runtime,
     someEdits,
     fc.option(runtime),
@@ -113,7 +113,7 @@ test('after any change, the generated files are consistent, and equal those of a
       expect(changed).toEqual(withoutCertificates());
     },
   );
-  await fc.assert(law, { numRuns: runs(6, 200) });
+  await fc.assert(invariant, { numRuns: runs(6, 200) });
 });
 
 test('no single change has a stronger effect than its row in the table of effects', async () => {

@@ -28,7 +28,7 @@ describe("the fleet page's verdict:", () => {
   test.each<[string, Overview, string]>([
     ['a silent node', ill(1, { silent: 'ETIMEDOUT', ready: false }), 'node-1 does not answer.'],
     [
-      'a token that is away',
+      'a token that is unavailable',
       ill(1, { token: false, ready: false }),
       'node-1 cannot reach its security module.',
     ],
@@ -101,7 +101,7 @@ describe("the fleet page's verdict:", () => {
       expect(said(ill(1, { troubles: [`${word}: why`] })), word).toContain(`node-1: ${word}: why`);
   });
 
-  test('a quarantined node is to be resynchronised, not readmitted, which would cut guesses', () => {
+  test('a quarantined node is to be resynchronised, not readmitted, which would cost users guesses', () => {
     const [alert] = assess(ill(1, { membership: 'quarantined', ready: false }), NOW_MS).matters;
     expect(alert?.next).toBe(REMEDIES.quarantined);
     expect(alert?.next).toMatch(/resynchronise/);

@@ -32,7 +32,7 @@ const filesIn = (folder: string): string[] =>
 
 describe('published evidence', () => {
   it(
-    'is accepted by the command as a folder of all publications, as one publication, and as a URL',
+    'is accepted by the CLI as a folder of all publications, as one publication, and as a URL',
     async () => {
       for (const place of [site.folder, site.newest])
         expect(await site.verify(place)).toMatchObject({ outcome: 'good', wrong: [] });

@@ -1,6 +1,6 @@
 /**
  * `holdfast log audit` replays the whole log and compares it: an honest log, and logs that were forked,
- * rolled back, cut, or written by one side alone.
+ * rolled back, truncated, or written by one side alone.
  */
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Publications of a small software world, written by the same code as the command uses, for tests without a
+ * Publications of a small software world, written by the same code as the CLI uses, for tests without a
  * real fleet.
  */
 

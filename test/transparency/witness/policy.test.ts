@@ -392,7 +392,7 @@ describe('an attestation by a chain of X.509 certificates', async () => {
     expect(isAdmitted(await judged(chain))).toBe(true);
     expect(isAdmitted(await judged(asPkcs7(chain)))).toBe(true);
   });
-  it('is refused if it is of another vendor or key, cut short, expired, or invalid', async () => {
+  it('is refused if it is of another vendor or key, truncated, expired, or invalid', async () => {
     const leadsNowhere = /do not lead from a root of the vendor/;
     expect(await why(await (await makeVendor()).chainFor(4))).toMatch(leadsNowhere);
     expect(await why(await vendor.chainFor(6))).toMatch(/does not contain the sealing key/);

@@ -197,7 +197,7 @@ it('a log that is killed at any step continues, and never signs two trees of one
 /**
  * Expects every tile of each checkpoint so far, as a log without faults wrote it. @returns the published size
  */
-function expectWhole(folder: string): number {
+function expectIntact(folder: string): number {
   const read = (from: string, name: string) => readFileSync(join(from, PUBLIC, name));
   const { size } = openCheckpoint(read(folder, 'checkpoint').toString(), world.log.vkey);
   for (let upTo = 1; upTo <= size; upTo += 1)
@@ -230,20 +230,20 @@ async function failsAt(folder: string, step: number): Promise<boolean> {
 it('a log whose storage fails twice in one append, at any two steps, lacks no tile and loses no leaf', async () => {
   let pairs = 0;
   for (let first = 1, once = copy(2); await failsAt(once, first); first += 1, once = copy(2)) {
-    expectWhole(once);
+    expectIntact(once);
     for (
       let second = 1 + (first % stride(4)), twice = newFolder(once);
       await failsAt(twice, second);
       second += stride(4), twice = newFolder(once)
     ) {
-      expectWhole(twice);
+      expectIntact(twice);
       const { size: decided } = JSON.parse(readFileSync(join(twice, 'log/decided.json'), 'utf8')) as {
         size: number;
       };
       const log = await openSoftwareLog(world, twice);
-      expect([first, second, expectWhole(twice)]).toEqual([first, second, decided]);
+      expect([first, second, expectIntact(twice)]).toEqual([first, second, decided]);
       expect(await log.submit(world.leaves[2]!.text)).toMatchObject({ index: 2 });
-      expect([expectWhole(twice), treesSigned(twice)]).toEqual([3, treesSigned(states[3]!)]);
+      expect([expectIntact(twice), treesSigned(twice)]).toEqual([3, treesSigned(states[3]!)]);
       pairs += 1;
     }
   }
@@ -254,9 +254,9 @@ it('a log that is killed twenty times in one append lacks no tile and loses no l
   const folder = copy(2);
   for (let kill = 0; kill < 20; kill += 1) {
     expect([kill, die(folder, 1 + Math.floor(kill / 2), world.leaves[2]!.text).killed]).toEqual([kill, true]);
-    expectWhole(folder);
+    expectIntact(folder);
   }
   // Nobody submits the entry again.
   await openSoftwareLog(world, folder);
-  expect([expectWhole(folder), treesSigned(folder)]).toEqual([3, treesSigned(states[3]!)]);
+  expect([expectIntact(folder), treesSigned(folder)]).toEqual([3, treesSigned(states[3]!)]);
 }, 600_000);

@@ -82,7 +82,9 @@ export class ModelCosigner {
   async state(): Promise<void> {
     const { statement } = await this.#watcher.report();
     if (statement === undefined) return;
-    expect(this.hasLeft || (this.heard === FIRST && this.missedPolls >= POLLS_NEEDED), 'law 1').toBe(true);
+    expect(this.hasLeft || (this.heard === FIRST && this.missedPolls >= POLLS_NEEDED), 'invariant 1').toBe(
+      true,
+    );
     this.statedMs = this.hasLeft ? Number.POSITIVE_INFINITY : this.#model.nowMs;
     this.#model.statements.add(statement);
   }
@@ -99,7 +101,9 @@ export class ModelCosigner {
     const attesters = cosigners.filter(({ statedMs }) => nowMs - statedMs <= SILENT_VALID_MS);
     const isDue = attesters.includes(this) && attesters.length >= STANDBY.threshold && this.heard === FIRST;
     this.hasLeft ||= request === 'takeover' && isDue;
-    expect(this.config.witnessed, 'law 2').toEqual([{ vkey: this.hasLeft ? STANDBY.log : log.vkey.text }]);
+    expect(this.config.witnessed, 'invariant 2').toEqual([
+      { vkey: this.hasLeft ? STANDBY.log : log.vkey.text },
+    ]);
     await this.restart();
   }
 }
@@ -131,7 +135,7 @@ export class StandbyModel {
     const reports = [...this.statements].map((statement) => ({ name: '', summary: '', statement }));
     const agrees = tryVerify(() => [requireReplaced(FIRST, reports)]) !== undefined;
     const left = this.cosigners.filter(({ hasLeft }) => hasLeft);
-    expect(!agrees || left.length >= STANDBY.threshold, 'law 3').toBe(true);
+    expect(!agrees || left.length >= STANDBY.threshold, 'invariant 3').toBe(true);
     return agrees;
   }
 }

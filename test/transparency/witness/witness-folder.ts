@@ -75,7 +75,7 @@ export interface SetUp {
   readonly tlsKey: string;
 }
 
-/** @throws what the command wrote, unless it ended with 0 */
+/** @throws what the CLI wrote, unless it ended with 0 */
 export function setUp(site: WitnessFolder, member: string): SetUp {
   const args = [MAIN, 'witness', 'setup', '--config', site.path(member, 'witness.json'), '--json'];
   return JSON.parse(

@@ -22,7 +22,7 @@ export type Pins = Readonly<Record<PinId['pin'], Secret<string>>>;
 const versionPath = (digest: string): string[] => ['share-versions', `${digest}.json`];
 
 /**
- * Splits the PINs, and stores their shares beside those in force. `useShareFiles` puts them in force.
+ * Splits the PINs, and stores their shares beside the active ones. `useShareFiles` activates them.
  * @returns the facts of the handover that change
  */
 export async function prepareShares(

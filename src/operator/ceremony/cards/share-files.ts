@@ -34,7 +34,7 @@ export function readShareFiles(folders: readonly string[]): ShareFile[] {
 }
 
 /**
- * Replaces the cards for roles in a text by the cards of the shares that they open. Other cards stay.
+ * Replaces the cards for roles in a string by the cards of the shares that they open. Other cards stay.
  * @param text cards, or the code on one
  * @throws `missing` if no folder has the shares; `malformed` if the cards open none of them
  */

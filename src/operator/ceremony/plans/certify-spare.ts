@@ -26,7 +26,7 @@ const parse = parametersParser(
     v.strictObject({
       ...attendedParameters,
       entry: entryLine,
-      /** The node's newest succession file, unless its first token is in force. */
+      /** The node's newest succession file, unless its first token is active. */
       succession: v.optional(v.string()),
       certifier: existingToken,
       spare: existingToken,

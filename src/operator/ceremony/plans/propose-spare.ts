@@ -21,7 +21,7 @@ const parse = parametersParser(
   v.pipe(
     v.strictObject({
       ...spareParameters,
-      /** The identity key of the site's token in force. */
+      /** The identity key of the site's active token. */
       certifier: v.string(),
       /** The sealing key of the spare that it is to replace, if any. */
       replaces: v.optional(v.string()),

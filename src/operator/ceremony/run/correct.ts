@@ -38,7 +38,10 @@ interface Sitting {
 const STATEMENT =
   'these corrections are needed. I trust each module and variable in them with the PINs, and nobody was alone with this machine since the ceremony began';
 
-/** Changes no token. Until all have signed, nothing of it is in force. @throws `not-allowed`, `not-confirmed` */
+/**
+ * Records a correction in the transcript. It changes no token, and takes effect only once all have signed.
+ * @throws `not-allowed`, `not-confirmed`
+ */
 export async function correctCeremony(sitting: Sitting): Promise<void> {
   const { plan, workspace, transcript, session } = sitting;
   const { participants, prompter } = session;

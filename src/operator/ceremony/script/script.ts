@@ -127,7 +127,7 @@ const VERIFICATION_PAGE: Page = {
   blocks: [
     'Everyone runs this on a machine of their own:',
     { command: 'verify --transcript transcript.jsonl' },
-    "It repeats the program's checks. It must say that the transcript is whole, show the 24 words that you wrote on the page before, and list the signers with the keys that you know.",
+    "It repeats the program's checks. It must say that the transcript is intact, show the 24 words that you wrote on the page before, and list the signers with the keys that you know.",
     'If it does not, tell everyone who was there. Nobody may use the results until that is explained.',
   ],
 };

@@ -34,7 +34,7 @@ export const namedToken = v.strictObject({ name: v.nonEmptyText(32), token: loca
 /** A token with the ceremony that its cards name. */
 export const existingToken = v.strictObject({ ...namedToken.entries, ceremony: v.nonEmptyText(128) });
 
-/** The token in force of a node. `name` is the node's, or after a replacement the token's own. */
+/** The active token of a node. `name` is the node's, or after a replacement the token's own. */
 export const existingNode = v.strictObject({
   ...namedToken.entries,
   /** The ceremony that its cards name, if that is not `custody.ceremony`. */
@@ -69,7 +69,7 @@ export function firstSuccessionIn(
 
 type Keys = Pick<EntryNode, 'identityKey' | 'sealingKey'> & { readonly incarnation?: number };
 
-/** Finds the node of an `existingNode`, and the keys of its token in force and of its spare. */
+/** Finds the node of an `existingNode`, and the keys of its active token and of its spare. */
 export function tokensIn(
   entry: FleetEntry,
   { name, succession: text }: { readonly name: string; readonly succession?: string | undefined },

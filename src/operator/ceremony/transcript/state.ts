@@ -63,7 +63,7 @@ export function recordedIn(lines: readonly Line[]): Map<string, Facts> {
   return recorded;
 }
 
-/** The facts of the first line, with the plan that is in force. @returns undefined if there is no line */
+/** Returns the facts of the transcript's first line, with the active plan, or undefined if there is no line. */
 export function headerIn(lines: readonly Line[]): Facts | undefined {
   const last = lines.findLast(({ step }) => step === CORRECTION);
   if (last === undefined) return lines[0]?.facts;
@@ -71,6 +71,6 @@ export function headerIn(lines: readonly Line[]): Facts | undefined {
   return { ...lines[0]?.facts, digest, parameters };
 }
 
-/** The digests of the share files in force, by token. */
+/** Returns the digests of the active share files, by token. */
 export const shareDigestsIn = (lines: readonly Line[]): Facts =>
   (recordedIn(lines).get(HANDOVER)?.['shareFiles'] ?? {}) as Facts;

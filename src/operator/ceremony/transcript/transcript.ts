@@ -76,7 +76,7 @@ const digestOf = (text: string): Id => hash(utf8(text));
 export function parseTranscript(text: string): { lines: Line[]; head: Id } {
   const texts = text.split('\n');
   if (texts.pop() !== '')
-    fail('malformed', 'the transcript does not end with a line feed: its last line was cut', {
+    fail('malformed', 'the transcript does not end with a line feed: its last line is truncated', {
       line: texts.length + 1,
     });
   let head: Id = NO_ID;
@@ -124,7 +124,7 @@ function explainBreak(
     ];
   if (sequence > expected)
     return [
-      `the transcript is not a chain: before line ${expected} something was cut out`,
+      `the transcript is not a chain: before line ${expected} something was removed`,
       { line: expected, missing: sequence - expected },
     ];
   const next = texts[at + 1];
@@ -201,7 +201,7 @@ function parseLine(text: string, number: number): Line {
     : fail('malformed', 'a line of the transcript is not in canonical form', { line: number });
 }
 
-/** Leaves out a last line whose writing was cut short. */
+/** Leaves out a last line whose writing was interrupted. */
 export const completeLines = (text: string): string => text.slice(0, text.lastIndexOf('\n') + 1);
 
 export interface LineInput {

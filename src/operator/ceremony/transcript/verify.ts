@@ -85,13 +85,13 @@ export function verifyTranscript(
   if (first?.step !== BEGIN)
     return fail(
       'malformed',
-      'the transcript has no beginning: it is empty, or what it began with was cut off',
+      'the transcript has no beginning: it is empty, or its first lines were removed',
       { lines: lines.length },
     );
   if (last === undefined)
     return fail(
       'malformed',
-      `the transcript has no end: it was cut after line ${lines.length}, or the ceremony was not finished`,
+      `the transcript has no end: it is truncated after line ${lines.length}, or the ceremony was not finished`,
       {
         lines: lines.length,
       },

@@ -34,7 +34,7 @@ export function showVerified(
 ): void {
   const time = (ms: number): string => new Date(ms).toISOString();
   print(
-    `The transcript is whole: ${lines} lines, plan ${plan}, performed ${time(begunMs)} to ${time(endedMs)}.`,
+    `The transcript is intact: ${lines} lines, plan ${plan}, performed ${time(begunMs)} to ${time(endedMs)}.`,
   );
   print(`Digest of its last line:  ${head}`);
   if (signers.length > 0) for (const row of wordRows(head)) print(`  ${row}`);

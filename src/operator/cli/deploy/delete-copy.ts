@@ -37,7 +37,7 @@ async function deleteCopy(node: string, { file, yes }: Options): Promise<void> {
   const agrees =
     yes ??
     (await confirmed(question)) ??
-    fail('configuration', 'there is no terminal to confirm at: give --yes');
+    fail('configuration', 'there is no terminal to confirm at: pass --yes');
   if (!agrees) return print('Nothing is deleted.');
   await withLineageLock(deployment, async () => {
     // A ceremony may have been held while the question was open.

@@ -94,7 +94,7 @@ async function getRequest(context: Context, site: Site, { metrics }: AccessOptio
     await renewRequest(context, site, listeners);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    const message = `${site.name} has signed no request for its new names: ${error.message}. It must run release 0.6 or later. If it has lost its address, give --metrics`;
+    const message = `${site.name} has signed no request for its new names: ${error.message}. It must run release 0.6 or later. If it has lost its address, pass --metrics`;
     // A spare that has just taken over lacks only the aliases, and needs its files before it can run.
     if (!requestedHosts(requestOf(context, site.name)).includes(hostOf(site.url))) fail(error.code, message);
     say(`warning: ${message}`);

@@ -34,14 +34,14 @@ import { copySteps } from '../../deployment/snapshots/operator-backup.ts';
 import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshots/secrets.ts';
 import { certificateSteps, installAllStep, installSteps } from './host-steps.ts';
 
-/** The steps that bring a plan into force, in their order. */
+/** Lists the steps that apply a plan, in their order. */
 export function nextSteps(context: Context, plan: Plan): string[] {
   const { deployment, ceremonies, release } = context;
   const { own } = readFleetLineage(context);
   const shown = (path: string): string => shownPath(deployment, path);
   // An appliance also gets the operator's own files, which no plan compares.
-  const isWhole = plan.isFirst || deployment.runtime === 'appliance';
-  const has = (part: Plan['parts'][number]): boolean => isWhole || plan.parts.includes(part);
+  const showsAll = plan.isFirst || deployment.runtime === 'appliance';
+  const has = (part: Plan['parts'][number]): boolean => showsAll || plan.parts.includes(part);
   const isPending = pendingRoot(deployment, ceremonies) !== undefined;
   const toLog = isPending || !takesUsers(own) ? [] : logSteps(context, has('log'), has('publisher'));
   if (own.state === 'retired' && !isPending)
@@ -57,11 +57,11 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   ];
   // `deploy up` does the rest.
   if (isPending && deployment.runtime === 'appliance') return preparation;
-  const publishesFirst = plan.hasNewRelease && !isWhole && signedRoots(deployment).length > 0;
+  const publishesFirst = plan.hasNewRelease && !showsAll && signedRoots(deployment).length > 0;
   return [
     ...preparation,
     ...(publishesFirst ? toLog : []),
-    ...(isWhole ? [installAllStep(deployment)] : installSteps(deployment, plan)),
+    ...(showsAll ? [installAllStep(deployment)] : installSteps(deployment, plan)),
     ...policySteps(context),
     ...(publishesFirst ? [] : toLog),
     ...deployment.sites.flatMap((site) => custodySteps(site, ceremonies)),

@@ -1,5 +1,5 @@
 /**
- * `holdfast deploy restore` (docs/operate/restore.md). It may be cut short and repeated, because the transcripts, the
+ * `holdfast deploy restore` (docs/operate/restore.md). It may be interrupted and repeated, because the transcripts, the
  * nodes and the witness say how far it is.
  */
 import { type Command, Option } from 'commander';
@@ -80,7 +80,7 @@ async function restore(run: RestoreRun): Promise<void> {
 async function abandon(run: RestoreRun): Promise<void> {
   abandonRestore(run.context.deployment, run.request.snapshot.digest);
   await run.writeFiles();
-  print(`The restore is abandoned. Spares that have taken over stay in force. ${INSTALL}, one at a time.`);
+  print(`The restore is abandoned. Spares that have taken over stay active. ${INSTALL}, one at a time.`);
 }
 
 /** Nodes name only the snapshot, and the log may have approved that for other tokens before. */

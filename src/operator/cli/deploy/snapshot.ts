@@ -30,7 +30,7 @@ export const INSTALL = `Install the folders of ${HOSTS} on their hosts`;
 export const METRICS_HELP =
   'the metrics listeners of all nodes that run, each as NODE=URL (default: those in the file)';
 export const NEEDS_METRICS =
-  'sites.metrics: give each site an address that this machine reaches, or give --metrics';
+  'sites.metrics: give each site an address that this machine reaches, or pass --metrics';
 
 export function snapshotCommand(): Command {
   return new Command('snapshot')

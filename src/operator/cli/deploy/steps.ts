@@ -192,7 +192,7 @@ export async function perform(
   const { folder, parameters, changes } = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
-  // Now, because a command that is cut short after the last signature does not come here again.
+  // Now, because a command that is interrupted after the last signature does not come here again.
   if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment, release);
   const corrects = changes.length > 0;
   // A socket's path must be short.

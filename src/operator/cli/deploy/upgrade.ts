@@ -90,7 +90,7 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
   const hosts = new Rollout(before, signer, say);
   const imagesUrl = requireUpgradable(before, hosts, options);
   let running: string[] = [];
-  // A run that was cut short may have left a host restarting.
+  // A run that was interrupted may have left a host restarting.
   await wait(async () => {
     running = await hosts.runningImages();
     return undefined;

@@ -119,7 +119,7 @@ function withDevelopment(options: Options): Options {
   const { folder, nodes, witnesses } = requireLayout(resolve(options.dir));
   const operator = join(folder, TRANSPARENCY_FILES.operator);
   if (witnesses.length === 0)
-    return fail('configuration', 'a pinned development fleet has no operator with a TLS key: give --entry');
+    return fail('configuration', 'a pinned development fleet has no operator with a TLS key: pass --entry');
   return {
     ...options,
     entry: join(folder, FLEET_FILES.entry),

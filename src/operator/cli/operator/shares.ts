@@ -94,7 +94,7 @@ function showSpares(spares: NonNullable<Counts['spares']>): void {
 }
 
 function meaning(held: number, nodes: number, threshold: number): string {
-  if (held === nodes) return 'whole';
+  if (held === nodes) return 'intact';
   if (held > threshold) return `can lose ${held - threshold} more`;
   return held === threshold
     ? 'one more loss, and these are gone'

@@ -45,15 +45,15 @@ export function remainingOf(
     const fault = faultOf(answerOf(id));
     return fault === undefined ? [] : `${name} ${fault}`;
   });
-  const whole = nodes
+  const reliable = nodes
     .flatMap(({ id }) => answerOf(id) ?? [])
     .filter((answer) => faultOf(answer) === undefined);
-  if (faults.length > 0 || whole.length < fleet.quorum)
+  if (faults.length > 0 || reliable.length < fleet.quorum)
     fail(
       'no-quorum',
       `the keys of fleet ${fleet.id.slice(0, 8)} cannot be counted: ${faults.join(', ') || 'too few nodes vote'}`,
     );
-  const counted = whole.map(({ counts: { slots, moved, deleted, erased } }) => {
+  const counted = reliable.map(({ counts: { slots, moved, deleted, erased } }) => {
     const left = slots.reduce((sum, count) => sum + count, 0);
     return { left, moved, total: left + moved + deleted + erased };
   });

@@ -80,7 +80,7 @@ export async function applySettings(
     const text = jsonText({ ...config, tenants: [changed, ...others] });
     if (text === readFileSync(node.config, 'utf8')) continue;
     requireValid(node, text);
-    // First, so that a call that is cut short leaves no node running with the old configuration.
+    // First, so that a call that is interrupted leaves no node running with the old configuration.
     await stop(node);
     writeAtomically(node.config, text);
   }

@@ -2,7 +2,7 @@
  * Holds the ceremony that makes a spare in a development fleet, and moves a spare into its node's folder.
  *
  *   node-1.succession.json
- *   node-1/           the token in force
+ *   node-1/           the active token
  *   node-1-spare-2/   transcript.jsonl, and until it takes over: softhsm2.conf  tokens/  pin  so-pin
  *
  * The succession file says how far a node is. It is written last, so that an interrupted command continues.

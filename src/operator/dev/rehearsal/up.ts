@@ -41,7 +41,7 @@ export interface RehearsalOptions extends Choices {
 
 const SITES_DEFAULT = 3;
 const WATCH_MS = 1_000;
-/** What a run can leave that is cut short before it has saved its choices. */
+/** The files that a run can leave if it is interrupted before it has saved its choices. */
 const OWN_FILE = /^(lock(\.\d+|\.held)?|rehearsal\.json\.new)$/;
 /** The path of a Unix socket has 107 bytes, and those of a host are in its folder. */
 const FOLDER_BYTES_MAX = 107 - '/node-1-spare-1/quotes'.length;

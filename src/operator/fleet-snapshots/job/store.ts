@@ -29,7 +29,7 @@ const INFO_BYTES_MAX = 1 << 20;
 export interface Listing {
   /** Oldest first, with those of `unfinished`. */
   readonly all: readonly SnapshotInfo[];
-  /** Their file is still being written, or a run was cut short. */
+  /** Their file is still being written, or a run was interrupted. */
   readonly unfinished: ReadonlySet<SnapshotInfo>;
   /** The names of snapshots whose info.json is missing, damaged, or that of another. */
   readonly unknown: readonly string[];

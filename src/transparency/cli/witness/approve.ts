@@ -49,7 +49,7 @@ export function approvalCommands(): Command[] {
         const agrees =
           yes ??
           (await confirmed(QUESTIONS[change.kind])) ??
-          fail('configuration', 'there is no terminal to confirm at: give --yes');
+          fail('configuration', 'there is no terminal to confirm at: pass --yes');
         const id = changeId(fleet, change);
         await (agrees ? approve(files, id) : withdraw(files, id));
         print(`${agrees ? 'approved' : 'not approved'}: ${id}`);

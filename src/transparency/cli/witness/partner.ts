@@ -109,7 +109,7 @@ async function initialise(options: Options): Promise<void> {
   const address = parseAddress(options.url);
   const given = ca && readConfiguredFile(ca, '--ca');
   if (!existsSync(file)) {
-    if (!softhsm && module === undefined) fail('configuration', 'give --module, or --softhsm for a trial');
+    if (!softhsm && module === undefined) fail('configuration', 'pass --module, or --softhsm for a trial');
     const first = firstConfig(options);
     if (softhsm) await makeTrialTokens(resolve(folder), options);
     writeAtomically(file, jsonText(first), { isPublic: true });
@@ -177,6 +177,6 @@ function showRoot(root: Root, digest: string): void {
 
 async function requireConsent(): Promise<void> {
   const answer = await confirmed('Did the operator tell you this digest of the request, and do you agree?');
-  if (answer === undefined) fail('configuration', 'there is no terminal to confirm at: give --yes');
+  if (answer === undefined) fail('configuration', 'there is no terminal to confirm at: pass --yes');
   if (!answer) throw new Stopped('SIGINT');
 }

@@ -44,7 +44,7 @@ function wholeFolder({ about, derived }: Publication): Claim {
 }
 
 function liveClaims({ about, entry }: Publication): readonly Claim[] {
-  // A node has the entry that is in force, also after this one was replaced. Active fleets stay longest.
+  // A node has the entry that is active, also after this one was replaced. Active fleets stay longest.
   const fleets = signingFleets(entry);
   const fleet = fleets.find(({ state }) => state === 'active') ?? fleets[0];
   const node = fleet?.nodes.find((node) => !isAbsent(fleet, node));

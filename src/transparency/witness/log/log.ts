@@ -265,7 +265,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
   }
 
   /**
-   * Publishes what was decided and is not published yet: after a crash, after the token was away, or after
+   * Publishes what was decided and is not published yet: after a crash, after the token was unavailable, or after
    * the log's key was replaced.
    */
   async #publish(): Promise<void> {

@@ -39,7 +39,7 @@ export function checkpointsOf({ log }: Root, texts: readonly (string | undefined
 }
 
 /**
- * Writes the log as the witness left it. It may be cut short and repeated, until the standby first starts.
+ * Writes the log as the witness left it. It may be interrupted and repeated, until the standby first starts.
  * @throws `not-signed` unless the witness signed exactly these entries; `not-allowed` if a cosigner knows others
  */
 export async function importLog(

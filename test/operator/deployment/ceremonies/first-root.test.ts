@@ -116,14 +116,14 @@ test('the combined ceremony has every check of the separate fleet and root cerem
     sites: fc.tuple(site, site, site),
     appliance: fc.record({ firmwarePrograms: fc.subarray(['a'.repeat(64), 'b'.repeat(64)]) }),
   });
-  const law = fc.asyncProperty(changes, async (changed) => {
+  const invariant = fc.asyncProperty(changes, async (changed) => {
     const { root, ...fleet } = await parametersWith(changed);
     const { ceremony, network, people, custody } = fleet;
     const joint = kindOf('deployment').plan({ ...fleet, root });
     expectAllChecksOf(kindOf('deployment').plan(fleet), joint);
     expectAllChecksOf(kindOf('operator-keys').plan({ ceremony, network, people, custody, ...root }), joint);
   });
-  await fc.assert(law, { numRuns: 10 });
+  await fc.assert(invariant, { numRuns: 10 });
 });
 
 test.for([

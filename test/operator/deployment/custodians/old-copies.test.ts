@@ -75,11 +75,11 @@ test(
     saveDrill(ceremonies(), SPARE, false);
     expect((await deleteCopy('node-1', '--yes')).err).toContain('has passed no drill');
     saveDrill(ceremonies(), SPARE, true);
-    expect((await deleteCopy('node-1')).err).toContain('give --yes');
+    expect((await deleteCopy('node-1')).err).toContain('pass --yes');
     const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
-    renameSync(spare, `${spare}.away`);
+    renameSync(spare, `${spare}.moved`);
     expect((await deleteCopy('node-1', '--yes')).err).toContain(`${SPARE} is missing`);
-    renameSync(`${spare}.away`, spare);
+    renameSync(`${spare}.moved`, spare);
     expect((await deleteCopy(SPARE, '--yes')).code).not.toBe(0);
     expect(tokens()).toEqual(before);
   },
@@ -118,13 +118,13 @@ test('a drill that finds the spare dead erases the earlier pass', LONG, async ()
     recipients: [{ to: ceremonies().successionOf('node-1')?.incarnations[1]?.sealingKey }],
   } as never);
   const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
-  renameSync(spare, `${spare}.away`);
+  renameSync(spare, `${spare}.moved`);
   mkdirSync(spare);
   const drill = drillCommand().parseAsync(['node-1', 'snapshot', '--file', paper.file], { from: 'user' });
   await expect(drill).rejects.toThrow(`${SPARE} is not there`);
   const { err } = await deleteCopy('node-1', '--yes');
   rmSync(spare, { recursive: true });
-  renameSync(`${spare}.away`, spare);
+  renameSync(`${spare}.moved`, spare);
   saveDrill(ceremonies(), SPARE, true);
   expect(err).toContain('has passed no drill');
 });

@@ -19,40 +19,43 @@ const FAULTS = ['silent', 'stranger', 'starting', 'importing', 'lost', 'full', '
 test('counting keys needs a quorum and every node that is not excused, and returns the highest count', () => {
   const fault = fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, fc.constantFrom(...FAULTS));
   const site = fc.record({ left: fc.nat(5), fault, isExcused: fc.boolean() });
-  const law = fc.property(fc.array(site, { minLength: nodes.length, maxLength: nodes.length }), (sites) => {
-    const answers = sites.flatMap(({ left, fault }, i) => {
-      const unreachable = fault === 'alone' ? nodes.toSpliced(i, 1).map(({ id }) => id) : [];
-      const counts = {
-        nodes: nodes.length,
-        threshold: 2,
-        slots: [left],
-        moved: 1,
-        erased: 0,
-        deleted: 0,
-        unreachable,
-      };
-      const answer = {
-        node: fault === 'stranger' ? NO_ID : nodes[i]!.id,
-        votes: fault !== 'starting',
-        isPending: fault === 'importing',
-        counts: { ...counts, lostRecords: fault === 'lost' ? 1 : 0, isPartlyHealed: fault === 'full' },
-      };
-      // Each answer comes twice, because two tunnels may lead to one node.
-      return fault === 'silent' ? [] : [answer, answer];
-    });
-    const excused = nodes.filter((_, i) => sites[i]!.isExcused).map(({ name }) => name);
-    const sound = sites.filter(({ fault }) => fault === undefined);
-    const count = () => remainingOf(listed, answers, excused).left;
-    if (sound.length < fleet.quorum || sites.some(({ fault, isExcused }) => fault && !isExcused))
-      expect(count).toThrow('cannot be counted');
-    else expect(count()).toBe(Math.max(...sound.map(({ left }) => left)));
-  });
-  fc.assert(law, { numRuns: 1000 });
+  const invariant = fc.property(
+    fc.array(site, { minLength: nodes.length, maxLength: nodes.length }),
+    (sites) => {
+      const answers = sites.flatMap(({ left, fault }, i) => {
+        const unreachable = fault === 'alone' ? nodes.toSpliced(i, 1).map(({ id }) => id) : [];
+        const counts = {
+          nodes: nodes.length,
+          threshold: 2,
+          slots: [left],
+          moved: 1,
+          erased: 0,
+          deleted: 0,
+          unreachable,
+        };
+        const answer = {
+          node: fault === 'stranger' ? NO_ID : nodes[i]!.id,
+          votes: fault !== 'starting',
+          isPending: fault === 'importing',
+          counts: { ...counts, lostRecords: fault === 'lost' ? 1 : 0, isPartlyHealed: fault === 'full' },
+        };
+        // Each answer comes twice, because two tunnels may lead to one node.
+        return fault === 'silent' ? [] : [answer, answer];
+      });
+      const excused = nodes.filter((_, i) => sites[i]!.isExcused).map(({ name }) => name);
+      const sound = sites.filter(({ fault }) => fault === undefined);
+      const count = () => remainingOf(listed, answers, excused).left;
+      if (sound.length < fleet.quorum || sites.some(({ fault, isExcused }) => fault && !isExcused))
+        expect(count).toThrow('cannot be counted');
+      else expect(count()).toBe(Math.max(...sound.map(({ left }) => left)));
+    },
+  );
+  fc.assert(invariant, { numRuns: 1000 });
 });
 
 test('a retirement aborts if too many keys arrive before the nodes stop, or a serving fleet cannot be counted', async () => {
   const rounds = fc.array(fc.option(fc.nat(3), { freq: 2 }), { maxLength: 8 });
-  const law = fc.asyncProperty(rounds, fc.nat(3), async (counts, abandon) => {
+  const invariant = fc.asyncProperty(rounds, fc.nat(3), async (counts, abandon) => {
     const waiting = [...counts];
     const stopping = {
       count: async () => waiting.shift() ?? fail('no-quorum', 'silent'),
@@ -65,7 +68,7 @@ test('a retirement aborts if too many keys arrive before the nodes stop, or a se
       await expect(ended).rejects.toThrow('--abandon');
     else expect(await ended).toBe(counts.findLast((left) => left !== null) ?? 0);
   });
-  await fc.assert(law, { numRuns: 500 });
+  await fc.assert(invariant, { numRuns: 500 });
 });
 
 test('a count is accepted despite an unreachable node only if that node is excused', () => {

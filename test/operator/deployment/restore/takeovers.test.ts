@@ -225,7 +225,7 @@ const COMMANDS = {
 const step = fc.record({
   command: fc.constantFrom(...(Object.keys(COMMANDS) as (keyof typeof COMMANDS)[])),
   node: fc.constantFrom(...NODES),
-  isCut: fc.boolean(),
+  isInterrupted: fc.boolean(),
 });
 
 const allowRefusal = (error: Error & { code: string }): void =>
@@ -234,10 +234,10 @@ const allowRefusal = (error: Error & { code: string }): void =>
 test('after any sequence of commands, a restore still has every spare that opens the snapshot', {
   timeout: 1_500_000,
 }, async () => {
-  const law = fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 7 }), async (steps) => {
+  const invariant = fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 7 }), async (steps) => {
     startOver();
-    for (const { command, node, isCut } of steps) {
-      prompter.refuse = isCut ? CLOSING : undefined;
+    for (const { command, node, isInterrupted } of steps) {
+      prompter.refuse = isInterrupted ? CLOSING : undefined;
       for (const _ of ['first', 'again']) await COMMANDS[command](node).catch(allowRefusal);
       const context = await load({ file });
       for (const name of NODES) {
@@ -254,7 +254,7 @@ test('after any sequence of commands, a restore still has every spare that opens
     await restore();
     expect([installedTokens(), NODES.map(approvalAt)]).toEqual([SPARES, NODES.map(() => approval)]);
   });
-  await fc.assert(law, { numRuns: runs(1, 25), endOnFailure: true });
+  await fc.assert(invariant, { numRuns: runs(1, 25), endOnFailure: true });
 });
 
 /** Starts a fake metrics listener for a node whose token has recorded this readmission. */

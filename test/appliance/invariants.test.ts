@@ -1,4 +1,4 @@
-/** The laws of docs/spec/custody.md, on generated sequences of all that an operator can ask of the real agent. */
+/** The invariants of docs/spec/custody.md, on generated sequences of all that an operator can ask of the real agent. */
 import './model/faults.ts';
 import { afterEach, expect, test } from 'vitest';
 import { Chance } from '../simulation/random.ts';
@@ -36,7 +36,7 @@ async function play(partner: Partner, sequences: number): Promise<Set<string>> {
 afterEach(() => plant('none'));
 
 test.for<Partner>(['nobody', 'a cosigner', 'the standby', 'the witness'])(
-  'the laws hold if %s helps the operator',
+  'the invariants hold if %s helps the operator',
   async (partner) => {
     expect([...(await play(partner, SEQUENCES))]).toEqual(expect.arrayContaining(eventsWith(partner)));
   },
@@ -45,6 +45,6 @@ test.for<Partner>(['nobody', 'a cosigner', 'the standby', 'the witness'])(
 test.for(FAULTS)('the operator finds code that %s', { tags: 'long' }, async (fault) => {
   plant(fault);
   await expect(play(fault.includes('cosigners') ? 'the witness' : 'nobody', 60)).rejects.toHaveProperty(
-    'law',
+    'invariant',
   );
 });

@@ -1,4 +1,4 @@
-/** The laws of docs/spec/standby.md for cosigners and the standby, on generated sequences. */
+/** The invariants of docs/spec/standby.md for cosigners and the standby, on generated sequences. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -55,7 +55,7 @@ async function play(steps: Step[]): Promise<void> {
   await take(['a replay', ALL]);
   await take(['an imitation', ALL]);
   await take(['takeover', ALL]);
-  expect(model.standbyAgrees(), 'law 5').toBe(model.watching.length >= STANDBY.threshold);
+  expect(model.standbyAgrees(), 'invariant 5').toBe(model.watching.length >= STANDBY.threshold);
 }
 
 test('no witness is replaced early, and a lost one always can be', async () => {
@@ -72,7 +72,7 @@ test.for<Step[0][]>([
   ['heartbeat', 'outage', 'removal', 'heartbeat', 'takeover'],
   ['heartbeat', 'a week', 'nothing', 'takeover'],
   ['misleading', 'heartbeat', 'outage', 'takeover'],
-])('the laws hold for %s, %s, %s, %s', (actions) => play(actions.map((action) => [action, ALL])));
+])('the invariants hold for %s, %s, %s, %s', (actions) => play(actions.map((action) => [action, ALL])));
 
 const world = new World();
 const root = await standbyRoot();
@@ -85,14 +85,14 @@ for (let i = 0; i < 3; i += 1) {
 const leaves = world.leaves.map(({ text }) => text);
 const newFiles = () => new Files(mkdtempSync(join(folder, 'standby-')));
 
-test('the standby gets the log that was signed and cosigned, wherever its import is cut', async () => {
+test('the standby gets the log that was signed and cosigned, wherever its import is interrupted', async () => {
   const shuffled = fc.shuffledSubarray(submitted, { minLength: submitted.length });
   const property = fc.asyncProperty(
     shuffled,
     fc.nat(3),
     fc.nat(3),
     fc.nat(8),
-    async (notes, size, cosigned, cutAt) => {
+    async (notes, size, cosigned, interruptAt) => {
       const checkpoint = await world.checkpoint({ size });
       const entries = await rebuildLog(notes, openCheckpoint(checkpoint, root.log));
       const reports = [{ name: '', summary: '', checkpoint: await world.checkpoint({ size: cosigned }) }];
@@ -104,10 +104,10 @@ test('the standby gets the log that was signed and cosigned, wherever its import
         return;
       }
       let writes = 0;
-      const cut = (): void => {
-        if (writes++ === cutAt) throw new Error('cut');
+      const interrupt = (): void => {
+        if (writes++ === interruptAt) throw new Error('interrupt');
       };
-      await run(new Files(files.folder, cut)).catch(() => run(files));
+      await run(new Files(files.folder, interrupt)).catch(() => run(files));
       const recovered = await recoverLog(files, [root.log, STANDBY_KEYS.log.vkey], EMPTY_TREE);
       expect(recovered.leaves.map((leaf) => Buffer.from(leaf).toString())).toEqual(leaves.slice(0, size));
     },

@@ -1,4 +1,7 @@
-/** The laws of docs/spec/seals.md, on the real agent. Each command of the TPM and each write fails in turn, in each way. */
+/**
+ * The invariants of docs/spec/seals.md, on the real agent. Each command of the TPM and each write fails in turn, in
+ * each way.
+ */
 import './model/disk-faults.ts';
 import './model/faults.ts';
 import { mkdirSync, mkdtempSync } from 'node:fs';
@@ -77,7 +80,7 @@ const OPERATIONS: Record<string, (fleet: ModelFleet) => Promise<() => Promise<un
 };
 
 test.for(Object.entries(OPERATIONS))(
-  'law 1: no fault in %s costs the token or its anchor',
+  'invariant 1: no fault in %s costs the token or its anchor',
   async ([, prepare]) => {
     const fleet = await ModelFleet.make();
     const { host } = fleet;
@@ -99,7 +102,7 @@ test.for(Object.entries(OPERATIONS))(
   },
 );
 
-test('law 1: any one file may rot, go back or vanish, and a boot mends it', async () => {
+test('invariant 1: any one file may rot, go back or vanish, and a boot mends it', async () => {
   const host = await newHost();
   const older = host.disk;
   await host.agent.anchor.raise('5');
@@ -134,10 +137,10 @@ test('boots, anchors and clean stops do not touch the secrets', async () => {
   expect(secrets()).toEqual(before);
 });
 
-test('laws 2 and 3: no mix of old files undoes what a host has shown, or refills an allowance', async () => {
+test('invariants 2 and 3: no mix of old files undoes what a host has shown, or refills an allowance', async () => {
   for (let seed = 1; seed <= (process.env['HOLDFAST_LONG'] ? 400 : 12); seed += 1) {
     const [host, chance] = [await newHost(), new Chance(seed)];
-    /** The cards that may be in force, and the stop that may still count. */
+    /** The cards that may be active, and the stop that may still count. */
     let cards = new Set(['cards']);
     let stops = new Set<string | undefined>();
     let [anchor, resets, now] = [0n, 0, 'cards'];
@@ -188,7 +191,7 @@ test('laws 2 and 3: no mix of old files undoes what a host has shown, or refills
   }
 });
 
-test('law 2: booting a forged state ends the real one', async () => {
+test('invariant 2: booting a forged state ends the real one', async () => {
   const host = await newHost();
   const real = host.disk;
   await host.tamper(FIRST, FIRST, (state) => ({ ...state, isStopped: true }));
@@ -197,7 +200,7 @@ test('law 2: booting a forged state ends the real one', async () => {
   expect(host.held).toBeUndefined();
 });
 
-test('law 3: a lost or forged anchor is above the true one, and takes at most 30 days of running with it', async () => {
+test('invariant 3: a lost or forged anchor is above the true one, and takes at most 30 days of running with it', async () => {
   const host = await newHost();
   await host.agent.anchor.allowReset();
   for (let day = 0; day < 100; day += 1) {
@@ -228,7 +231,7 @@ test('during an upgrade the anchor is with the secrets, where every image finds 
 });
 
 test.for([true, false])(
-  'law 4: a host that cannot open its seal changes nothing. With settings: %s',
+  'invariant 4: a host that cannot open its seal changes nothing. With settings: %s',
   async (serves) => {
     const fleet = await ModelFleet.make();
     const { host } = fleet;
@@ -255,26 +258,29 @@ test.for([true, false])(
   },
 );
 
-/** Cuts `work` short before this many seals and steps. @returns the disk that it leaves */
-async function cutShort(host: ModelHost, cut: number, work: () => Promise<unknown>) {
-  host.cutAfter = cut;
+/** Runs `work`, interrupts it after this many seals and steps, and returns the disk that it leaves. */
+async function interrupt(host: ModelHost, failAt: number, work: () => Promise<unknown>) {
+  host.interruptAfter = failAt;
   await work().catch(() => undefined);
-  host.cutAfter = Number.POSITIVE_INFINITY;
+  host.interruptAfter = Number.POSITIVE_INFINITY;
   return host.disk;
 }
 
-test.for(['secrets', 'anchor'])('law 2: a failed change ends with the next write of the %s', async (part) => {
-  for (let cut = 0; cut < 6; cut += 1) {
-    const host = await newHost();
-    const left = await cutShort(host, cut, () => host.call('approve', 'abandoned'));
-    await (part === 'secrets' ? host.call('approve', 'final') : host.agent.anchor.raise('0'));
-    host.disk = left;
-    await host.boot();
-    expect(host.held, `cut ${cut}`).toBeUndefined();
-  }
-});
+test.for(['secrets', 'anchor'])(
+  'invariant 2: a failed change ends with the next write of the %s',
+  async (part) => {
+    for (let failAt = 0; failAt < 6; failAt += 1) {
+      const host = await newHost();
+      const left = await interrupt(host, failAt, () => host.call('approve', 'abandoned'));
+      await (part === 'secrets' ? host.call('approve', 'final') : host.agent.anchor.raise('0'));
+      host.disk = left;
+      await host.boot();
+      expect(host.held, `interrupted at ${failAt}`).toBeUndefined();
+    }
+  },
+);
 
-test('law 2: a commit mark under another key does not count', async () => {
+test('invariant 2: a commit mark under another key does not count', async () => {
   const [host, other] = [await newHost(), await newHost()];
   const real = host.disk;
   let forged = {};
@@ -291,14 +297,14 @@ test('law 2: a commit mark under another key does not count', async () => {
   expect(host.held).toBeUndefined();
 });
 
-test('law 2: a hidden anchor has ended before the secrets count a start', async () => {
-  for (let cut = 0, resets = 0; resets === 0; cut += 1) {
+test('invariant 2: a hidden anchor has ended before the secrets count a start', async () => {
+  for (let failAt = 0, resets = 0; resets === 0; failAt += 1) {
     const host = await newHost();
     await host.agent.anchor.raise('5');
-    const hidden = await cutShort(host, 0, () => host.agent.anchor.stop('5'));
+    const hidden = await interrupt(host, 0, () => host.agent.anchor.stop('5'));
     host.disk = without(hidden, /^anchor/);
     await host.boot();
-    const left = await cutShort(host, cut, () => host.agent.anchor.allowReset());
+    const left = await interrupt(host, failAt, () => host.agent.anchor.allowReset());
     host.disk = { ...hidden, ...without(left, /^anchor/) };
     await host.boot();
     resets = host.held!.gate!.resets;
@@ -321,7 +327,7 @@ test('an anchor that cannot be read is not taken for a missing one', async () =>
   await expect(file.read('key')).rejects.toThrow('EISDIR');
 });
 
-test('law 4: a spare whose seal has no label, as in release 0.4, does not look blank', async () => {
+test('invariant 4: a spare whose seal has no label, as in release 0.4, does not look blank', async () => {
   const host = await newHost();
   const name = `${FIRST.measurement}.sealed`;
   host.disk = { [name]: host.disk[name]!.split(' ').slice(0, 5).join(' ') };
@@ -341,7 +347,7 @@ test('the old firmware keeps its seal unless the token works under the new one',
   expect(host.held?.gate?.firmwares).toHaveLength(2);
 });
 
-test('law 1: a firmware whose PCRs the host cannot predict is refused before anything is written', async () => {
+test('invariant 1: a firmware whose PCRs the host cannot predict is refused before anything is written', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   const change = firmwareChange(host, 2);
@@ -354,23 +360,23 @@ test('law 1: a firmware whose PCRs the host cannot predict is refused before any
   expect(host.held?.gate).toMatchObject({ firmwares: undefined });
 });
 
-test('law 2: a cancelled firmware opens nothing, wherever its admission has failed', async () => {
+test('invariant 2: a cancelled firmware opens nothing, wherever its admission has failed', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
-  for (let cut = 6; cut <= 14; cut += 1) {
-    host.cutAfter = cut;
+  for (let failAt = 6; failAt <= 14; failAt += 1) {
+    host.interruptAfter = failAt;
     await fleet.admitFirmware(2).catch(() => undefined);
-    host.cutAfter = Number.POSITIVE_INFINITY;
+    host.interruptAfter = Number.POSITIVE_INFINITY;
     const { disk: during, firmware } = host;
     await host.agent.ask('settleFirmware', hash(firmware));
     const after = host.disk;
     await Object.assign(host, { disk: during, firmware: Buffer.alloc(64, 2) }).boot();
-    expect(host.held, `cut ${cut}`).toBeUndefined();
+    expect(host.held, `interrupted at ${failAt}`).toBeUndefined();
     await Object.assign(host, { disk: after, firmware }).boot();
   }
 });
 
-test('law 1: the end of a firmware update may fail at any step, and be cut when it is repeated', async () => {
+test('invariant 1: the end of a firmware update may fail at any step, and be interrupted when it is repeated', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await fleet.admitFirmware(2);
@@ -378,13 +384,13 @@ test('law 1: the end of a firmware update may fail at any step, and be cut when 
   const [before, counters] = [host.disk, { ...host.counters }];
   const settle = () => host.agent.ask('settleFirmware', hash(host.firmware));
   for (let step = 0, hasStruck = true; hasStruck; step += 1)
-    for (const cutAfter of [2, 4, 5, 7]) {
+    for (const interruptAfter of [2, 4, 5, 7]) {
       Object.assign(host.counters, counters);
       await Object.assign(host, { disk: before }).boot();
       ({ hasStruck } = await withFault(host, 'error', step, settle));
-      host.cutAfter = cutAfter;
+      host.interruptAfter = interruptAfter;
       await settle().catch(() => undefined);
-      await Object.assign(host, { cutAfter: Number.POSITIVE_INFINITY }).boot();
-      expect(host.held, `step ${step}, cut ${cutAfter}`).toBeDefined();
+      await Object.assign(host, { interruptAfter: Number.POSITIVE_INFINITY }).boot();
+      expect(host.held, `step ${step}, cut ${interruptAfter}`).toBeDefined();
     }
 });
