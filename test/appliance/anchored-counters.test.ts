@@ -1,4 +1,7 @@
-/** The limits of counters that are bound to a TPM. test/simulation/laws-appliances.test.ts has the attacks. */
+/**
+ * Tests the limits of guess counters that are anchored in a TPM. test/simulation/laws-appliances.test.ts has the
+ * attacks.
+ */
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -70,7 +73,7 @@ function host() {
   return { it, slots, boot, bootAgent };
 }
 
-test('no month of running time has more than two unverified starts, whatever the clock says', async () => {
+test('a host gets at most two unverified starts in a month of running time, whatever its clock says', async () => {
   const boots = fc.array(fc.record({ runsMs: fc.nat(MONTH_MS / 2), wallMs: fc.nat(), asks: fc.boolean() }), {
     maxLength: 40,
     size: 'max',
@@ -105,7 +108,7 @@ test('guesses at different accounts write nothing to the TPM', async () => {
   expect(it.writes).toBe(0);
 });
 
-test('the clock of a restore writes nothing to the TPM', async () => {
+test("advancing a restore's clock writes nothing to the TPM", async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -115,7 +118,7 @@ test('the clock of a restore writes nothing to the TPM', async () => {
   expect(it.writes).toBe(0);
 });
 
-test('one account cannot wear the TPM out, and a refused guess is not counted', async () => {
+test('guesses at one account are rate-limited before they wear out the TPM, and a refused one is not counted', async () => {
   const { it, slots, boot } = host();
   const { counters, guess } = await boot();
   await counters.vouch();
@@ -190,7 +193,7 @@ test('a host votes again after six power cuts in 30 days, and not after a sevent
   await counters.vouch();
 });
 
-test('a copy from before the anchor is no clean stop, whatever its sequence is', async () => {
+test('a copy of the token that is older than the anchor counts as a reset, even after a clean stop', async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -199,7 +202,7 @@ test('a copy from before the anchor is no clean stop, whatever its sequence is',
   expect(it.sealed.resets).toHaveLength(1);
 });
 
-test('a clean stop spares one start the quarantine, and nothing is counted after it', async () => {
+test('a clean stop ends all counting, and lets the next start skip the quarantine', async () => {
   const { it, boot } = host();
   const first = await boot();
   await expect(first.guess(SLOT)).rejects.toEqual(refused('quarantined'));
@@ -210,7 +213,7 @@ test('a clean stop spares one start the quarantine, and nothing is counted after
   expect(it.sealed.stopped).toBeUndefined();
 });
 
-test('a start that fails before it asks for the anchor leaves the stop clean', async () => {
+test('a clean stop stays valid if the next start fails before it reads the anchor', async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -220,7 +223,7 @@ test('a start that fails before it asks for the anchor leaves the stop clean', a
   expect((await boot(stopped)).counters.quarantined).toBe(false);
 });
 
-test('an old copy begins above the anchor', async () => {
+test('an old copy of the token starts with a sequence number above the anchor', async () => {
   const { it, boot } = host();
   await boot();
   await (await boot()).counters.vouch();
@@ -229,7 +232,7 @@ test('an old copy begins above the anchor', async () => {
   expect((await boot()).counters.sequence >> 32n).toBeGreaterThan(anchor >> 32n);
 });
 
-test("the token's files are on the disk before the anchor rises", async () => {
+test("the token's files are synced to disk before the anchor is raised", async () => {
   const { it, boot } = host();
   const anchorsAtSync: string[] = [];
   const { counters } = await boot(0n, { syncToken: () => void anchorsAtSync.push(it.sealed.anchor) });
@@ -238,7 +241,7 @@ test("the token's files are on the disk before the anchor rises", async () => {
   expect(it.sealed.anchor).toBe(`${it.sequence}`);
 });
 
-test('stopping in quarantine is no clean stop', async () => {
+test('a stop during quarantine does not count as a clean stop', async () => {
   const { boot } = host();
   await (await boot()).counters.vouch();
   await (await boot()).counters.stop();
@@ -252,13 +255,13 @@ test('a token that may have lost all counts gets no unverified start', async () 
   expect(await (await boot()).counters.allowUnverified()).toBe(true);
 });
 
-test('counters that are vouched for never leave the start of their anchor', async () => {
+test('counters that were vouched for refuse to restart at another sequence number', async () => {
   const { counters } = await host().boot();
   await counters.vouch();
   await expect(counters.restart(9n << 32n)).rejects.toEqual(refused('not-allowed', 'restart the node'));
 });
 
-test('a voting member records the readmission of another in its token', async () => {
+test("a voting node records another node's readmission in its token", async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();

@@ -1,4 +1,4 @@
-/** Nothing goes to an appliance without TLS, and a silent host ends the call. */
+/** Tests that nothing is sent to an appliance without TLS, and that a call to a silent host ends. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
@@ -15,7 +15,7 @@ async function silentHost() {
 }
 
 test.each(['http://', 'HTTP://', 'ws://', ''])(
-  'an address that begins with "%s" gets nothing',
+  'nothing is sent to an address that begins with "%s"',
   async (scheme) => {
     const { address, received } = await silentHost();
     const call = callAgent({ url: scheme + address, silenceMs: 200 }, '/v1/status', agentStatus, {

@@ -1,4 +1,7 @@
-/** A token's PIN in the custody of a real swtpm: the handover under power cuts, and what the operator may still ask. */
+/**
+ * Tests TPM custody on a real swtpm: the handover of a token's PIN under power cuts, and what the operator may do
+ * afterwards.
+ */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +37,7 @@ async function opens(whose: 'user' | 'security officer', pin: string): Promise<b
     .finally(() => token.close());
 }
 
-/** The token as the first ceremony left it, beside an appliance with an empty disk. */
+/** Restores the token as the first ceremony left it, beside an appliance with an empty disk. */
 async function reset(): Promise<void> {
   await host.powerOff();
   for (const one of [host.hsm, host.disk]) rmSync(one, { recursive: true, force: true });
@@ -55,7 +58,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('after a power cut at any step one side can use the token, and the handover can be finished', async () => {
+test('after a power cut at any step of a handover, either the cards or the TPM open the token, and it can be finished', async () => {
   const sides = new Set<string>();
   for (let failAt = 0; ; failAt += 1) {
     await reset();
@@ -78,7 +81,7 @@ test('after a power cut at any step one side can use the token, and the handover
   expect(sides).toEqual(new Set(['the cards', 'the TPM']));
 }, 900_000);
 
-test('a wrong PIN of either kind changes nothing', async () => {
+test('a handover with a wrong user or security officer PIN changes nothing', async () => {
   await reset();
   for (const wrong of [{ user: 'wrong PIN' }, { officer: 'wrong PIN' }])
     await expect(call('take', { slot, old: { ...old, ...wrong }, terms: binding })).rejects.toEqual(
@@ -88,7 +91,7 @@ test('a wrong PIN of either kind changes nothing', async () => {
   expect(await opens('user', old.user)).toBe(true);
 });
 
-test('a security officer who stays is residual access, and the quote says so', async () => {
+test("a handover that keeps the security officer's PIN is reported as residual access in the quote", async () => {
   await reset();
   await call('take', { slot, old: { user: old.user }, terms: binding });
   expect(host.agent.statement.custody).toMatchObject({
@@ -113,7 +116,7 @@ test('with all cards, the operator can neither sign as the node nor give it new 
   await expect(call('describe', undefined, 'other cards')).rejects.toEqual(refused('not-allowed', 'cards'));
 });
 
-test('an older disk opens nothing', async () => {
+test('an older copy of the disk does not open the token', async () => {
   await reset();
   await handOver();
   cpSync(host.disk, join(folder, 'older'), { recursive: true });
@@ -124,7 +127,7 @@ test('an older disk opens nothing', async () => {
   expect(host.agent.statement.custody).toBeUndefined();
 });
 
-test('a PIN that another system has sealed for the image is not called its own', async () => {
+test("a PIN that another system has sealed for the image is not reported as the image's own", async () => {
   await reset();
   await host.boot(operators);
   await handOver();

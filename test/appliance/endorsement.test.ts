@@ -1,4 +1,4 @@
-/** Of all that a vendor's root certifies, only endorsement keys count. */
+/** Tests that only endorsement keys are accepted among the certificates that a TPM vendor's root issues. */
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 import { expect, test } from 'vitest';
@@ -25,7 +25,7 @@ test.for<[string, boolean, x509.Extension[]]>([
     false,
     [...FOR_ENDORSEMENT, new x509.BasicConstraintsExtension(true)],
   ],
-])('a certificate with %s counts: %s', async ([, counts, extensions]) => {
+])('a certificate with %s is accepted as an endorsement: %s', async ([, counts, extensions]) => {
   const { pem, issue } = await vendor('A vendor');
   expect(isEndorsed(await issue(extensions), pem)).toBe(counts);
 });

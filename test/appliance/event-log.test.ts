@@ -1,4 +1,4 @@
-/** Any log of a firmware is read as it was written, and its words are harmless in a terminal. */
+/** Tests that any firmware event log is parsed as it was written, and that its descriptions are safe in a terminal. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { describeEvent } from '../../src/appliance/firmware/event-data.ts';
@@ -13,7 +13,7 @@ const anyEvent = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 300, size: 'max' }).map((name) => program(PATHS.file(name))),
 );
 
-test('with any banks, locality and unused space', () => {
+test('an event log is parsed correctly with any hash banks, locality and unused space', () => {
   const banks = fc.shuffledSubarray([0x4, 0xb, 0xc]).filter((ids) => ids.includes(0xb));
   const unused = fc
     .tuple(fc.nat(100), fc.constantFrom(0, 0xff))
@@ -33,14 +33,14 @@ test('a log that ends inside an event is refused', () => {
     expect(() => parseEventLog(whole.subarray(0, end))).toThrow('truncated');
 });
 
-test('only PCR 0 begins with the locality', () => {
+test('replaying a log starts only PCR 0 with the locality', () => {
   const log = { locality: 3, events: [] };
   expect([0, 2].map((pcr) => replay(log, pcr).toString('hex'))).toEqual(
     ['3', '0'].map((end) => end.padStart(64, '0')),
   );
 });
 
-test('events are named by what an operator can change', () => {
+test('events are described in terms of what an operator can change', () => {
   expect([optionRom(0x1c), program(PATHS.network), RETURNING, LOADER].map(describeEvent)).toEqual([
     'a driver from an option ROM at PCI 1c.0',
     'a program from the network',

@@ -14,7 +14,7 @@ const EVENTS = ['image', 'policy', 'spare', 'destroyed', 'firmware', 'extra star
 const eventsWith = (partner: Partner): string[] =>
   partner === 'the standby' ? EVENTS : [...EVENTS, 'standby'];
 
-/** Plays up to ten times as many sequences, until each of `EVENTS` has happened. */
+/** Plays generated sequences, and up to ten times as many until each of `EVENTS` has happened. */
 async function play(partner: Partner, sequences: number): Promise<Set<string>> {
   const seen = new Set<string>();
   const last = () => (eventsWith(partner).every((event) => seen.has(event)) ? sequences : 10 * sequences);
@@ -42,9 +42,13 @@ test.for<Partner>(['nobody', 'a cosigner', 'the standby', 'the witness'])(
   },
 );
 
-test.for(FAULTS)('the operator finds code that %s', { tags: 'long' }, async (fault) => {
-  plant(fault);
-  await expect(play(fault.includes('cosigners') ? 'the witness' : 'nobody', 60)).rejects.toHaveProperty(
-    'invariant',
-  );
-});
+test.for(FAULTS)(
+  'a generated sequence breaks an invariant if the agent has a planted fault that %s',
+  { tags: 'long' },
+  async (fault) => {
+    plant(fault);
+    await expect(play(fault.includes('cosigners') ? 'the witness' : 'nobody', 60)).rejects.toHaveProperty(
+      'invariant',
+    );
+  },
+);

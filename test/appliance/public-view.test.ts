@@ -1,4 +1,4 @@
-/** What the witness admits of a fleet in TPM custody, and what `verify` says of it. */
+/** Tests which changes the witness admits for a fleet in TPM custody, and what `verify` reports about such a fleet. */
 import './model/faults.ts';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ const edited = ({ line }: FleetEntry, from: string | RegExp, to: string) =>
   parseEntry(line.replace(from, to));
 
 describe('the witness', () => {
-  test('admits only changes that the public can judge', async () => {
+  test('admits only changes that come with their evidence and follow from the previous entry', async () => {
     const fleet = await ModelFleet.make();
     const verdict = (entry: FleetEntry, admitted = fleet.log.entries) => {
       const context = {
@@ -88,7 +88,7 @@ describe('the witness', () => {
     expect(verdict(fleet.entry([], { policy: { ...POLICY, isAdopted: true } }), [without])).toBe('passed');
   });
 
-  test('admits a change, and signs a head for it, only from its approval until it is dropped or withdrawn', async () => {
+  test('admits a change only after its approval, and no longer once it is dropped or withdrawn', async () => {
     const [world, at] = [new World(), mkdtempSync(join(folder, 'witness-'))];
     await beginSoftwareLog(at);
     const [log, files] = [await openSoftwareLog(world, at), new Files(at)];
@@ -129,7 +129,7 @@ describe('a takeover without a next spare', () => {
     ).toBeDefined();
   });
 
-  test('looks like a lost node to a release that does not know it, and raises the bound until the host retires', async () => {
+  test('looks like a lost node to an older release, and raises the bound on guesses until the old host retires', async () => {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const bound = () => guessBound(fleet.entry([]).fleets[0]!);
@@ -181,7 +181,7 @@ describe('verify', () => {
     expect(await live(fleet, fleet.entry(changes))).toMatch(/is bad: .*without a wait/);
   });
 
-  test('names a policy that is missing, adopted, or has other cosigners than the root', async () => {
+  test('reports a policy that is missing, adopted, or has other cosigners than the root', async () => {
     const fleet = await ModelFleet.make();
     const words = (policy?: object) =>
       auditCustody(fleet.entry([], { policy }).fleets[0]!, openRoot(fleet.log.root))
@@ -193,7 +193,7 @@ describe('verify', () => {
     expect(words(OWN)).toContain('cosigners that the root does not name');
   });
 
-  test('shows what waits in a retired fleet', async () => {
+  test('reports a waiting image even in a retired fleet', async () => {
     const world = new World();
     await world.publish({
       fleets: [{ ...goodFleet(), state: 'retired', waiting: [SECOND.measurement] }, goodFleet(3, 21)],
@@ -204,7 +204,7 @@ describe('verify', () => {
     });
   });
 
-  test('shows who may log in, counts a change that was undone, and says what does not fit', async () => {
+  test('reports the login settings, counts a change that was undone, and says when tenants are omitted', async () => {
     const fleet = await ModelFleet.make();
     const install = (config = {}) => fleet.host.agent.install(fleet.settings(fleet.sites[0], config));
     const tenant = (i: number) => ({

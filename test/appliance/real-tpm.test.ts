@@ -1,6 +1,6 @@
 /**
- * What only a real swtpm and a real SoftHSM show: commands that time out, the bus, firmwares, endorsement keys, and
- * the files of a token.
+ * Tests what needs a real swtpm and a real SoftHSM: commands that time out, the TPM's bus, firmwares, endorsement
+ * keys, and a token's files.
  */
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -48,7 +48,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('each kind of command may time out twice, once before and once after it has run', async () => {
+test('the agent survives two timeouts of each TPM command, one before and one after it has run', async () => {
   const real = host.tpm2;
   const sent = new Set<string>();
   const work = async (failing?: string) => {
@@ -71,7 +71,7 @@ test('each kind of command may time out twice, once before and once after it has
   expect([sent.size > 10, sent.has('nvundefine')]).toEqual([true, false]);
 });
 
-test("without the image's key it waits for the next boot, and stays the image's own", async () => {
+test("if the TPM fails to derive the image's key, the token opens at the next boot as the image's own", async () => {
   const real = host.tpm2;
   const tpm2: typeof real = (args, input) =>
     args[0] === 'hmac' ? Promise.reject(new Error('no')) : real(args, input);
@@ -81,7 +81,7 @@ test("without the image's key it waits for the next boot, and stays the image's 
   expect(host.agent.statement.custody?.isOwn).toBe(true);
 });
 
-test('a seal that stays shut names the cause, and the event that differs', async () => {
+test('a seal that does not open is reported with its cause, and the boot event that differs', async () => {
   for (const [firmware, words] of [
     [[...PLAIN, optionRom(5)], 'its drivers (PCR 2); new: a driver from an option ROM at PCI 5.0'],
     [PLAIN.with(0, version('2')), "changed: the firmware's version"],
@@ -113,7 +113,7 @@ const BAD_PARTITION: typeof host.machine = {
   },
 };
 
-test('a repair erases no partition that opens, or whose copy is damaged', async () => {
+test('a token repair does not erase a partition that still opens, or whose copy is damaged', async () => {
   expect(() => host.agent.requestTokenRepair()).toThrow('no fault');
   await Object.assign(host, { machine: BAD_PARTITION }).boot(image);
   host.agent.requestTokenRepair();
@@ -128,7 +128,7 @@ test('a repair erases no partition that opens, or whose copy is damaged', async 
   expect(await call('signRequest', 'MAA')).toEqual(expect.any(String));
 });
 
-test("the files of a token's keys come back from their copy, and so does a whole partition", async () => {
+test("damaged key files and a lost token partition are restored from the token's copy", async () => {
   const works = async () => {
     await host.boot(image);
     expect([await call('signRequest', 'MAA'), await call('readPages')]).toEqual([
@@ -171,7 +171,7 @@ test("the files of a token's keys come back from their copy, and so does a whole
   expect(await call('readKey', NODE_KEYS.tls.label)).toBeUndefined();
 });
 
-test('no secret crosses the bus in clear', async () => {
+test("no secret crosses the TPM's bus unencrypted", async () => {
   other.busLog = at('bus');
   await other.powerOn(image);
   other.busLog = undefined;
@@ -194,7 +194,7 @@ test('no secret crosses the bus in clear', async () => {
   ]);
 });
 
-test('an image has one measurement on all firmwares, and predicts the next one there', async () => {
+test('an image has the same measurement on all firmwares, and can seal for the next image on each', async () => {
   const ids = new Set<string>();
   for (const firmware of Object.values(FIRMWARES)) {
     await Object.assign(other, { firmware }).boot(image);
@@ -210,7 +210,7 @@ test('an image has one measurement on all firmwares, and predicts the next one t
   expect(ids.size).toBe(4);
 });
 
-test('a ceremony speaks to no host that runs a program before the image, until that is approved', async () => {
+test('a ceremony refuses a host whose firmware runs a program before the image, until that program is approved', async () => {
   const firmware = FIRMWARES['with a program of its own'];
   await Object.assign(other, { firmware }).boot(image);
   const location = { url: other.url, images: [image.measurement], makers: vendorCertificatesIn(at('maker')) };

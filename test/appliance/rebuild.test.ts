@@ -1,4 +1,7 @@
-/** What `deploy build` and `deploy observe` refuse before they build. test/docs/tpm-short-path.test.ts builds. */
+/**
+ * Tests what `deploy build` and `deploy observe` refuse before they build. test/docs/tpm-short-path.test.ts runs
+ * real builds.
+ */
 import {
   createReadStream,
   createWriteStream,
@@ -61,7 +64,7 @@ test("packages are compared by their digests, and fetched from the observer's mi
     expect(() => requireSamePackages(own, claimed)).toThrow('other packages');
 });
 
-test('an image that is there is used only for its own release and serial number', async () => {
+test('an existing image is reused only for the same release and serial number', async () => {
   const wanted = { release, out: image, serial: 2 };
   expect(await ensureImage(wanted, say)).toMatchObject({ platform: 'appliance.2' });
   await expect(ensureImage({ ...wanted, serial: 3 }, say)).rejects.toThrow('has the serial number 2');
@@ -75,7 +78,7 @@ test("an observer needs their own copy of a vendor's client", async () => {
   await expect(reproduceImage(image, { release }, say)).rejects.toThrow('give your own copy');
 });
 
-test('a build removes what one that was interrupted has left, and never what a running one needs', async () => {
+test('a build removes the leftovers of an interrupted build, but never the files of a running one', async () => {
   const build = () => ensureImage({ release, out: at('image-3'), serial: 3 }, say);
   mkdirSync(at('image-3/work-left'), { recursive: true });
   await withFolderLock(at('image-3'), () => expect(build()).rejects.toMatchObject({ code: 'overloaded' }));

@@ -1,4 +1,4 @@
-/** One case for each refusal of the state machine, in which nothing else is wrong. */
+/** Tests each refusal of the custody state machine, with a case in which nothing else is wrong. */
 import './model/faults.ts';
 import { expect, test } from 'vitest';
 import type { WaitProof } from '../../src/appliance/custody/gate.ts';
@@ -407,7 +407,7 @@ test.for(Object.keys(REFUSALS) as Refusal[])('%s', async (rule) => {
     await expect(run(await ModelFleet.make()), `case ${i}`).rejects.toThrow(REFUSALS[rule]);
 });
 
-test('the same steps pass if nothing is wrong', async () => {
+test('the steps of the refused cases succeed if nothing is wrong', async () => {
   const byOne = cosignedBy([HONEST.witness, HONEST.cosigners[1]!]);
   for (const run of [
     withProof(() => ({})),

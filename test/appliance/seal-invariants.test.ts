@@ -102,7 +102,7 @@ test.for(Object.entries(OPERATIONS))(
   },
 );
 
-test('invariant 1: any one file may rot, go back or vanish, and a boot mends it', async () => {
+test('invariant 1: a boot repairs any one file that is corrupted, rolled back or missing', async () => {
   const host = await newHost();
   const older = host.disk;
   await host.agent.anchor.raise('5');
@@ -122,7 +122,7 @@ test('invariant 1: any one file may rot, go back or vanish, and a boot mends it'
   }
 });
 
-test('boots, anchors and clean stops do not touch the secrets', async () => {
+test('boots, anchor updates and clean stops do not rewrite the sealed secrets', async () => {
   const host = await newHost();
   await host.agent.anchor.raise('5');
   const secrets = () => [without(host.disk, /^anchor/), host.counters.secrets];
@@ -191,7 +191,7 @@ test('invariants 2 and 3: no mix of old files undoes what a host has shown, or r
   }
 });
 
-test('invariant 2: booting a forged state ends the real one', async () => {
+test('invariant 2: booting a forged state invalidates the real one', async () => {
   const host = await newHost();
   const real = host.disk;
   await host.tamper(FIRST, FIRST, (state) => ({ ...state, isStopped: true }));
@@ -217,7 +217,7 @@ test('invariant 3: a lost or forged anchor is above the true one, and takes at m
   });
 });
 
-test('during an upgrade the anchor is with the secrets, where every image finds it', async () => {
+test('during an upgrade the anchor is stored with the secrets, where both images find it', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await host.agent.anchor.raise('5');
@@ -312,14 +312,17 @@ test('invariant 2: a hidden anchor has ended before the secrets count a start', 
   }
 });
 
-test.for([0, 1])('the counter stays if copy %i is not read back', async (copy) => {
-  const host = await newHost();
-  const before = { ...host.counters };
-  const { isDone } = await withFault(host, 'lost write', copy, () => host.call('approve', 'next'));
-  expect([isDone, host.counters]).toEqual([false, before]);
-});
+test.for([0, 1])(
+  "the TPM's counter is not advanced if copy %i of a seal cannot be read back",
+  async (copy) => {
+    const host = await newHost();
+    const before = { ...host.counters };
+    const { isDone } = await withFault(host, 'lost write', copy, () => host.call('approve', 'next'));
+    expect([isDone, host.counters]).toEqual([false, before]);
+  },
+);
 
-test('an anchor that cannot be read is not taken for a missing one', async () => {
+test('an unreadable anchor is not mistaken for a missing one', async () => {
   const at = mkdtempSync(join(folder, 'anchor-'));
   const file = new AnchorFile({ readCounter: async () => 0n } as never, at);
   expect(await file.read('key')).toBeUndefined();

@@ -1,4 +1,7 @@
-/** The TPM's policy: a PIN opens on one host, under one image, once in a boot, and never after it was revoked. */
+/**
+ * Tests the TPM's policy: a sealed PIN opens on one host, under one image, once per boot, and never after it was
+ * revoked.
+ */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +19,7 @@ const [first, second, third] = [1, 2, 3].map((n) => smallImage(join(folder, `${n
   SmallImage,
   SmallImage,
 ];
-/** The longest that cards can hold. */
+/** The longest PIN that cards can hold. */
 const PIN = 'p'.repeat(64);
 const held = { pin: new Secret(PIN), sealedFor: toId('7'.repeat(64)) };
 const copy = join(folder, 'copy');
@@ -50,13 +53,13 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-it('opens after any number of power cuts, but once in a boot', async () => {
+it('a sealed PIN opens after any number of power cuts, but only once per boot', async () => {
   await sealUnder(first);
   for (let cuts = 0; cuts < 5; cuts += 1) expect(await opensUnder(first)).toBe(true);
   expect(await open()).toBe(false);
 });
 
-it('opens nothing later in a boot that began without a seal', async () => {
+it('a sealed PIN cannot be opened later in a boot that began without a seal', async () => {
   await sealUnder(first);
   expect(await opensUnder(first, join(folder, 'nowhere'))).toBe(false);
   expect(await open()).toBe(false);
@@ -69,7 +72,7 @@ it.each([
   ['another section', 11],
   ['another command line, or credentials', 12],
   ['an extension of the initrd', 13],
-])('is refused by the TPM after %s', async (_, pcr) => {
+])('the TPM refuses to unseal the PIN after a boot with %s', async (_, pcr) => {
   await host.powerOn(first);
   const blob = await host.tpm.seal(Buffer.from(PIN), host.tpm.pcrs, await host.tpm.readCounter('secrets'));
   await host.powerOn(first, pcr);
@@ -78,14 +81,14 @@ it.each([
   expect(String(await host.tpm.unseal(blob))).toBe(PIN);
 });
 
-it('stays shut in another machine', async () => {
+it('a sealed PIN does not open in another machine', async () => {
   await sealUnder(first);
   await other.powerOn(first);
   await sealed(other).revokeOthers(undefined);
   expect(await open(other, host.disk)).toBe(false);
 });
 
-it('opens under both images during a trial, and afterwards for no copy of the disk', async () => {
+it('a sealed PIN opens under both images during an upgrade, and afterwards for no older copy of the disk', async () => {
   await sealUnder(first);
   for (const next of [second, third]) await sealed().keep(held, imagePcrsOf(next.kernel));
   copyDisk();
@@ -95,7 +98,7 @@ it('opens under both images during a trial, and afterwards for no copy of the di
   expect(await opensUnder(second)).toBe(true);
 });
 
-it('loses nothing if the power fails at any step of a revocation, and the next one ends those seals too', async () => {
+it('a power cut at any step of a revocation keeps the PIN, and the next revocation covers the leftover seals', async () => {
   for (let interruptAt = 0, isInterrupted = true; isInterrupted; interruptAt += 1) {
     await sealUnder(first);
     let changes = 0;
@@ -118,8 +121,8 @@ it('loses nothing if the power fails at any step of a revocation, and the next o
 
 it.each([
   ['is made again', 'nt=counter|authread|authwrite|no_da'],
-  ['gives way to an ordinary index', 'authread|authwrite|no_da'],
-])('stays revoked if the counter %s', async (_, attributes) => {
+  ['is replaced by an ordinary index', 'authread|authwrite|no_da'],
+])("a revoked seal stays revoked if the TPM's counter %s", async (_, attributes) => {
   await sealUnder(first);
   copyDisk();
   await sealUnder(second);
@@ -133,7 +136,7 @@ it.each([
 it.each([
   ['secrets', '0x01484600'],
   ['anchor', '0x01484601'],
-] as const)('takes no ordinary index for the counter of the %s', async (counter, index) => {
+] as const)('an ordinary NV index is not accepted as the counter of the %s', async (counter, index) => {
   await host.powerOn(first);
   await host.tpm2(['nvundefine', index]).catch(() => undefined);
   await host.tpm2(['nvdefine', index, '-s', '8', '-a', 'authread|authwrite|no_da']);

@@ -1,4 +1,7 @@
-/** A host's gate, and its policy in the log, before and after the standby has taken over. */
+/**
+ * Tests how a host admits changes, and how the log admits its policy, before and after the standby witness takes
+ * over.
+ */
 import './model/faults.ts';
 import { expect, test } from 'vitest';
 import { REFUSALS } from '../../src/appliance/custody/refusals.ts';
@@ -10,7 +13,7 @@ import { imageChange, ModelFleet, newHost, nonceOf, offerSpare, SECOND, spareCha
 import { HONEST, leafOf } from './model/log.ts';
 import { loseWitness, STANDBY_ID, statementsOf, WITH_STANDBY } from './model/standby.ts';
 
-test('a change waits again under the standby, and the site still gets a spare and serves', async () => {
+test("after the standby's takeover, a change must wait again, and the site can still get a spare and serve", async () => {
   const fleet = await ModelFleet.make({ policy: WITH_STANDBY });
   const { host, log } = fleet;
   const change = imageChange(SECOND);
@@ -46,7 +49,7 @@ test('a token that is handed over after the takeover follows only the standby', 
   await fleet.admitFirmware(2, host);
 });
 
-test('no entry smuggles in a standby or a takeover', async () => {
+test('the witness refuses an entry whose policy names another standby, or claims a takeover too early', async () => {
   const fleet = await ModelFleet.make({ policy: WITH_STANDBY });
   const context = {
     nowMs: 0,

@@ -1,4 +1,4 @@
-/** The serial port and the screen of an appliance. A named pipe plays a port that is slow. */
+/** Tests the serial port and the screen of an appliance. A named pipe stands in for a slow port. */
 import { execFileSync } from 'node:child_process';
 import { constants, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -9,7 +9,7 @@ import { screenLines } from '../../src/appliance/system/screen.ts';
 import { Terminal } from '../../src/appliance/system/terminal.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 
-it('a port that nobody reads loses whole lines, and gets new ones once it drains', async ({
+it('a serial port that nobody reads drops only complete lines, and gets new ones once it drains', async ({
   onTestFinished,
 }) => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-terminal-'));
@@ -36,7 +36,7 @@ it('a port that nobody reads loses whole lines, and gets new ones once it drains
   expect(arrived.length).toBeLessThan(lines.length / 2);
 });
 
-it.each(['/dev/full', '/no/such/port'])('a write to %s is no error', (path) => {
+it.each(['/dev/full', '/no/such/port'])('writing to the broken terminal %s does not throw', (path) => {
   expect(() => new Terminal(path).write('a line\n')).not.toThrow();
 });
 

@@ -1,4 +1,4 @@
-/** What the transitions of docs/spec/custody.md do, and what is left of them after a power cut. */
+/** Tests the state transitions of docs/spec/custody.md, including power cuts in the middle of them. */
 import './model/faults.ts';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -32,7 +32,7 @@ const NEW = {
   random: systemRandom,
 } as const;
 
-test("a state with any changed member is not the image's own", () => {
+test('a sealed state with any changed field no longer counts as made by the image', () => {
   const key = systemRandom(32);
   const text = encodeState(firstState(NEW), key);
   expect([key, systemRandom(32), undefined].map((one) => decodeState(text, one).isOwn)).toEqual([
@@ -46,7 +46,7 @@ test("a state with any changed member is not the image's own", () => {
     );
 });
 
-test('repeating a character of the alphabet does not change the PIN', () => {
+test('a repeated character in the PIN alphabet does not change the generated PIN', () => {
   const pinOf = (characters: string) => {
     let byte = 0;
     const random = (length: number) => Uint8Array.from({ length }, () => 37 * byte++);
@@ -60,7 +60,7 @@ test('repeating a character of the alphabet does not change the PIN', () => {
   );
 });
 
-test('a PIN that the HSM cannot change is residual access, and no token on the disk comes from outside', () => {
+test('a PIN that the HSM cannot change is reported as residual access, and a token on disk cannot be handed over', () => {
   const old = { user: 'old', officer: 'old' };
   expect(firstState({ ...NEW, old, changesPins: false })).toMatchObject({
     pin: 'old',
@@ -71,7 +71,7 @@ test('a PIN that the HSM cannot change is residual access, and no token on the d
   );
 });
 
-test('further entries do not interrupt a wait, and a nonce serves once', async () => {
+test("further log entries do not restart a change's waiting time, and a nonce is accepted once", async () => {
   const fleet = await ModelFleet.make();
   for (let day = 0; day < 7; day += 1) await fleet.list(NEXT).then(() => fleet.wait(WAIT_SECONDS / 7));
   const proof = await fleet.log.proof(fleet.idOf(NEXT), await nonceOf(fleet.host));
@@ -80,7 +80,7 @@ test('further entries do not interrupt a wait, and a nonce serves once', async (
   await expect(admit()).rejects.toThrow('ask for a nonce');
 });
 
-test('wherever an upgrade is interrupted, no disk has an own state that the next image could read', async () => {
+test("an upgrade that is interrupted anywhere never leaves a state that is both the image's own and sealed for the next", async () => {
   for (let failAt = 0; failAt <= 14; failAt += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();
@@ -100,7 +100,7 @@ test('wherever an upgrade is interrupted, no disk has an own state that the next
   }
 });
 
-test('the old image opens nothing once the new one is ready', async () => {
+test('the old image cannot open the token once the new one is ready', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await host.agent.install(fleet.settings(fleet.sites[0]));
@@ -115,7 +115,7 @@ test('the old image opens nothing once the new one is ready', async () => {
   expect(host.held).toBeUndefined();
 });
 
-test('a new policy brings its release key, and ends a challenge under the old vendors', async () => {
+test("a new policy activates its release key, and cancels a spare's challenge under the old vendors", async () => {
   const fleet = await ModelFleet.make();
   const [{ host }, key] = [fleet, noteKey('next.example')];
   const policy = { ...POLICY, version: 2, releaseKey: key.vkey.text, vendorRoots: [] };
@@ -146,7 +146,7 @@ test("a spare's quote counts only from the challenged TPM, over the challenge's 
     });
 });
 
-test('a spare without a wait needs the right of the first ceremony, which ends when a node runs', async () => {
+test('a spare is accepted without waiting only during the first ceremony, before a node has run', async () => {
   const fleet = await ModelFleet.make();
   const [{ host }, spare] = [fleet, await fleet.newSpare()];
   await expect(offerSpare(host, spare)).rejects.toThrow('must wait in the log');
@@ -156,7 +156,7 @@ test('a spare without a wait needs the right of the first ceremony, which ends w
   await expect(offerSpare(host, spare)).rejects.toThrow('must wait in the log');
 });
 
-test('a token without a policy passes nothing until it is adopted, with the cosigners of the root', async () => {
+test("a token without a policy admits no change until it adopts the root's cosigners", async () => {
   const fleet = await ModelFleet.make({ policy: undefined });
   const proof = await fleet.waited(NEXT);
   const admit = () => fleet.host.agent.ask('admitImage', { image: SECOND.measurement, proof });
@@ -195,7 +195,7 @@ test('a host keeps its keys while its successor lacks a share, and a retirement 
   }
 });
 
-test('a host stops for its successor even if it cannot seal that', async () => {
+test('a replaced host stops its node even if it fails to seal its retirement', async () => {
   const fleet = await ModelFleet.make();
   const [, site] = fleet.sites;
   const [old, successor] = [site.hosts[0]!, site.hosts[1]!];
@@ -209,7 +209,7 @@ test('a host stops for its successor even if it cannot seal that', async () => {
   expect(old.node).toBeUndefined();
 });
 
-test('a spare that has waited for one site never waits for another', async () => {
+test('a spare that was proposed for one site cannot be proposed for another', async () => {
   const fleet = await ModelFleet.make();
   const [spare, [, other]] = [await fleet.newSpare(), fleet.sites];
   await fleet.list(spareChange(fleet.host, spare));
@@ -221,7 +221,7 @@ test('a spare that has waited for one site never waits for another', async () =>
   expect(checked).toEqual([undefined, expect.stringContaining("another site's TPM")]);
 });
 
-test('forty firmware updates each open under the old and the new one, and then under the new one alone', async () => {
+test('through forty firmware updates, the token opens under both firmwares during each, and then only under the new one', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   const opensUnder = async (byte: number) => {
@@ -247,7 +247,7 @@ test('forty firmware updates each open under the old and the new one, and then u
   expect(host.held?.isOwn).toBe(false);
 });
 
-test('an entry gives a host only a firmware that has waited for that host', async () => {
+test("an entry may change a host's firmware only to one that has waited for that host", async () => {
   const fleet = await ModelFleet.make();
   const [first, ...others] = JSON.parse(fleet.entry([]).line).fleets[0].custody;
   const custody = [{ ...first, host: { ...first.host, firmware: hash(Buffer.alloc(64, 2)) } }, ...others];
@@ -265,7 +265,7 @@ test('an entry gives a host only a firmware that has waited for that host', asyn
   ).toContain('no TPM');
 });
 
-test('an extra start serves one start of one host, within the hour, and once in 30 days', async () => {
+test('an approved extra start allows one start of one host, within the hour, and once in 30 days', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   const { anchor } = host.agent;

@@ -1,4 +1,4 @@
-/** Each certificate of a vendor is either read or named, whatever happens to its neighbours. */
+/** Tests that each TPM vendor's certificate is either read or reported as unreadable, even beside damaged ones. */
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ const PEMS = await Promise.all([1, 2, 3, 4].map(async (n) => `${(await vendor(`V
 const [FIRST = '', SECOND = '', THIRD = ''] = PEMS;
 const der = (pem: string) => new X509Certificate(pem).raw;
 
-/** One file, or a folder of several. */
+/** Saves the contents as one file, or as a folder of several, and reads the certificates from there. */
 function read(...contents: (string | Buffer)[]) {
   const own = mkdtempSync(join(folder, 'set-'));
   for (const [i, content] of contents.entries()) writeFileSync(join(own, `${i}.crt`), content);
@@ -26,7 +26,7 @@ function read(...contents: (string | Buffer)[]) {
   return { roots: rootsOf(pem), unreadable };
 }
 
-test('in a bundle as people save it, with any line lost', () => {
+test('a PEM bundle is read in any common encoding, and a certificate with a lost line is reported', () => {
   const saved = fc.constantFrom<(text: string) => string | Buffer>(
     (text) => text,
     (text) => text.replaceAll('\n', '\r\n'),
@@ -50,7 +50,7 @@ test('in a bundle as people save it, with any line lost', () => {
   );
 });
 
-test('in DER, and in a folder', () => {
+test('certificates are read from DER files and from a folder, and damaged files are reported', () => {
   const padded = Buffer.concat([der(FIRST), der(SECOND), Buffer.alloc(9, 0xff)]);
   expect(read(padded, THIRD, der(THIRD).subarray(0, 99), 'a note')).toEqual({
     roots: rootsOf(FIRST + SECOND + THIRD),
@@ -61,7 +61,7 @@ test('in DER, and in a folder', () => {
   });
 });
 
-test('a file without any, with a private key, or of more than a mebibyte is refused', () => {
+test('a file without certificates, with a private key, or of more than a mebibyte is refused', () => {
   expect(() => read('')).toThrow('no certificate');
   expect(() => read(`${FIRST}-----BEGIN PRIVATE KEY-----`)).toThrow('has a private key');
   expect(() => read(FIRST.padEnd(2 << 20))).toThrow('keep only your vendors');

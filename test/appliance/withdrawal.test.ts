@@ -1,4 +1,4 @@
-/** A withdrawal in TPM custody: what the log must say of it, and what a power cut leaves. */
+/** Tests the withdrawal of a spare in TPM custody: what the log must record, and recovery from a power cut. */
 import { withoutSuccessors } from '../../src/protocol/fleet/fleet.ts';
 import './model/faults.ts';
 import { expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { ModelFleet, offerSpare, spareChange } from './model/fleet.ts';
 const without = ({ line }: FleetEntry, member: string): FleetEntry =>
   parseEntry(JSON.stringify(JSON.parse(line), (key, value) => (key === member ? undefined : value)));
 
-test('the bound counts a replacement from its proposal on, and no entry drops it', async () => {
+test("the bound on guesses rises when a spare's replacement is proposed, and no later entry lowers it", async () => {
   const fleet = await ModelFleet.make();
   const [, site] = fleet.sites;
   const spare = await fleet.admitReplacement(site);
@@ -46,14 +46,14 @@ test('the log admits no withdrawal of a token that it lists as active', async ()
   expect(checkSuccessions(fleet.entry([]), proposed)).toBeDefined();
 });
 
-test('a spare that waited as a first one replaces none', async () => {
+test('a token that was proposed as a first spare cannot replace an existing spare', async () => {
   const fleet = await ModelFleet.make();
   const [own, spare] = [fleet.sites[1].hosts[0]!, await fleet.newSpare()];
   const proof = await fleet.waited(spareChange(own, spare), own);
   await expect(offerSpare(own, spare, proof, own.held!.gate!.spare)).rejects.toThrow(/another change/);
 });
 
-test('after a power cut at any write, the same certificate finishes it', async () => {
+test('a withdrawal that a power cut interrupts at any write can be finished with the same votes', async () => {
   for (let writes = 0, wasInterrupted = true; wasInterrupted; writes += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;

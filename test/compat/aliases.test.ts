@@ -52,7 +52,7 @@ test('`holdfast fleet` runs the commands of `dev` and of `operator`, and the hel
   expect((await holdfast('--help-all')).out).not.toMatch(/^ +fleet\b/m);
 });
 
-test('/ready and the metrics say `standing` too', async () => {
+test('/ready and the metrics still report the old name `standing`', async () => {
   const { port } = fleet.config('node-1')['metrics'] as { port: number };
   for (const url of [fleet.entry.fleets[0]!.nodes[0]!.url, `http://127.0.0.1:${port}`])
     expect(await (await fleet.fetch(`${url}/ready`, {})).json()).toMatchObject({

@@ -35,7 +35,7 @@ const passes = { ...service, tenant: 'example' };
 const tenant = { name: 'example', accountServices: [service] };
 const keys = [toBase64url(newClientKey()), toBase64url(newClientKey())];
 
-test('passes and guessDelaysMs describe the only tenant', () => {
+test('the old keys passes and guessDelaysMs configure the only tenant', () => {
   const { tenants } = readConfig(written({ ...node, passes, guessDelaysMs: [0, 7_000] }));
   expect(tenants).toMatchObject([
     { name: 'example', accountServices: [{ ...service, jwksFile: join(folder, 'jwks.json') }] },
@@ -56,7 +56,7 @@ test('the people in tenants[].keys may look at accounts and erase them', () => {
   ]);
 });
 
-test('a catch-up interval beyond the limit means the limit', () => {
+test('a catch-up interval above the limit is capped at the limit', () => {
   expect(
     readConfig(written({ ...node, passes, timing: { catchUpIntervalMs: 60_000 } })).timing.catchUpIntervalMs,
   ).toBe(20_000);

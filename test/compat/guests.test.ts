@@ -77,7 +77,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('the exchange warns only at the start without the setting', async () => {
+test('the exchange warns only when it starts without allowAnonymous', async () => {
   await expect.poll(() => log.match(/allowAnonymous is not set/g)).toHaveLength(1);
 });
 
@@ -99,7 +99,7 @@ test('a new guest gets an account only after signing up', async () => {
   await (await newDevice('later', false)).store('83120465', key);
 });
 
-test('nodes of 0.4, which would let any guest in, refuse these passes', async () => {
+test("nodes of release 0.4, which would let any guest in, refuse the guests' passes", async () => {
   const old: { makePasses: typeof Login.accessTokenVerifier } = createRequire(import.meta.url)(
     join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
   );

@@ -7,7 +7,7 @@ import { createMetrics } from '../../src/node/server/monitoring/request-metrics.
 import { Admission } from '../../src/node/server/overload/admission.ts';
 import { processRegistry } from '../../src/platform/http/metrics.ts';
 
-test('holdfast_device_failing follows holdfast_hsm_failing', async () => {
+test('the old metric holdfast_device_failing has the value of holdfast_hsm_failing', async () => {
   const token = {
     state: 'up',
     failing: undefined as TokenHealth['failing'],

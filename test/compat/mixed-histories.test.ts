@@ -44,7 +44,7 @@ it.each([1, 2] as const)(
   },
 );
 
-it("today's prune keeps a snapshot of 0.5 that the next one does not continue", async () => {
+it("today's prune keeps a snapshot of release 0.5 that the next one does not descend from", async () => {
   const site = new Site();
   const old = release.openHistory({ storage: site.storage, key: KEY });
   const { id } = await old.backup([photo(1)]);

@@ -21,7 +21,7 @@ async function stored(changed: Partial<sdk.ConnectOptions> = {}) {
   return { fleet, key, vault };
 }
 
-test('results name their recovery method in both ways', async () => {
+test('results name their recovery method under both the old and the new field', async () => {
   const { vault } = await stored();
   const [active] = await vault.client.activeWays();
   expect(active).toMatchObject({ ...BOTH_NAMES, registration: { core: { place: BOTH_NAMES } } });

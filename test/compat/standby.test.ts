@@ -37,7 +37,7 @@ const after = await world.bundle({
 });
 
 test.for(RELEASES)(
-  'a client of $version may register under the standby, and leaves the witness',
+  'a client of $version registers under the standby, and no longer trusts the replaced witness',
   ({ version, commit }) => {
     const { verifyBundle } = verifierOf(version, commit);
     const verify = (line: string, options = {}) => {

@@ -35,7 +35,7 @@ describe.each(releasesSince('0.7'))('what $version announced', ({ version }) => 
     expect(await phone.secrets(keyOf(user))).toEqual(new Map([['seed', SEED]]));
   }
 
-  describe('a start-over', () => {
+  describe('an announced reset of the account', () => {
     test('keeps its date, and leaves only the new passcode', async () => {
       const user = 'start-over';
       const tablet = await tabletOf(user);
@@ -68,7 +68,7 @@ describe.each(releasesSince('0.7'))('what $version announced', ({ version }) => 
     });
   });
 
-  describe("a backend's handle", () => {
+  describe("a backend's handle for a deletion", () => {
     const finish = async (user: string) =>
       (await newDevice(stored, user)).account.finishDeletion(keptFor(user).handle);
 

@@ -54,7 +54,7 @@ describe.each(releasesWith('appliance', '0.4'))('the appliances of $version', ({
     expect(await agent.anchor.start()).toEqual(anchor);
   });
 
-  test("the operator's folder gives the same fleet entry again", async () => {
+  test("the operator's folder generates the same fleet entry again", async () => {
     const entry = readJson('clients/fleet-entry.json');
     rmSync(join(folder, 'clients'), { recursive: true });
     const { code, err } = await holdfast('deploy', 'generate', '--file', join(folder, 'holdfast.yaml'));

@@ -32,7 +32,7 @@ describe.each(releasesWith('apps', '0.5'))('release $version', ({ version }) => 
   });
   afterAll(() => stored?.remove());
 
-  describe('an account that its command rotated', () => {
+  describe('an account that its CLI rotated', () => {
     test('the new passcode opens the archives under both keys, and the next one, on a new device', async () => {
       await stored.succeeds('backup files --to alice.next --home alice');
       await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');

@@ -33,7 +33,7 @@ const read = (version: string, plan: string, file: string): string =>
   readFileSync(join(`${folders.get(version)}`, plan, file), 'utf8');
 
 describe.each([...folders])('the transcripts of %s', (version, folder) => {
-  test.each(readdirSync(folder))('%s verifies, and gives the files that it gave then', (plan) => {
+  test.each(readdirSync(folder))('%s verifies, and produces the same files as it did then', (plan) => {
     const { head, lines, signers, exceptions, files, compared } = JSON.parse(
       read(version, plan, 'verified.json'),
     );

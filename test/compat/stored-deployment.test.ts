@@ -31,12 +31,12 @@ describe.each(releasesWith('deployment', '0.6'))('the deployment of $version', (
   });
   afterAll(() => stored?.remove());
 
-  test('its hosts start with their stored PINs, and give a key back', async () => {
+  test('its hosts start with their stored PINs, and a user recovers a key', async () => {
     await stored.startPrograms([accountService(stored.folder), ...programsAt(NODES)]);
     expect(await recoveredKey(stored, 'alice', PASSCODES.first)).toBe(keyOf('alice'));
   });
 
-  test("the operator's folder gives the same files for clients again", async () => {
+  test("the operator's folder generates the same files for clients again", async () => {
     const ofClients = () =>
       ['fleet-entry', 'profile'].map((name) => stored.readJson(`vault/clients/${name}.json`));
     const before = ofClients();

@@ -146,10 +146,10 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
 
   if (!isSince(version, '0.6')) return;
 
-  describe('with rivals', () => {
+  describe('with conflicting snapshots', () => {
     const rivals = () => recorded('rivals').filter(({ info }) => info.isRival);
 
-    test('a new device restores the default, although a rival is newer', async () => {
+    test('a new device restores the default snapshot, although a conflicting one is newer', async () => {
       const history = onNewDevice('rivals');
       expect(await contentsOf(history)).toMatchObject(recorded('rivals'));
       const restored = await restoreToFolder(await history.open(), at('restored'));
@@ -157,7 +157,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
       expectFiles('rivals', at('restored'));
     });
 
-    test("they outlast the phone's backups and prunes, until it replaces them", async () => {
+    test("the conflicting snapshots survive the phone's backups and prunes, until it replaces them", async () => {
       const phone = onPhone('rivals');
       const items = itemsOf('rivals').slice(0, -1);
       const { id } = await phone.backup(items);
@@ -172,7 +172,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
       expect(await onNewDevice('rivals').check()).toMatchObject({ intact: [last.id], damage: [] });
     });
 
-    test('the tablet continues its own snapshot, and does not take the default', async () => {
+    test("the tablet's backup descends from its own snapshot, and not from the default one", async () => {
       const tablet = onDevice('rivals', 'tablet');
       const { id } = await tablet.backup([{ name: 'tablet.txt', data: Buffer.from('another text') }]);
       const parent = rivals().find(({ info }) => info.device === 'tablet')!.info.id;
@@ -204,7 +204,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
   describe('on a new phone in the middle of its restore', () => {
     const target = () => at('restoring/half-restored');
 
-    test('the restore resumes, and the next backup continues its snapshot', async () => {
+    test('the restore resumes, and the next backup descends from the restored snapshot', async () => {
       const history = onDevice('restoring', 'new-phone');
       // Only the stored state says that the device has the database.
       const only = ({ name }: { name: string }) => name !== 'messages.db';
@@ -217,7 +217,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
       expect((await history.prune({ keep: 1 })).removed.toSorted()).toEqual(idsOf('restoring').sort());
     });
 
-    test('a backup and a prune before that lose nothing', async () => {
+    test('a backup and a prune before the restore resumes lose nothing', async () => {
       const history = onDevice('restoring', 'new-phone');
       const arrived = itemsOf('restoring').filter(({ name }) => existsSync(join(target(), name)));
       expect(await history.backup(arrived)).toMatchObject({ isDefault: false });

@@ -48,7 +48,7 @@ describe.each(FIXTURES)('the marked history of $version in format $format', ({ v
   });
 
   test.each(['phone', 'new'])(
-    'the marks lead the %s device to its parent, and to the held snapshot',
+    'the lineage markers lead the %s device to its parent, and to the protected snapshot',
     async (device) => {
       const backedUp = await backUp(device, [5]);
       expect(backedUp).toMatchObject({
@@ -60,7 +60,7 @@ describe.each(FIXTURES)('the marked history of $version in format $format', ({ v
     },
   );
 
-  test('a prune keeps the days, the rival and the held snapshot, until a backup replaces those two', async () => {
+  test('a prune keeps the daily, the conflicting and the protected snapshots, until a backup replaces the last two', async () => {
     const { last, rival, held } = kept.ids;
     const { id } = await backUp('phone', [5, 6]);
     await on('phone').prune({ keep: 1, keepDays: 2 });

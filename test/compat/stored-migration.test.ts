@@ -1,7 +1,6 @@
 /**
- * People leave a fleet of release 0.1. Its real nodes run on what they stored then, and today's command
- * talks to them. The tests form one scenario, in order.
- *
+ * Tests how people leave a fleet of release 0.1. Its real nodes run on what they stored then, and today's CLI talks
+ * to them. The tests form one scenario, in order.
  * @needs releases
  */
 
@@ -65,7 +64,7 @@ function contentsOfFleet(): Record<string, string> {
   );
 }
 
-test("today's programs refuse the old folder, store and token, change nothing, and name the way", async () => {
+test("today's programs refuse the old folder, store and token, change nothing, and say how to migrate", async () => {
   const before = contentsOfFleet();
   const token = { SOFTHSM2_CONF: old.path('fleet/node-1/softhsm2.conf') };
   expect(await old.holdfast('dev up --dir fleet')).toMatchObject(namesTheWay);
@@ -130,7 +129,7 @@ test('after the passcode was replaced, an old home makes no backup until it has 
   await old.succeeds('backup files --to bob.next --home bob');
 });
 
-test('the old fleet gets no deposit, and the refusal names the way', async () => {
+test('a deposit in the old fleet is refused, and the error says how to migrate', async () => {
   expect(
     await old.holdfast('passcode change --home phone --passcode-fd 3 --new-passcode-fd 4', [
       PASSCODE,

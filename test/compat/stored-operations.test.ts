@@ -26,7 +26,7 @@ describe.each(releasesSince('0.7'))('release $version', ({ version }) => {
       expect(out).toMatch(/Nobody met.*the cards of Carl, Ada were given/s);
     });
 
-    test('gives a plan that names only the changed key', async () => {
+    test('produces a plan that names only the changed key', async () => {
       stored.edit(['vault/holdfast.yaml'], (text) => text.replace(/(?<=metrics: 127\.0\.0\.1:)\d+/, '9465'));
       const { out } = await stored.succeeds(`${GENERATE} --dry-run`);
       expect(out.match(/^ +\S+(?=: .* -> )/gm)).toEqual(['  sites[node-1].metrics']);
@@ -56,7 +56,7 @@ describe.each(releasesSince('0.7'))('release $version', ({ version }) => {
       expect(out).toMatch(/opens ([1-9]\d*) of \1 shares/);
     });
 
-    test("tells the snapshot's passcode from a later one", async () => {
+    test("distinguishes the snapshot's passcode from a later one", async () => {
       await stored.start(['accounts', ...NODES]);
       const statusOf = async (user: string) => (await newDevice(stored, user)).status();
       expect(await statusOf('changed')).toMatchObject({ fromSnapshot: { isLater: false } });

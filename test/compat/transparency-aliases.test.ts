@@ -67,7 +67,7 @@ test.each([
     expect(result?.evidence).toMatchObject({ got: 1, expected });
 });
 
-test('results have both names', () => {
+test('results have both the old and the standard field names', () => {
   for (const { message, words } of [
     ...verifyBundle(line, options).checks,
     ...auditBundle(line, options).findings,

@@ -16,7 +16,7 @@ const pebble = {
   httpPort: 80,
 };
 
-test('the service certifies the request at each start, and the timer starts it when due', async ({
+test('the service obtains a certificate at each start, and the timer starts it when renewal is due', async ({
   skip,
 }) => {
   const obstacle = await whyNoSandbox();
@@ -65,7 +65,7 @@ test('the service certifies the request at each start, and the timer starts it w
 });
 
 // Debian has no lego 5 to run.
-test('lego 5 names no certificate to replace, which another account or authority would refuse', () => {
+test('lego 5 does not name the certificate that it replaces, which another account or authority would refuse', () => {
   const unit = readFileSync(join(ROOT, 'deploy/holdfast-certificate.service'), 'utf8');
   expect(unit).toMatch(/lego run .*--path v5 .*--ari-disable/);
 });

@@ -126,7 +126,7 @@ describe('the guide to appliances', { timeout: 3_600_000 }, () => {
     await operator.type(commandsUnder(GUIDE, '3.')[0]!, room.person);
   });
 
-  test('custodians give their shares from afar, and a person makes a backup', async () => {
+  test('custodians give their shares remotely, and a person makes a backup', async () => {
     for (const site of sites) await stepFive(site);
     for (const site of sites) await votes(site);
     mkdirSync(join(operator.home, 'Documents'));

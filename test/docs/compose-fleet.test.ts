@@ -103,7 +103,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     expect(await started('core')).toBe(core);
   });
 
-  test("a change to the core's settings makes a new container, which needs nobody", async () => {
+  test("a change to the core's settings makes a new container, which needs no custodians", async () => {
     const core = await started('core');
     fleet.file.node.tokenTimeoutSeconds = 30;
     await fleet.deploy('generate');

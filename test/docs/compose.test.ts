@@ -126,7 +126,7 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     expect(await shell.type(`${on('new')} restore <<<830947 && ${on('new')} show`)).toContain('Hello');
   });
 
-  test('every server and core ends by itself at a stop', async () => {
+  test('every server and core shuts down cleanly when it is stopped', async () => {
     await shell.type('docker compose stop');
     const names = 'holdfast-{core,node}-{1..5}-1';
     expect(await shell.type(`docker inspect --format '{{.State.ExitCode}}' ${names}`)).toBe('0\n'.repeat(10));
@@ -171,7 +171,7 @@ describe('less usual steps', { tags: 'long', timeout: LIMIT_MS }, () => {
   });
 
   if (isLong)
-    test('a first start that is killed twice finishes at the next, even at two at once', async () => {
+    test('a first start that is killed twice finishes at the next start, even if two run at once', async () => {
       const transcript = '/var/lib/containers/storage/volumes/holdfast_fleet/_data/transcript.jsonl';
       for (const steps of [1, 15]) {
         await shell.type('docker compose up --detach ceremony');

@@ -59,7 +59,7 @@ async function expectKeyOpens(): Promise<void> {
   await operator.type('diff -r ~/Documents ~/restored && rm -r ~/restored');
 }
 
-test('a fleet with three spares keeps a key', LONG, async () => {
+test('a user stores a key in a fleet with three spares', LONG, async () => {
   await fleet.prepare();
   Object.assign(file, { level: 'pinned', logged: undefined });
   for (const site of file.sites) Object.assign(site, { custody: undefined, spare: { module: 'softhsm' } });
@@ -73,23 +73,27 @@ test('a fleet with three spares keeps a key', LONG, async () => {
   await fleet.backUp();
 });
 
-test('one site loses its host and disk, another its token, and these two open the key', LONG, async () => {
-  for (const host of [0, 3]) await hosts[host]!.powerOff();
-  serving[0] = 3;
-  hostOf(0).software!.hsm = hsmOf('node-1');
-  await fleet.powerOn(3);
-  file.sites[0].agent = fleet.agent(3);
-  fleet.save();
-  await typeAt(0, commandsAfterLosing('A host with custodians', 'appliance'));
-  await heal(0);
-  await replaceToken(1, 'node-2-spare-1');
-  await allVote();
-  await hostOf(2).powerOff();
-  await expectKeyOpens();
-});
+test(
+  'after one site loses its host and another its token, the two repaired sites open the key',
+  LONG,
+  async () => {
+    for (const host of [0, 3]) await hosts[host]!.powerOff();
+    serving[0] = 3;
+    hostOf(0).software!.hsm = hsmOf('node-1');
+    await fleet.powerOn(3);
+    file.sites[0].agent = fleet.agent(3);
+    fleet.save();
+    await typeAt(0, commandsAfterLosing('A host with custodians', 'appliance'));
+    await heal(0);
+    await replaceToken(1, 'node-2-spare-1');
+    await allVote();
+    await hostOf(2).powerOff();
+    await expectKeyOpens();
+  },
+);
 
 test(
-  'all tokens and disks are lost, and the approval of the restore outlasts "deploy generate"',
+  'after all tokens and disks are lost, the restore\'s approval survives "deploy generate"',
   LONG,
   async () => {
     const snapshot = indentedCommand('docs/operate/restore.md', 'holdfast deploy snapshot');

@@ -12,12 +12,12 @@ test('every row of the page is covered by a scenario, and every scenario has a r
   expect(new Set(covered)).toEqual(new Set(ROWS.map(([lost]) => lost)));
 });
 
-test.for(ROWS)('the row "%s" says what to keep, what to type and what it costs', ([lost = '', ...cells]) => {
+test.for(ROWS)('the row "%s" says what to keep, what to run and what it costs', ([lost = '', ...cells]) => {
   expect(cells.filter(Boolean)).toHaveLength(3);
   expect(commandsAfterLosing(lost, 'appliance').join()).toContain('holdfast ');
 });
 
-test.for(ROWS)('the row "%s" begins with commands that hosts with systemd take', ([lost = '']) => {
+test.for(ROWS)('the row "%s" begins with commands that work for hosts with systemd', ([lost = '']) => {
   expect(commandsAfterLosing(lost)[0] ?? '').not.toContain('holdfast appliance');
   expect(commandsAfterLosing(lost).join()).not.toContain('holdfast appliance install');
 });

@@ -56,7 +56,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     paper?.remove();
   });
 
-  test("the host's own Node.js stays, and wrong options change nothing", async () => {
+  test("install.sh leaves the host's own Node.js alone, and changes nothing with wrong options", async () => {
     writeFileSync(join(host.root, 'usr/local/bin/node'), 'its own');
     bring();
     for (const option of ['--force', '--wait=soon'])
@@ -67,7 +67,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     await host.type('systemctl is-active holdfast-core && systemctl is-active holdfast-server');
   });
 
-  test('the units of release 0.6 get the new place of Node.js without a restart', async () => {
+  test('the units of release 0.6 get the new path of Node.js without a restart', async () => {
     const before = await starts();
     const units = '/etc/systemd/system/holdfast-{core,server}.service';
     await host.type(`sed -i s,=${OWN_NODE},=/usr/local/bin/node, ${units} && rm ${OWN_NODE}`);
@@ -95,7 +95,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     expect(seen.size).toBe(3);
   });
 
-  test('each change of the authority brings its certificate at once, and going back ends the renewal', async () => {
+  test('each change of the certificate authority brings a certificate at once, and dropping ACME ends the renewal', async () => {
     await change();
     const before = await starts();
     const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout pebble.key';

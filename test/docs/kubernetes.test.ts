@@ -117,7 +117,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     await fleet.backUp();
   });
 
-  test("today's folders restart none of them, and a drain then waits", async () => {
+  test("applying today's folders restarts no node, and a drain then waits", async () => {
     for (const node of NODES) {
       const before = await coreOf(node);
       await apply(node);
@@ -126,7 +126,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     expect((await tryDrain('node-1')).screen).toContain('disruption budget');
   });
 
-  test("a namespace takes nothing from another site's folder, or another fleet's", async () => {
+  test('a namespace refuses the folder of another site or fleet', async () => {
     const objects = () => get('node-1', 'namespaces,configmaps,secrets,services,statefulsets');
     const before = await objects();
     for (const [node, edit] of [
@@ -144,7 +144,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
   });
 
   if (isLong)
-    test('they lose all their pods at once, and come back with their custodians', async () => {
+    test('the nodes lose all their pods at once, and come back once their custodians unlock them', async () => {
       await fleet.type('kubectl delete pods -A -l app=holdfast --now');
       await unlock('node-1');
       const askFromOutside = () =>
@@ -154,7 +154,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
       await allReady();
     });
 
-  test('they are upgraded one by one, and restore the backup while each is unavailable', async () => {
+  test('the nodes are upgraded one by one, and the backup can be restored while each is unavailable', async () => {
     Object.assign(fleet.file, { release: 'new.tar', image: imageName(release) });
     fleet.file.snapshots = { secrets: 'per-node' };
     await fleet.deploy('sign');
@@ -198,7 +198,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     expect(await coreOf('node-1')).toEqual(core);
   });
 
-  test('with storePin a new pod needs nobody, also after the folder was applied again', async () => {
+  test('with storePin a new pod needs no custodians, also after the folder was applied again', async () => {
     fleet.file.storePin = 'disk';
     await fleet.deploy('generate');
     await apply('node-1');
@@ -216,14 +216,14 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     );
   });
 
-  test('a second site in the cluster stores nothing', async () => {
+  test('a second site in the same cluster cannot store its PIN', async () => {
     expect((await tryApply('node-2')).screen).toMatch(/holdfast-one-pin-per-cluster.*cannot change roleRef/s);
     expect(await unlock('node-2', 1)).toContain('does the cluster run another site too?');
     expect([await storedPin('node-1'), await storedPin('node-2')]).toEqual([expect.any(String), undefined]);
     await allReady();
   });
 
-  test('switching it off revokes the PIN, and the backup still opens', async () => {
+  test('switching storePin off revokes the PIN, and the backup still opens', async () => {
     fleet.file.storePin = 'never';
     expect(await fleet.deploy('generate')).toMatch(/stay\s+valid/);
     await apply('node-1');

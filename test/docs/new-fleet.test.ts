@@ -97,7 +97,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test('the first fleet keeps two keys', async () => {
+  test('two users store their keys in the first fleet', async () => {
     await first.describe(provider.issuer);
     if (isPinned) first.file.login.minWaitSeconds = 0;
     else {
@@ -135,7 +135,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     expect((await first.try('holdfast doctor')).screen).toMatch(/node-1:? +ready/);
   });
 
-  test('for another authority, the running node signs a request with new names', async () => {
+  test('for a certificate from an outside authority, the running node signs a request with its new names', async () => {
     first.file.sites[1].aliases = ['dublin.example.org'];
     first.file.tls.caKeyFile = undefined;
     first.save();
@@ -195,7 +195,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     expect(first.read('clients/profile.json')).toBe(second.read('clients/profile.json'));
   });
 
-  test('one user moves, a new one begins, and the key that is left is not destroyed', async () => {
+  test('one user moves, a new user signs up, and the key that has not moved is not destroyed', async () => {
     if (isPinned) await alice.take(second);
     await alice.type('holdfast move');
     if (isPinned) await carol.take(first);

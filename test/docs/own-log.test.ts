@@ -98,7 +98,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     await fleet?.close();
   });
 
-  test('a pinned fleet has a user', async () => {
+  test('a user stores a key in the pinned fleet', async () => {
     await fleet.describe();
     acme = await startAcmeServer({ certificate: read('ca.pem'), key: createPrivateKey(read('ca-key.pem')) });
     const tls = { caFile: 'ca.pem', acme: { email: 'ops@example.org', server: acme.directory } };
@@ -223,7 +223,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await type(DAILY)).toBe('');
   });
 
-  test('a patch calls the custodians once, and the next publication after it drops the old release', async () => {
+  test('a patch release needs the custodians once, and the next publication drops the old release', async () => {
     const unpacked = beside('patch');
     await fleet.operator.type(`mkdir ${unpacked} && tar -xf holdfast-*.tar -C ${unpacked}`);
     const facts = JSON.parse(readFileSync(join(unpacked, 'manifest.json'), 'utf8'));
@@ -263,14 +263,14 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await outsider()(DAILY)).toContain('entry 3');
   });
 
-  test('the publisher takes over those entries, and renews the evidence for them', async () => {
+  test('the publisher adopts the entries that the operator has published, and renews their evidence', async () => {
     publisher.receive(fleet.vault('publisher'));
     expect(await publisher.type('sh publisher/install.sh && systemctl stop holdfast-refresh.timer')).toMatch(
       /entry 3 was published .* from another machine.*evidence is renewed: \S+-entry-3/s,
     );
   });
 
-  test("the timer of a deployment's own folder still installs, and tries its service", async () => {
+  test("the refresh timer of the deployment's own folder still installs, and runs its service once", async () => {
     const install = `cd ${fleet.vault()} && sh operator/install.sh && systemctl disable --now holdfast-refresh.timer && cd`;
     expect(await fleet.host(1).type(install)).toContain('Handed out again: entry 3');
   });

@@ -34,7 +34,7 @@ test('the first backup on three hosts takes 15 commands', () => {
   expect(once.length + NODES.length * commandsOf('5.').length).toBeLessThanOrEqual(15);
 });
 
-test('the logged level takes five more', () => {
+test('going to the logged level takes five more commands', () => {
   expect(['8.', '9.', '10.'].flatMap(commandsOf).length).toBeLessThanOrEqual(5);
 });
 
@@ -55,7 +55,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   });
   afterAll(() => fleet?.close());
 
-  test('steps 1 to 4 make all files in one sitting, with one card for each role', async () => {
+  test('steps 1 to 4 make all files in one ceremony, with one card for each role', async () => {
     await fleet.describe();
     const [ceremony = ''] = commandsOf('3.');
     const wrongKey = await operator.try(`${ceremony} --key Ada=bea.key`, room.person);
@@ -79,7 +79,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(55);
   });
 
-  test('the journal knows the priority of each line', async () => {
+  test('the journal records the priority of each log line', async () => {
     const warnings = await fleet.host(0).journal('holdfast-core', '--priority=warning');
     expect(warnings).toMatch(/^\{"level":40,.*waiting for custodians/m);
     expect(warnings).not.toContain('"level":30');
@@ -88,7 +88,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     );
   });
 
-  test('root checks a host, and exports its copies twice at once', async () => {
+  test('the root user checks a host, and runs two exports of its share copies at once', async () => {
     const host = fleet.host(0);
     await host.type(inline('holdfast doctor /etc'));
     const exporting = 'holdfast node export-copies --config /etc/holdfast/node.json --out';
@@ -138,7 +138,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await host.show('holdfast-core')).toMatchObject({ InvocationID });
   });
 
-  test("SIGHUP ends nothing, and a change of the server's settings calls no custodian", {
+  test("SIGHUP stops no process, and a change of the server's settings needs no custodians", {
     tags: 'long',
   }, async () => {
     const host = fleet.host(0);
@@ -279,7 +279,9 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test('the next root takes the same file, and restarts no node', { tags: 'long' }, async () => {
+  test('the next root is exchanged through the same file, and restarts no node', {
+    tags: 'long',
+  }, async () => {
     const invocations = () => Promise.all(fleet.hosts.map((host) => host.invocations()));
     const before = await invocations();
     await fleet.type('holdfast deploy root --renew');
@@ -292,7 +294,9 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await invocations()).toEqual(before);
   });
 
-  test('a published node heals by hand, and its core takes the file resync', { tags: 'long' }, async () => {
+  test('a published node is healed by hand, and its core reacts to the file "resync"', {
+    tags: 'long',
+  }, async () => {
     const host = fleet.host(1);
     await host.type(`systemctl stop ${UNITS} && touch /var/lib/holdfast/core/resync`);
     await host.type('rm /var/lib/holdfast-server/holdfast.db* && systemctl start holdfast-core');
@@ -415,7 +419,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       .toMatch(/^error: pin-refused: the token refused this PIN before, and nothing was tried/m);
   });
 
-  test('a release with one changed byte does not start, and calls no custodian', async () => {
+  test('a release with one changed byte does not start, and asks for no custodians', async () => {
     const host = fleet.host(2);
     await host.type('systemctl stop holdfast-core && echo >>/opt/holdfast/current/LICENSE');
     await host.type('systemctl start holdfast-core');

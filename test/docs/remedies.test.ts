@@ -83,7 +83,7 @@ test.each<[keyof typeof EXPIRIES, string]>([
   ['cosignatures', 'HoldfastCosignaturesEnd'],
   ['entry', 'HoldfastEntryEnds'],
   ['root', 'HoldfastRootEnds'],
-])('manual and alerts warn of the end of %s as early as the programs', (kind, alert) => {
+])('the manual and the alerts warn of the expiry of %s as early as the programs do', (kind, alert) => {
   const { warnDays } = EXPIRIES[kind];
   expect(readPage('docs/operate/monitoring.md')).toMatch(new RegExp(`\`${alert}\` (\\||fires) ${warnDays} `));
   expect(readPage(ALERTS)).toMatch(new RegExp(`alert: ${alert}\n +expr: .* < ${warnDays} \\* 86400`));

@@ -20,7 +20,7 @@ const PAGE = 'docs/operate/restore.md';
 const [begin = '', ...atHost] = ['1.', '2.'].flatMap((step) => commandsUnder(PAGE, step));
 const [finish = '', ...further] = commandsUnder(PAGE, '3.');
 
-test('the restore of three hosts takes 8 commands, and those for a host are the usual ones', () => {
+test('restoring three hosts takes 8 commands, and those on a host are the usual ones', () => {
   expect([atHost, further]).toEqual([commandsOf('5.'), []]);
   expect([begin, ...NODES.flatMap(() => atHost), finish]).toHaveLength(8);
 });
@@ -77,7 +77,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
   });
   afterAll(() => fleet?.close());
 
-  test('a fleet keeps a key, and is not restored while it works', async () => {
+  test('a user stores a key, and a restore is refused while the fleet works', async () => {
     const release = builtRelease(operator.home);
     cpSync(release, fleet.vault(basename(release)));
     await operator.type(`export PATH='${pathWithCommand(operator.home)}' && cd ~/vault`);
@@ -160,7 +160,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await takeSnapshot();
   });
 
-  test('the commands of release 0.5 restore it again, and their repetition discards no spare', async () => {
+  test('the commands of release 0.5 restore the fleet again, and repeating them discards no spare', async () => {
     const replace = 'holdfast deploy replace node-1 --dead';
     const restore = 'holdfast deploy restore monday.snapshot';
     await loseTokens(SITES);
@@ -182,7 +182,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await takeSnapshot();
   });
 
-  test('a survivor and one spare go on when the other spare does not start', async () => {
+  test('a surviving site and one spare continue when the other spare does not start', async () => {
     await loseTokens([0, 1]);
     const first = begin.replace(' node-3', '');
     expect(await operator.try(first, fleet.room.person)).toEqual(waiting('node-3 lacks the approval'));

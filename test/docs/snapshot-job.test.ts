@@ -75,7 +75,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     await fleet?.close();
   });
 
-  test('before the nodes run, the installation fails with the cause, and doctor has asked nobody', async () => {
+  test('before the nodes run, the installation fails with the cause, and doctor reports that it could not check', async () => {
     expect(await host.try(INSTALL)).toEqual({
       code: 1,
       screen: expect.stringMatching(/ECONNREFUSED.*no snapshot yet/s),
@@ -83,7 +83,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     expect(await doctor()).toMatch(/warning +metrics of node-3 +not asked/);
   });
 
-  test('it stores a snapshot, which passes a drill', async () => {
+  test('the job stores a snapshot, which passes a drill', async () => {
     await fleet.installAll();
     await fleet.makeFirstBackup();
     await expect.poll(doctor, PATIENT).toMatch(/last snapshot for all spares: none(.*: current){3}/s);
@@ -97,7 +97,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     for (const page of [PAGE, GUIDE]) expectShown(page, 'This token', screen);
   });
 
-  test('the pages show what the commands print', async () => {
+  test("the manual's pages show what the commands print", async () => {
     await typeShown(operator, MONITORING, 'holdfast doctor');
     for (const command of ['curl', 'holdfast operator shares'])
       await typeShown(fleet.host(0), MONITORING, command, (line) =>
@@ -105,7 +105,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
       );
   });
 
-  test('the public port serves metrics only for the secret, and no restore', async () => {
+  test('the public port serves metrics only with the secret, and never the routes for a restore', async () => {
     const path = parse(codeBlocks(MONITORING, 'yaml')[0]!).scrape_configs[0].metrics_path;
     expect(await curl(path)).toMatch(/^holdfast_snapshots_overdue 0.*^holdfast_authority_ends\w+ \d{10}/ms);
     expect(await curl(path, '$(cat snapshot-secrets/node-2.secret)')).toMatch(
@@ -161,7 +161,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     });
   }
 
-  test('it stores in S3 while a node is down, and the operator gets the snapshot from there', async () => {
+  test('the job stores a snapshot in S3 while a node is down, and the operator fetches it from there', async () => {
     await using store = await startStore();
     await store.ask('PUT', '/acme-vault');
     fleet.edit((file) => Object.assign(file, parse(codeBlocks(PAGE, 'yaml')[0]!)));

@@ -105,7 +105,7 @@ test('a logged deployment adds a standby', LONG, async () => {
 });
 
 test(
-  'it takes over only after the silence and the cosigner, and each step can be repeated',
+  "the standby takes over only after a cosigner attests the witness's silence, and each step can be repeated",
   LONG,
   async () => {
     await operator.type('cp request.json earlier.json');

@@ -65,7 +65,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await fleet?.close();
   });
 
-  test('by default none does', async () => {
+  test('by default no host stores its PIN', async () => {
     await fleet.describe();
     await fleet.type(commandsOf('3.')[0]!);
     await fleet.installAll();
@@ -73,7 +73,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     expect(await fleet.host(0).type('ls /var/lib /var/lib/holdfast/core /run')).not.toContain('-pin');
   });
 
-  test('custodians are told before they type, and a host without a TPM stays as it is', async () => {
+  test('custodians are told of the storage before they type, and a host without a TPM stays as it is', async () => {
     fleet.edit((file) => Object.assign(file, parse(codeBlocks(PAGE, 'yaml')[0]!)));
     await fleet.type(GENERATE);
     expect(readFileSync(fleet.vault('sheets/eve.txt'), 'utf8')).toContain(
@@ -88,7 +88,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     expect(await fleet.host(1).invocations()).toBe(before);
   });
 
-  test('a store that fails is reported, also the second time, and needs no cards once it is repaired', async () => {
+  test('a failure to store the PIN is reported each time, and no cards are needed once it is repaired', async () => {
     fleet.edit(({ sites }) => {
       for (const site of sites.slice(1)) site.storePin = 'disk';
     });
@@ -101,7 +101,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await expect.poll(() => fleet.install(1, []), PATIENT).toContain('has its PIN already');
   });
 
-  test('all lose power at once, and come back with the same count', async () => {
+  test('all hosts lose power at once, and come back with the same count of guesses', async () => {
     await fleet.allVote();
     await fleet.useNewDevice();
     await fleet.expectWrongGuessLeaves(9);
@@ -125,7 +125,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     }
   });
 
-  test("the server's user can reach neither store nor key", async () => {
+  test("the server's user can read neither the stored PIN nor its key", async () => {
     const asServer = 'setpriv --reuid holdfast-server --regid holdfast-socket --clear-groups';
     for (const path of [
       '/run/holdfast-pin',
@@ -135,7 +135,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
       await fleet.host(1).type(`test -e ${path} && ${asServer} test ! -r ${path} -a ! -w ${path}`);
   });
 
-  test('the disk gives no PIN beside another TPM, and the node starts when its own is back', async () => {
+  test('the stored PIN does not open with another TPM, and the node starts when its own TPM is back', async () => {
     await fitTpm('other-tpm');
     await fleet.host(0).reboot();
     await fleet.until(0, 'waits-for-custodians');
@@ -143,7 +143,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await fleet.allVote();
   });
 
-  test('a PIN that was changed is tried once, and the new cards replace it', async () => {
+  test('an outdated stored PIN is tried once, and the new cards replace it', async () => {
     const host = fleet.host(0);
     await host.type('systemctl stop holdfast-server holdfast-core');
     await fleet.type(`${inline('holdfast deploy custody')} ${fleet.softHsmOption(0)}`);
@@ -156,7 +156,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await fleet.allVote();
   });
 
-  test('switching it off deletes the PIN, and says that copies stay valid', async () => {
+  test('switching storePin off deletes the PIN, and warns that copies stay valid', async () => {
     fleet.edit((file) => delete file.storePin);
     expect(await fleet.type(GENERATE)).toMatch(/node-1 had "storePin: tpm".*copies of its disk stay valid/);
     expect(await fleet.install(0)).toContain('copies of this disk stay valid');

@@ -38,7 +38,7 @@ test('release 0.4 makes a fleet, and a user deposits a key', LONG, async () => {
   expect(await fleet.restore('111222')).toContain('9 guesses are left');
 });
 
-test('its hosts pass their tokens to the new image, which adopts them', LONG, async () => {
+test('the hosts of release 0.4 pass their tokens to the new image, which adopts them', LONG, async () => {
   pathWithCommand(folder);
   expect(await verified()).toContain('do not protect keys from the operator');
   expect((await operator.try(adopt)).screen).toContain('runs release 0.4');

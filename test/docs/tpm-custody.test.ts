@@ -1,6 +1,6 @@
 /**
- * With real agents, TPMs and nodes. Hosts that are not in QEMU are processes. Without --long all are, and
- * e2e/appliance-seals.test.ts tries this custody in a real image.
+ * Runs the guide to TPM custody with real agents, TPMs and nodes. Hosts that are not in QEMU are processes. Without
+ * --long all are, and e2e/appliance-seals.test.ts tests this custody in a real image.
  */
 import { describe } from 'vitest';
 import { isLong } from '../sweep.ts';

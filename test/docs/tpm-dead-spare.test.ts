@@ -16,7 +16,7 @@ async function boot(host: number): Promise<void> {
   await fleet.until(host, { state: 'unconfigured' });
 }
 
-test('a fleet keeps a key, and its spare fails the drill', LONG, async () => {
+test('a user stores a key, and a dead spare fails the drill', LONG, async () => {
   await fleet.prepare();
   await boot(OF_SECOND_SITE);
   file.sites[1].spare = { ...file.sites[0].spare, agent: fleet.agent(OF_SECOND_SITE) };
@@ -34,7 +34,7 @@ test('a fleet keeps a key, and its spare fails the drill', LONG, async () => {
   expect((await operator.try(pageCommand('holdfast appliance drill'))).screen).toContain('unreachable');
 });
 
-test('its replacement waits in the log, and then passes the drill', LONG, async () => {
+test("the dead spare's replacement waits in the log, and then passes the drill", LONG, async () => {
   await boot(NEW);
   file.sites[0].spare.agent = fleet.agent(NEW);
   fleet.save();
@@ -53,7 +53,7 @@ test('its replacement waits in the log, and then passes the drill', LONG, async 
   await operator.type(pageCommand('holdfast operator report-drill'));
 });
 
-test('it takes over, and the key opens through it, also with release 0.4', LONG, async () => {
+test('the new spare takes over, and the key opens through it, also with release 0.4', LONG, async () => {
   await hosts[0]!.powerOff();
   await hosts[NEW]!.powerOff();
   serving[0] = NEW;

@@ -35,7 +35,7 @@ test('a site with an HSM runs on the cards of its custodians', LONG, async () =>
   expect(await fleet.verified()).toContain('these can be opened: node-1 by custodians');
 });
 
-test('the ceremony shows that the cards open neither token any more', LONG, async () => {
+test('the handover ceremony proves that the cards no longer open either token', LONG, async () => {
   expect((await operator.try(handOver)).screen).toContain('give node-1 "custody: tpm"');
   Object.assign(site, { custody: 'tpm', spare: { module: 'second', agent: fleet.agent(3) } });
   save();
@@ -51,7 +51,7 @@ test('the ceremony shows that the cards open neither token any more', LONG, asyn
   await expect.poll(fleet.verified, PATIENT).toMatch(/node-1 by copies or clones.*custody node-1 is good/s);
 });
 
-test('its spare takes over, and the key opens with the guesses that it had', LONG, async () => {
+test("the site's spare takes over, and the key opens with the guesses that it had left", LONG, async () => {
   for (const host of [0, 3]) await hosts[host]!.powerOff();
   fleet.serving[0] = 3;
   await powerOn(3);

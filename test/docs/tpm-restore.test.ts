@@ -20,7 +20,7 @@ const lines = readPage('docs/operate/restore.md')
 const pageCommand = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
 const doctor = async (): Promise<string> => (await operator.try('holdfast doctor')).screen;
 
-test('a fleet with two spares keeps a key', LONG, async () => {
+test('a user stores a key in a fleet with two spares', LONG, async () => {
   await fleet.prepare();
   await fleet.powerOn(4);
   await fleet.until(4, { state: 'unconfigured' });
@@ -42,7 +42,7 @@ test("a spare's agent opens the snapshot, and another host does not", LONG, asyn
   expect((await operator.try(drill.replace('node-1-spare-1', 'node-3'))).screen).toContain('was no spare');
 });
 
-test("the hosts take a new operator's key from their first partition", LONG, async () => {
+test('the hosts read a new operator key from their first partition', LONG, async () => {
   const [make, publicKey, copy] = commandsAfterLosing("The operator's key", 'appliance');
   await operator.type(`${publicKey} && mformat -C -f 1440 -i efi :: && mcopy -i efi operator.pem ::`);
   rmSync(vault('ada.key'));
@@ -67,7 +67,7 @@ test('the operator publishes again after it has lost its whole folder', LONG, as
 });
 
 test(
-  'a new release key signs an image that a host takes, and doctor names the spare that has missed it',
+  'a new release key signs an image that a host accepts, and doctor reports the spare that has missed it',
   LONG,
   async () => {
     rmSync(vault('ceremonies/1-deployment/code-1'), { recursive: true });
@@ -103,7 +103,7 @@ test('the operator publishes with new keys', LONG, async () => {
   expect(code, screen).toBe(0);
 });
 
-test('the spares restore it once the witness has approved, and the key opens', LONG, async () => {
+test('the spares restore the fleet once the witness has approved, and the key opens', LONG, async () => {
   await Promise.all(hosts.map((host) => host.powerOff()));
   for (const site of [0, 1]) {
     serving[site] = 3 + site;

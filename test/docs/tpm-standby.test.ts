@@ -26,7 +26,7 @@ const [port = 0, operatorPort, nextPort = 0, nextOperatorPort] = await freePorts
 const onOldDevice = onRelease(operator, '0.4');
 afterAll(() => standby.stop());
 
-test('a new fleet with a standby keeps a key', LONG, async () => {
+test('a user stores a key in a new fleet with a standby', LONG, async () => {
   await fleet.prepare();
   await fleet.hosts[3]!.powerOff();
   file.sites[0].spare = undefined;
@@ -45,7 +45,7 @@ test('a new fleet with a standby keeps a key', LONG, async () => {
   await onOldDevice('status');
 });
 
-test('a new policy begins to wait', LONG, async () => {
+test('a new policy is proposed, and begins to wait in the log', LONG, async () => {
   file.appliance.releaseKey = noteKey('release.example').vkey.text;
   fleet.save();
   expect(await operator.type(policy)).toContain('A new policy is proposed');
@@ -74,7 +74,7 @@ test('the witness is lost, and the standby continues its log', LONG, async () =>
   await fleet.publish();
 });
 
-test('a change passes the gate with the approval of the standby', LONG, async () => {
+test('the hosts accept a change with the approval of the standby', LONG, async () => {
   await next.offer('next.json', nextPort, nextOperatorPort, standby);
   file.logged.standby = { offer: 'next.json' };
   fleet.save();

@@ -32,7 +32,7 @@ const STEP_DAYS = 13;
 const DAYS = isLong ? 365 : 8 * STEP_DAYS;
 const obstacle = await whyNoSandbox();
 
-describe('a year without a person', { timeout: 3_600_000 }, () => {
+describe('a year without an operator', { timeout: 3_600_000 }, () => {
   let fleet: ProductionFleet;
   let calendar: Calendar;
   /** The machine that takes snapshots. */
@@ -95,7 +95,7 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     calendar?.close();
   });
 
-  test('on the first day, people set it up by the guide', async () => {
+  test('on the first day, people set the fleet up by the guide', async () => {
     await fleet.describe();
     const pem = (name: string) => readFileSync(fleet.vault(name), 'utf8');
     acme = await startAcmeServer({ certificate: pem('ca.pem'), key: createPrivateKey(pem('ca-key.pem')) });

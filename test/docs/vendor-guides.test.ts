@@ -161,7 +161,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     await operator.type(commandsAt(1, '6.')[0]!);
   });
 
-  test('installing again puts no old counters back, and a ceremony takes no outdated files', async () => {
+  test('installing again does not roll the counters back, and a ceremony refuses outdated token files', async () => {
     const host = hosts[2]!;
     await host.type(STOP);
     const list = () => host.type('find /var/lib/holdfast/token-files -name "*-*.object" | sort');
@@ -185,7 +185,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     await untilAllVote(hosts, ports);
   });
 
-  test('the two spares alone know the wrong guess, and open the backup', async () => {
+  test('the two spares alone remember the wrong guess, and open the backup', async () => {
     for (const site of [0, 1])
       await expect.poll(() => read(site, '/ready'), PATIENT).toMatchObject({ inReach: 3 });
     await hosts[2]!.type(STOP);

@@ -73,7 +73,9 @@ async function boot(hardware: string, first = '') {
   };
 }
 
-test('SATA, a cable in the second card only, and the power button', { timeout: HOUR_MS }, async () => {
+test('the image works with SATA, a cable in the second network card only, and the power button', {
+  timeout: HOUR_MS,
+}, async () => {
   const host = await boot(
     `-serial file:serial.log -device ide-hd,drive=disk
      -device e1000e,id=unplugged,romfile= -device e1000e,netdev=net,romfile=`,
@@ -86,7 +88,7 @@ test('SATA, a cable in the second card only, and the power button', { timeout: H
   expect(superblock('Reserved block count')).toBe('16384');
 });
 
-test('SAS, a fixed address, and a file system that is full', { timeout: HOUR_MS }, async () => {
+test('the image works with SAS, a fixed address, and a full file system', { timeout: HOUR_MS }, async () => {
   debugfs('write /dev/null filler');
   debugfs(`fallocate filler 0 ${Number(superblock('Free blocks')) - 2}`);
   expect(Number(superblock('Free blocks'))).toBeLessThan(4);
@@ -102,7 +104,9 @@ test('SAS, a fixed address, and a file system that is full', { timeout: HOUR_MS 
   await host.expectCleanStop('operator');
 });
 
-test('NVMe, a screen and no serial port, and a larger disk with a fault', { timeout: HOUR_MS }, async () => {
+test('the image works with NVMe, a screen and no serial port, and a larger disk with a fault', {
+  timeout: HOUR_MS,
+}, async () => {
   debugfs('set_inode_field appliance links_count 9');
   truncateSync(DISK, 6 * GIB);
   const host = await boot('-device ramfb -device nvme,serial=1,drive=disk -device e1000,netdev=net,romfile=');

@@ -23,7 +23,7 @@ async function damageTokenPartition(disk: string): Promise<void> {
 }
 
 test(
-  "a token outlives its partition and its operator's key",
+  "a token survives the loss of its partition and of its operator's key",
   async ({ onTestFinished }) => {
     const newKey = async (name: string) => (await command('ceremony', 'key', '--out', at(name))).out.trim();
     const image = await build('image-1', '--operator', await newKey('old.key'));

@@ -99,7 +99,7 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
     expect(out).not.toContain(readFileSync(vm('pin'), 'utf8').trim());
   });
 
-  test('prove their image to the CLI and the page that verify', async () => {
+  test('prove their image to `holdfast verify` and to the verify page', async () => {
     await until('node-1', { image: first, settled: true });
     await expect.poll(() => verified('node-1'), PATIENT).toMatch(/^good: .*runs the published image/);
     const shown = [0, 1, 2].map((site) => (site < NODES.length ? 'published image' : 'its own word'));
@@ -112,7 +112,7 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
     await expectVote();
   });
 
-  test('go on with the old image if the new one does not boot', async () => {
+  test('fall back to the old image if the new one does not boot', async () => {
     await publish([first, second]);
     for (const node of NODES) await signImage(at('fleet'), node, readImage(at('image-2')));
     cpSync(at('image-2'), at('damaged'), { recursive: true });

@@ -85,7 +85,7 @@ async function storeQuickly({ client }: Vault, guesses = DEFAULT_POLICY.guesses)
 }
 
 describe('the vault of an app', () => {
-  it('keeps its key, unless another is meant to replace it', async () => {
+  it('keeps its key, unless the app asks to replace it', async () => {
     const vault = await deviceOf('alice');
     const [key, next] = [await storeQuickly(vault), generateKey()];
     await expect(vault.store(OTHER_PIN, next)).rejects.toEqual(refused('not-allowed', 'another key'));
@@ -97,7 +97,7 @@ describe('the vault of an app', () => {
     expect(await stranger.recover(OTHER_PIN)).toMatchObject({ kind: 'opened', key: next, stale: false });
   });
 
-  it('shows its ways in and its guesses, and the owner key alone deletes a way in', async () => {
+  it('lists its recovery methods and guesses, and deletes a method with the owner key alone', async () => {
     const vault = await deviceOf('olga');
     const { client } = vault;
     const counted = async () =>
@@ -137,7 +137,7 @@ describe('the vault of an app', () => {
   });
 });
 
-describe('from the last key typed to the key in hand', () => {
+describe('between typing the passcode and getting the key', () => {
   it('there is one request instead of three, and the confirmation follows', async () => {
     const { fetch, taken } = network();
     const vault = await deviceOf('dave', { fetch });

@@ -88,7 +88,7 @@ const OUTAGES = [
 
 describe.each(OUTAGES)('when a node %s after it counted a guess', (_, outage) => {
   it.each(sample([1], [3]))(
-    'node %i is not needed',
+    'the guess is finished without node %i',
     async (node) => {
       const before = triedMost((await status()).nodes);
       const { code, letter, err } = await interruptGuess(PIN, () => outage(node));

@@ -1,4 +1,7 @@
-/** A person whose device was stolen gets safe and loses nothing: by the CLI, and in the web client on a phone. */
+/**
+ * Tests that a person whose device was stolen secures the account and loses nothing, with the CLI and in the web
+ * client on a phone.
+ */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -155,7 +158,7 @@ async function useUpGuesses(thief: Device): Promise<void> {
   expect(await thief.json(['status'])).toMatchObject({ guessesLeft: 0 });
 }
 
-it('after an interruption the old key stays out, and the device finishes although the new passcode is locked', async () => {
+it('after an interrupted rotation the old key stays revoked, and the device finishes although the new passcode is locked', async () => {
   const [laptop, other] = [await device('hal'), await device('hal')];
   await laptop.json(backUp('hal', 'first'), { passcode: PIN });
   const byCode = { 'recovery-code': await makeCode(laptop), 'new-passcode': THIRD_PIN };
@@ -177,7 +180,7 @@ it('after an interruption the old key stays out, and the device finishes althoug
   expect(await restore(other, 'hal', { passcode: NEW_PIN })).toMatchObject({ letter: 'first' });
 });
 
-it('the oldest keys go only with consent', async () => {
+it('a rotation drops the oldest keys only with consent', async () => {
   const laptop = await device('ida');
   await laptop.json(['passcode', 'set'], { passcode: THIRD_PIN });
   await app(PROJECT, fleets.profiles.before, 'ida', THIRD_PIN, 'fill', PIN);
@@ -234,7 +237,7 @@ it('a still earlier key is never adopted, and comes along with its code, or goes
   );
 });
 
-it('a retiring fleet that still has the old key is reported, and overrules nothing', async () => {
+it('a retiring fleet that still has the old key is reported, and does not override the new key', async () => {
   const { both } = fleets.profiles;
   const laptop = await device('dora');
   await laptop.json(backUp('dora', 'first'), { passcode: PIN });
@@ -255,27 +258,24 @@ it('a retiring fleet that still has the old key is reported, and overrules nothi
   await laptop.json(backUp('dora', 'second'));
 });
 
-it.runIf(isCommit(commitOf('0.4')))(
-  'loses nothing with release 0.4 before and after a rotation',
-  async () => {
-    const release = checkOut(commitOf('0.4'));
-    const oldApp = (...args: string[]) => app(release, fleets.profiles.before, 'erin', ...args);
-    const laptop = await device('erin');
-    const oldCommand = async (args: string[], secrets: Secrets) =>
-      expect(await laptop.run(args, secrets, [join(release, 'src/cli/main.ts')])).toMatchObject({ code: 0 });
-    await oldCommand(backUp('erin', 'first'), { passcode: PIN });
-    await oldApp(PIN, 'secret', 'before');
-    await laptop.json(['rotate'], BOTH);
-    expect(await oldApp(NEW_PIN, 'secret', 'after')).toBe('after before');
-    await oldCommand(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': THIRD_PIN });
-    expect(await restore(await device('erin'), 'erin', { passcode: THIRD_PIN })).toMatchObject({
-      letter: 'first',
-    });
-    await laptop.json(['rotate'], { passcode: THIRD_PIN, 'new-passcode': '551902' });
-    expect(await oldApp('551902', 'secret', 'last')).toBe('after before last');
-    expect(await restore(laptop, 'erin', { passcode: '551902' })).toMatchObject({ letter: 'first' });
-  },
-);
+it.runIf(isCommit(commitOf('0.4')))('release 0.4 loses nothing before or after a rotation', async () => {
+  const release = checkOut(commitOf('0.4'));
+  const oldApp = (...args: string[]) => app(release, fleets.profiles.before, 'erin', ...args);
+  const laptop = await device('erin');
+  const oldCommand = async (args: string[], secrets: Secrets) =>
+    expect(await laptop.run(args, secrets, [join(release, 'src/cli/main.ts')])).toMatchObject({ code: 0 });
+  await oldCommand(backUp('erin', 'first'), { passcode: PIN });
+  await oldApp(PIN, 'secret', 'before');
+  await laptop.json(['rotate'], BOTH);
+  expect(await oldApp(NEW_PIN, 'secret', 'after')).toBe('after before');
+  await oldCommand(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': THIRD_PIN });
+  expect(await restore(await device('erin'), 'erin', { passcode: THIRD_PIN })).toMatchObject({
+    letter: 'first',
+  });
+  await laptop.json(['rotate'], { passcode: THIRD_PIN, 'new-passcode': '551902' });
+  expect(await oldApp('551902', 'secret', 'last')).toBe('after before last');
+  expect(await restore(laptop, 'erin', { passcode: '551902' })).toMatchObject({ letter: 'first' });
+});
 
 it('cancel advises a rotation once the key has been given out', async () => {
   const [laptop, thief] = [await device('gus'), await device('gus')];
@@ -295,7 +295,7 @@ async function sees(page: Page, title: string): Promise<void> {
   await page.setViewportSize(PHONE);
 }
 
-it('on a phone, "I lost a device" does the same, also if the connection breaks', async () => {
+it('on a phone, "I lost a device" rotates the key too, even if the connection breaks', async () => {
   buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
   const url = `http://localhost:${(fleets.old.config('accounts')['vaultPage'] as { port: number }).port}`;
   const devices = await Devices.start();

@@ -200,7 +200,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     expect(await runConsumer(consumer, at('fleet'), 'sdk')).toEqual(STEPS);
   });
 
-  test("its command backs up and restores with today's nodes", async () => {
+  test("its CLI backs up and restores with today's nodes", async () => {
     const first = await oldDevice(commit, 'first', 'ada');
     expect(await first(['backup', at('files'), '--to', at('backup')], { passcode })).toMatchObject({
       code: 0,
@@ -216,7 +216,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     expect(readFileSync(at('back/a'), 'utf8')).toBe('hello');
   });
 
-  test('its command shows an account that has secrets and contacts', async () => {
+  test('its CLI shows an account that has secrets and contacts', async () => {
     const { out } = await (await oldDevice(commit, 'third', 'by-new'))(['status', '--json']);
     expect(JSON.parse(out)).toMatchObject({ guessesLeft: 10 });
   });

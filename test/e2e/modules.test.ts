@@ -43,7 +43,7 @@ interface Status {
 const status = async () => (await holdfastJson('status', ...home('phone'))) as Status;
 
 it.skipIf(!isInstalled || !mayIsolate)(
-  'SoftHSM, openCryptoki and NSS: ceremony, backup, wrong guess, restart, restore and lock',
+  'a fleet on SoftHSM, openCryptoki and NSS backs up, counts a wrong guess, restarts, restores and locks',
   async () => {
     succeeds(await dev('up', '--nodes', '3', '--pinned', '--module', 'softhsm,opencryptoki,nss'));
     const { nodes } = activeFleet(parseEntry(readFileSync(join(fleet, 'fleet-entry.json'), 'utf8')), {

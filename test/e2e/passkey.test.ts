@@ -194,7 +194,7 @@ describe('a passkey is not added', () => {
     expect(await client.passkeys()).toEqual([]);
   });
 
-  it('as the only way in, and the person is not prompted', async () => {
+  it('as the only recovery method, and the person is not prompted', async () => {
     const authenticators = new SoftwareAuthenticator(ORIGIN);
     const client = await deviceOf('nobody');
     const adding = client.addPasskey(new Secret(new Uint8Array(32)), {

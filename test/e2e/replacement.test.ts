@@ -203,7 +203,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   );
 
   test(
-    'the client of 0.2 takes the replaced node for a dead one',
+    'the client of release 0.2 treats the replaced node as a dead one',
     async () => {
       await (await device('eve', 'old')).restore();
       await (await device('eve', 'old')).guessWrongly(4);
@@ -229,7 +229,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
     WAIT_MS,
   );
 
-  test('the transcript of the planned replacement shows that the shares opened before the old keys went', async () => {
+  test('the transcript of the planned replacement shows that the shares opened before the old keys were destroyed', async () => {
     expect(await holdfastJson('ceremony', 'verify', '--dir', at('node-2-spare-2'))).toMatchObject({
       missing: [],
       succession: { destroyed: [{ incarnation: 0 }] },
@@ -310,7 +310,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   );
 
   test(
-    'a new account begins with successors alone',
+    'a new account can be created on the successors alone',
     async () => {
       await register('fay', 'over the air', 0);
       await (await device('fay', 'pinned')).restore();

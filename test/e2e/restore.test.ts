@@ -98,7 +98,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
   }, WAIT_MS);
   afterAll(() => fleet?.down());
 
-  test('gives a snapshot only for the secret, and a spare opens it', async () => {
+  test('serves a snapshot only with the secret, and a spare opens it', async () => {
     writeFileSync(at('other'), 'b'.repeat(64));
     expect((await holdfast(...take('snapshot'), ...access(3, 'other'))).err).toContain(
       'snapshotSecretDigest',
@@ -107,7 +107,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
     expect(await type(...drill('node-1-spare-1'))).toMatch(/opens (\d) of \1 shares of node-1/);
   });
 
-  test('knows the ages of the snapshot and of each drill', async () => {
+  test('reports the ages of the snapshot and of each drill', async () => {
     await type(...drill('node-2-spare-1'), '--receipt', at('receipt.json'));
     await type('operator', 'report-drill', at('receipt.json'), ...access(3));
     const { out } = await holdfast('doctor', at('profile.json'), '--metrics', `node-1=${metrics()[0]}`);
@@ -122,7 +122,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
     );
   });
 
-  test('comes back from two spares, once that is approved', async () => {
+  test('is restored from two spares, once the restore is approved', async () => {
     await onDevice('laptop', ['rotate'], { passcode, 'new-passcode': ROTATED });
     await fleet.kill(1, 2, 3);
     const mistyped = await holdfast('dev', 'start-spare', 'node-1', 'node-9', '--dir', fleet.folder);

@@ -48,7 +48,7 @@ describe('a thief with a login alone', () => {
     });
   });
 
-  it('must wait for a replacement, a further way in and a deletion as long as the owner chose', async () => {
+  it('must wait as long as the owner chose for a replacement, a further recovery method or a deletion', async () => {
     const device = await thief();
     const own = new Secret(systemRandom(32));
     const waits = { kind: 'waiting', secondsLeft: expect.closeTo(600, -2) };
@@ -58,7 +58,7 @@ describe('a thief with a login alone', () => {
     expect(await (await fleet.device('owner', 8)).remove(PASSCODE)).toMatchObject(waits);
   });
 
-  it('is seen by the owner, who objects with the backup key', async () => {
+  it('is seen by the owner, who cancels the change with the backup key', async () => {
     const device = await owner();
     const opened = await device.recover(PASSCODE, RIGHT);
     if (opened.kind !== 'opened') return expect.fail(opened.kind);
@@ -153,7 +153,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     laptop = await device('carol', 'laptop');
   });
 
-  it('cannot begin the account there, neither with the commands nor with a client of their own', async () => {
+  it('cannot open the account in the newer fleet, with the CLI or with a client of their own', async () => {
     const stranger = await device('carol', 'stranger');
     expect(await stranger.run(['passcode', 'set'], { passcode: '938461' })).toMatchObject(refused);
     expect(await stranger.run(['passcode', 'set', '--new-key'], { passcode: '938461' })).toMatchObject(
@@ -168,7 +168,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     });
   });
 
-  it('can announce its deletion in the old fleet, where the owner sees it and objects', async () => {
+  it("can announce the account's deletion in the old fleet, where the owner sees it and cancels it", async () => {
     const stranger = await device('carol', 'stranger');
     expect(await stranger.json(['delete', '--announce'])).toMatchObject([{ way: 'passcode', done: false }]);
     expect((await laptop.run(['status'])).out).toContain('URGENT: A reset was requested on');
@@ -183,7 +183,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     expect(await laptop.json(['cancel'])).toMatchObject([{ way: 'passcode', outcome: 'cancelled' }]);
   });
 
-  it('delays neither an owner who moves nor a new person who begins there', async () => {
+  it('delays neither an owner who moves nor a new person who signs up there', async () => {
     expect(await laptop.json(['move'], { passcode: PIN })).toMatchObject({
       moves: [{ way: 'passcode', done: true }],
     });
@@ -205,7 +205,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     await erin.json(['passcode', 'set'], { passcode: PIN });
   });
 
-  it('cannot begin the account while too few nodes of the old fleet say who owns it', async () => {
+  it('cannot open the account while too few nodes of the old fleet say who owns it', async () => {
     await fleets.old.stop(2, 3);
     expect(await (await device('frank', 'laptop')).run(['passcode', 'set'], { passcode: PIN })).toMatchObject(
       refused,

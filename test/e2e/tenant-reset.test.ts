@@ -104,7 +104,7 @@ async function bothSign(file: string, user?: string, device?: Device): Promise<v
   for (const who of ['ann', 'bob']) await signs(who, file, user, device);
 }
 
-it('without the tenant, the owner can only announce a deposit, and the thief objects', async () => {
+it('without the tenant, the owner can only announce a deposit, and the thief cancels it', async () => {
   expect((await carol.run([...set, '--new-key'], { passcode: OWNERS })).code).toBe(6);
   expect(await thief.json(['cancel'])).toMatchObject([{ outcome: 'cancelled' }]);
 });

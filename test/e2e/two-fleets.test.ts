@@ -1,4 +1,7 @@
-/** While an account is in two fleets, the CLI and the web client end nothing unasked, and say what is left. */
+/**
+ * Tests that while an account is in two fleets, the CLI and the web client remove nothing unasked, and say what is
+ * left.
+ */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -62,7 +65,7 @@ async function withTwoKeys(user: string) {
   return { laptop, code };
 }
 
-it('move ends a superseded recovery code only with consent', async () => {
+it('move removes a superseded recovery code only with consent', async () => {
   const { laptop, code } = await withTwoCodes('ada');
   expect((await laptop.run(['move'], passcode)).out).toMatch(
     /^Moved.*passcode.*recovery code.*--end-superseded/s,
@@ -82,7 +85,7 @@ it('cancel lists what it stopped and what still waits, and its advice works', as
   expect(await laptop.json(['cancel'])).toEqual([]);
 });
 
-it('the web client does the same', async () => {
+it('the web client also asks before it removes anything, and says what is left', async () => {
   const [moving, objecting] = [await withTwoCodes('cleo'), await withTwoKeys('dan')];
   buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
   fleets.publishToPage();

@@ -1,6 +1,6 @@
 /**
- * The web client on bad days: lost devices, used-up guesses, passkeys that fail, dead nodes, and a move that
- * breaks off.
+ * Tests the web client under failures: lost devices, used-up guesses, failing passkeys, dead nodes, and an
+ * interrupted move.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -160,7 +160,7 @@ describe('a passkey', () => {
 });
 
 it(
-  'a link that is followed while the page starts opens its place',
+  'a link that is followed while the page starts opens its target',
   async () => {
     await protectedKey('ingrid');
     const page = await devices.new();
@@ -195,7 +195,7 @@ async function finishStartOver(page: Page): Promise<void> {
 }
 
 it(
-  'a person who has lost every way in starts over, and has a new vault after the waiting time',
+  'a person who has lost every recovery method resets the account, and has a new vault after the waiting time',
   async () => {
     await protectedKey('carol', { coolingOffSeconds: 30 });
     const page = await devices.new();
@@ -394,7 +394,7 @@ async function held(user: string) {
 }
 
 it(
-  'a move to a newer fleet that breaks off is finished later, and a deletion leaves nothing in either',
+  'an interrupted move to a newer fleet is finished later, and a deletion leaves nothing in either fleet',
   async () => {
     const { device, key } = await protectedKey('grace');
     const code = { kdf: { kind: 'none' } } as const;
@@ -444,7 +444,7 @@ it(
 );
 
 it(
-  'a person who has lost every way into a retiring fleet starts over in the newer one',
+  'a person who has lost every recovery method in a retiring fleet starts over in the newer one',
   async () => {
     await protectedKey('heidi', { coolingOffSeconds: 5 });
     fleets.publishToPage();

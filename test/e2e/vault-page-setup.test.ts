@@ -40,7 +40,7 @@ const opens = async (user: string, code: string) =>
   (await (await fleet.device(user)).recover(RECOVERY_CODE, readRecoveryCode(code))).kind === 'opened';
 
 it(
-  'works if the clock is ten minutes fast, and adds a passkey with two prompts',
+  'setup works if the clock is ten minutes fast, and adds a passkey with two prompts',
   async () => {
     const page = await devices.new();
     await page.clock.setSystemTime(Date.now() + 600_000);
@@ -59,7 +59,7 @@ it(
 );
 
 it(
-  'shows only a recovery code that works, also after lost answers and a reload, and replaces it only after the check',
+  'setup shows only a recovery code that works, also after lost answers and a reload, and replaces it only after the check',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'bob');
@@ -104,7 +104,7 @@ it(
 );
 
 it(
-  'loses nothing if it is reloaded while the key is deposited',
+  'setup loses nothing if the page is reloaded while the key is deposited',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'dora');
@@ -120,7 +120,7 @@ it(
 );
 
 it(
-  'keeps no recovery code that was skipped, and a backup keeps empty folders',
+  'setup keeps no recovery code that was skipped, and a backup keeps empty folders',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'carol');
@@ -159,7 +159,7 @@ it(
 );
 
 it(
-  'contacts that the page or the CLI named help in the other, unless the owner cancels',
+  'recovery contacts that were named in the page work in the CLI and the reverse, unless the owner cancels',
   async () => {
     const words = texts.contacts;
     const root = mkdtempSync(join(tmpdir(), 'holdfast-contacts-'));
@@ -265,7 +265,7 @@ const storedBy = async (page: Page): Promise<string> =>
   ]);
 
 it(
-  'sets up with only a recovery code, and then never asks for a passcode or counts its guesses',
+  'a vault with only a recovery code never asks for a passcode or counts its guesses',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'fred');
@@ -293,7 +293,7 @@ it(
 );
 
 it(
-  'sets up with only a passkey, which cannot be removed, and stores nothing if the prompt is dismissed',
+  'a vault with only a passkey cannot remove it, and setup stores nothing if the prompt is dismissed',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'gail');
@@ -385,7 +385,7 @@ it(
 );
 
 it(
-  'says at once if the browser blocks site data',
+  'the page says at once if the browser blocks site data',
   async () => {
     const page = await devices.new();
     await page.addInitScript('delete globalThis.indexedDB');

@@ -201,7 +201,7 @@ describe('a person', () => {
 });
 
 it(
-  'a command adds a passkey in the browser, and restores with it: only that command can read the key that the page sends it',
+  'the CLI adds a passkey in the browser and restores with it, and only that process can read the key that the page sends',
   async () => {
     const backup = join(root, 'hanna');
     const laptop = await commandLine('hanna');
@@ -436,7 +436,7 @@ it(
   BUSY_MS,
 );
 
-it('no name reverses a line', async () => {
+it('no name can reverse the text direction of a line', async () => {
   await protectedKey('ruth');
   const page = await devices.new();
   await signIn(page, url, 'ruth');

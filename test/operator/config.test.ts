@@ -1,4 +1,4 @@
-/** The operator's configuration. Each refusal names the key. */
+/** Tests the operator's configuration file. Each refusal names the key. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -149,7 +149,7 @@ afterAll(async () => {
 });
 
 it(
-  'a witness whose token is in custody has its keys made, and starts, when the custodians have come',
+  'a witness whose PIN custodians hold makes its keys and starts once they have given their cards',
   async () => {
     const file = join(folder, 'fleet/witness/witness.json');
     write(

@@ -258,7 +258,7 @@ describe('publishing', () => {
   );
 });
 
-describe('an entry over the air that names code', () => {
+describe('a published entry that lists the permitted releases', () => {
   it(
     'decides what a node may run, without a change to any file of the node',
     async () => {
@@ -323,7 +323,7 @@ describe('the operator does not countersign', () => {
   );
 
   it(
-    'a log that was put back to its beginning',
+    'a log that was rolled back to its beginning',
     async () => {
       await holdfast('dev', 'stop', 'witness', '--dir', fleet.folder);
       putBack();

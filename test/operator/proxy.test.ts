@@ -1,4 +1,4 @@
-/** An operator behind a proxy. */
+/** Tests how the operator's commands connect from behind a proxy. */
 import { ECDH, generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

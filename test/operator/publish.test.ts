@@ -1,6 +1,6 @@
 /**
- * What an operator publishes, and what it never countersigns, after interruptions anywhere and whatever the
- * log shows.
+ * Tests what an operator publishes and what it never countersigns, after any interruption and whatever the log
+ * shows.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -62,7 +62,7 @@ describe('under a root with a threshold of cosigners', () => {
   });
 
   test.each([publish, publishRestore])(
-    'a repair passes an entry that waits for its majority: %o',
+    'a repair is published ahead of an entry that waits for its majority: %o',
     async (command) => {
       await expect(publish(at.context, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
       const published = await command(at.context, { readmit: at.fleets[0]!.nodes.map(({ id }) => id as Id) });
@@ -227,7 +227,7 @@ describe('publish', () => {
     expect(readmissions()).toEqual([2, undefined]);
   });
 
-  test('can leave a fleet that lost more nodes than its quorum allows, and adds no fleet without all of its nodes', async () => {
+  test('lets a fleet that has lost its quorum be left, and adds no fleet without all of its nodes', async () => {
     at.fleets = [planned(), planned(3, 101)];
     await publish(at.context);
     const lost = at.fleets[0]!.nodes.map(({ id }) => id as Id);

@@ -1,4 +1,4 @@
-/** A recovered state has the entries that the operator has countersigned or accepts, and no others. */
+/** Tests that the operator's recovered state has only the entries that the operator has countersigned or accepts. */
 import { rmSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
@@ -15,7 +15,7 @@ async function afterLoss(entries: number): Promise<TestOperator> {
   return at;
 }
 
-test('the operator publishes again, wherever the recovery is interrupted', async () => {
+test('the operator can publish again after recovering its state, even if the recovery was interrupted', async () => {
   const rule = fc.asyncProperty(fc.integer({ min: 1, max: 3 }), fc.nat(30), async (entries, steps) => {
     const at = await afterLoss(entries);
     await expect(refresh(at.context)).rejects.toThrow('did not submit');
@@ -28,7 +28,7 @@ test('the operator publishes again, wherever the recovery is interrupted', async
   await fc.assert(rule, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 50 : 3 });
 });
 
-test('an entry that was never countersigned needs its digest from a person', async () => {
+test('recovering an entry that was never countersigned needs --accept with its digest', async () => {
   const at = await afterLoss(1);
   const signed = await at.world.sign(at.world.entry({}));
   at.world.append(signed);
@@ -39,7 +39,7 @@ test('an entry that was never countersigned needs its digest from a person', asy
   expect(await refresh(at.context)).toMatchObject({ sequence: 2 });
 });
 
-test('a log that shows another entry, or is rolled back, is refused, also while nodes are silent', async () => {
+test('recovery refuses a log that shows another entry or is rolled back, also while nodes are silent', async () => {
   const at = await afterLoss(2);
   at.shown = { leaf: () => at.world.leaves[1]!.leaf };
   await expect(recoverState(at.context, [])).rejects.toThrow('not in the tree');
@@ -50,7 +50,7 @@ test('a log that shows another entry, or is rolled back, is refused, also while 
   await expect(recoverState(at.context, [])).rejects.toMatchObject({ code: 'no-quorum' });
 });
 
-test('a replaced countersigning key still shows a rollback, and vouches for no entry', async () => {
+test('after the countersigning key was replaced, recovery still detects a rollback, but each entry needs --accept', async () => {
   const at = await afterLoss(2);
   at.world.rotate({ operator: cosignatureKey('operator.example.org', 'new').vkey.text });
   const digests = at.world.leaves.map(({ entry }) => entry.digest);
@@ -62,7 +62,7 @@ test('a replaced countersigning key still shows a rollback, and vouches for no e
   expect(at.state.allSubmitted).toHaveLength(2);
 });
 
-test('a tree that the log never signed stops no recovery', async () => {
+test("recovery ignores a node's bundle that the log never signed", async () => {
   const [at, other] = [await afterLoss(1), await afterLoss(2)];
   const forged = await other.world.bundle({ log: noteKey(at.world.log.vkey.name, 'a thief') });
   at.served.set(at.fleets[0]!.nodes[0]!.url, forged.line);
@@ -70,7 +70,7 @@ test('a tree that the log never signed stops no recovery', async () => {
   expect(at.state.allSubmitted).toHaveLength(1);
 });
 
-test('a tree of an earlier log with another origin stops no recovery', async () => {
+test("recovery ignores a node's bundle from an earlier log with another origin", async () => {
   const [at, former] = [await afterLoss(1), await afterLoss(2)];
   const log = noteKey('former.example.org/log');
   const { line } = await former.world.bundle({ log, origin: log.vkey.name });

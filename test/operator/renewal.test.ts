@@ -1,4 +1,7 @@
-/** An entry, a root or a cosigner never lapses unnoticed, and hardware and one company can be published. */
+/**
+ * Tests that no entry, root or cosigner lapses unnoticed, and the publishing of hardware tokens and of one
+ * company's fleet.
+ */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
@@ -32,7 +35,7 @@ function refreshAfter(days: number) {
   return refresh(at.context);
 }
 
-test('refresh warns 60 days before the entry ends, and names publish then and afterwards', async () => {
+test('refresh warns 60 days before the entry expires, and advises to publish both before and after that', async () => {
   await publish(at.context);
   expect((await refreshAfter(119)).warnings).toEqual([]);
   expect(await refreshAfter(2)).toMatchObject({
@@ -43,7 +46,7 @@ test('refresh warns 60 days before the entry ends, and names publish then and af
   expect(await publish(at.context)).toMatchObject({ sequence: 2, warnings: [] });
 });
 
-test('the root is named 90 days before it ends, and no entry is signed afterwards', async () => {
+test('publishing warns 90 days before the root expires, and signs no entry afterwards', async () => {
   at.nowMs = Date.parse('2027-11-01');
   expect((await publish(at.context)).warnings).toEqual([
     expect.stringMatching(/^the root ends on 2028-01-01/),
@@ -53,7 +56,7 @@ test('the root is named 90 days before it ends, and no entry is signed afterward
   expect(at.world.leaves).toHaveLength(1);
 });
 
-test('a new device recovers, and does not register, after cosignatures, entry and root have ended', async () => {
+test('a new device can recover but not register after the cosignatures, entry and root have expired', async () => {
   await publish(at.context);
   const learned = await learnFleet({
     root: at.world.roots[0]!,
@@ -69,7 +72,7 @@ test('a new device recovers, and does not register, after cosignatures, entry an
   expect(() => learned.requireRegistering()).toThrow(/roots have expired/);
 });
 
-test('refresh renews the entry if it needs no people, but publishes no change and survives a silent node', async () => {
+test('refresh renews the entry if no custodians are needed, but publishes no change, and survives a silent node', async () => {
   at.isReleaseUnattended = true;
   await publish(at.context);
   expect(await refreshAfter(80)).toMatchObject({ sequence: 1 });
@@ -91,7 +94,7 @@ test('the longest validity that the configuration allows is admitted', async () 
   expect(trusted().entry.validUntil - trusted().entry.validFrom).toBe(400 * DAY_MS);
 });
 
-test('a missing cosigner is named, whether or not enough others cosign', async () => {
+test('a missing cosigner is reported, whether or not enough others cosign', async () => {
   at.cosigners.pop();
   expect((await publish(at.context)).warnings).toEqual([expect.stringContaining('fourth.example.com')]);
   at.cosigners.pop();
@@ -104,7 +107,7 @@ function runBy(...operators: string[]): void {
 }
 const spread = () => auditBundle(at.state.bundle!, options()).findings.find(({ name }) => name === 'spread');
 
-test('one company is published under a root that allows it, and readers are told', async () => {
+test('a fleet of one company is published only under a root that allows it, and audits note that', async () => {
   runBy('Acme', 'Acme', 'Acme');
   await expect(publish(at.context)).rejects.toMatchObject(refusal(/next root with "spread": "regions"/));
   at.world.rotate({ spread: 'regions' });
@@ -128,13 +131,13 @@ test.each([
   [['Acme 1', 'Acme 2', 'Acme 3'], 'noted', 'Acme 1, Acme 2, Acme 3 read like one organisation'],
   [['Acme A', 'Initech', 'ACME-B'], 'noted', 'It runs 2 of them'],
   [['Acme', 'Initech', 'Globex'], 'good', "By the operator's own claims"],
-])('the operators %j are %s', async (operators, result, words) => {
+])('an audit rates the spread over the operators %j as %s', async (operators, result, words) => {
   runBy(...operators);
   await publish(at.context);
   expect(spread()).toMatchObject({ result, words: expect.stringContaining(words) });
 });
 
-test('hardware is published with the attestation of each key, and named before anybody signs without', async () => {
+test('hardware tokens are published with their attestations, and a missing one is reported before anybody signs', async () => {
   const bare = { ...planned(), nodes: planned().nodes.map(({ attestation: _, ...node }) => node) };
   const fileOf = (key: Uint8Array, name: string) => ({
     ...{ format: 'example', url: `https://example.org/${name}`, file: name },

@@ -1,4 +1,7 @@
-/** Two machines publish in one log, and an entry permits an old release for as long as a node may run it. */
+/**
+ * Tests two machines that publish in one log, and that an entry permits an old release for as long as a node may
+ * run it.
+ */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -25,7 +28,7 @@ function twoMachines() {
   return { at, machines: [machine(), machine()] as const };
 }
 
-test('in any order of publications and refreshes, both machines go on, and each warns of the entries of the other', async () => {
+test("two machines can publish and refresh in any order, and each warns of the other's entries", async () => {
   const steps = fc.array(fc.record({ machine: fc.constantFrom(0, 1), renews: fc.boolean() }), {
     minLength: 2,
     maxLength: 5,
@@ -52,7 +55,7 @@ test('in any order of publications and refreshes, both machines go on, and each 
   );
 });
 
-test("a shared log still has no entry that the operator's key did not countersign, and no rollback", async () => {
+test("both machines refuse a rolled-back log, and an entry that the operator's key did not countersign", async () => {
   const { at, machines } = twoMachines();
   await publish(machines[0]);
   const first = await at.context.witness.checkpoint();
@@ -65,7 +68,7 @@ test("a shared log still has no entry that the operator's key did not countersig
   for (const machine of machines) await expect(refresh(machine)).rejects.toThrow('did not submit');
 });
 
-/** Both machines are under a root with a threshold, and the first has published entry 1. */
+/** Sets up two machines under a root with a threshold of cosigners. The first has published entry 1. */
 async function withMajority() {
   const { at, machines } = twoMachines();
   at.world.rotate({ cosignerMajority: true });
@@ -84,7 +87,7 @@ async function withMajority() {
   };
 }
 
-test("the other machine's readmission lets no ordinary entry pass without a majority", async () => {
+test("after the other machine's readmission, an ordinary entry still needs a majority of cosigners", async () => {
   const { at, first, second, setCosigners, readmit } = await withMajority();
   await publish(second, { readmit });
   setCosigners(1);
@@ -101,7 +104,7 @@ test('an entry that the other machine has delivered is refreshed with one cosign
   expect(await refresh(first)).toMatchObject({ sequence: 2 });
 });
 
-test('an entry that waits at the other machine waits here too, whatever a node makes up', async () => {
+test('an entry that lacks cosigners at the other machine is not distributed here, even if a node claims to have it', async () => {
   const { at, first, second, setCosigners } = await withMajority();
   setCosigners(1);
   await expect(publish(second, { renew: true })).rejects.toMatchObject({ evidence: { wanted: 2 } });
@@ -111,7 +114,7 @@ test('an entry that waits at the other machine waits here too, whatever a node m
 });
 
 test.each(['release', 'readmission'])(
-  'a %s is published although the timer has finished the publication before it',
+  'a new %s is published even if the timer has finished the previous publication',
   async (what) => {
     const { at, first, setCosigners, readmit } = await withMajority();
     setCosigners(1);
@@ -128,7 +131,7 @@ test.each(['release', 'readmission'])(
   },
 );
 
-test('a readmission that the timer has finished is not published again by its command', async () => {
+test('a readmission that the timer has finished is not published again when its command is repeated', async () => {
   const { first, setCosigners, readmit } = await withMajority();
   setCosigners(0);
   await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
@@ -140,7 +143,7 @@ test('a readmission that the timer has finished is not published again by its co
 const [OLD, NEW] = [toId('0a'.repeat(32)), toId('0b'.repeat(32))];
 type Answer = 'old' | 'new' | 'silent' | 'forged' | 'replayed';
 
-test('the old release stays until every node has signed that it runs another', async () => {
+test('the old release stays permitted until every node has signed that it runs another', async () => {
   const answer = fc.constantFrom<Answer>('new', 'new', 'new', 'old', 'silent', 'forged', 'replayed');
   await fc.assert(
     fc.asyncProperty(fc.tuple(answer, answer, answer), fc.boolean(), async (answers, dropReleases) => {

@@ -185,7 +185,7 @@ class World {
 const hasRightClock = (...both: Made[]): boolean =>
   both.every(({ run }) => !run.nodesAheadDays) || both.every(({ run }) => !run.jobAheadDays);
 
-test('no run deletes what is needed or young, and each counts what outlives the retention', {
+test('no run deletes a needed or recent snapshot, and each run counts those that outlive the retention', {
   timeout: 600_000,
 }, async () => {
   const property = fc.asyncProperty(fc.array(steps, { minLength: 3, maxLength: 9 }), async (sequence) => {
@@ -201,7 +201,7 @@ test('no run deletes what is needed or young, and each counts what outlives the 
   await fc.assert(property, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 600 : 40 });
 });
 
-test("daily runs leave a week's snapshots, and all that is not theirs", async () => {
+test("daily runs keep a week's snapshots, and leave other files alone", async () => {
   await using folder = await temporaryFolder();
   const world = new World(folder.path);
   const daily = { afterDays: 1, kind: 'whole' } as Run;
@@ -241,11 +241,11 @@ test("a store reads back what it adds, and lists no other fleet's as its own", a
   expect(await store.list()).toMatchObject({ all: [], unknown: [info.name] });
 });
 
-test('a snapshot without records is never exempt', () => {
+test('a snapshot without records is never exempt from expiry', () => {
   expect(exemptions([infoOf({ ...FACTS, records: 0 }, [])]).size).toBe(0);
 });
 
-test('a snapshot from the future needs a person', () => {
+test('a snapshot that is dated in the future is left for a person to handle', () => {
   const ahead = infoOf({ ...FACTS, takenMs: 400 * DAY_MS }, []);
   expect(isOverdue(ahead, infoOf(FACTS, [ahead]), KEEP_DAYS)).toBe(true);
 });

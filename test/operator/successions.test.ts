@@ -1,4 +1,4 @@
-/** Entries follow spares and replacements, and nobody but a node's own tokens can name them. */
+/** Tests that entries follow spares and replacements, and that only a node's own tokens can name its successors. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readmissionIn } from '../../src/node/core/counters/readmission.ts';
 import { mergeSuccessions, nextEntry } from '../../src/operator/publish/draft.ts';
@@ -69,7 +69,7 @@ const trusted = () => requireTrusted(verifyBundle(at.state.bundle!, options()));
 const finding = (name: string) =>
   auditBundle(at.state.bundle!, options()).findings.find((one) => one.name === name);
 
-test('a fleet whose token was replaced while it was pinned enters the log, if the successor signs', async () => {
+test('a pinned fleet with a replaced token can enter the log if the successor signs', async () => {
   at.remove();
   at = new TestOperator();
   await expect(publishWith([ceremony(0, 2)], [idOf(0)])).rejects.toThrow(/every node of a new fleet/);
@@ -89,7 +89,7 @@ test('a fleet whose token was replaced while it was pinned enters the log, if th
   expect(() => checkNodeSignatures(unsigned, options().verify)).toThrow(/did not sign/);
 });
 
-test('successors count as present, and their first tokens as absent', async () => {
+test("an entry lists a successor as present, and the node's first token as absent", async () => {
   await publishWith([ceremony(0, 3), destroying(0), ceremony(1, 2), ceremony(2, 2)]);
   expect(trusted().entry.ignorable).toEqual(['fleets.successions']);
   expect(trusted().fleet.absent).toHaveLength(3);
@@ -101,7 +101,7 @@ test('successors count as present, and their first tokens as absent', async () =
   });
 });
 
-test('old tokens of a minority that are not proven destroyed are only noted', async () => {
+test('an audit only notes replaced tokens without proof of destruction, if they are a minority', async () => {
   await publishWith([ceremony(0, 3), ceremony(1, 1)]);
   expect(finding('tokens')).toMatchObject({ result: 'noted', evidence: { notDestroyed: 2 } });
 });
@@ -131,7 +131,7 @@ test('clients refuse a fleet with a simulated spare', async () => {
   expect(() => requireTrusted(verifyBundle(bundle.line, options()))).toThrow(/simulated/);
 });
 
-test('no entry drops a token, or gives an absent node a new one', async () => {
+test('no entry may drop a token, or give an absent node a new one', async () => {
   await expect(publishWith([ceremony(1, 1)], [idOf(1)])).rejects.toThrow(/adds some to an absent one/);
   const first = trusted().entry;
   await publishWith([ceremony(0, 3)]);
@@ -139,7 +139,7 @@ test('no entry drops a token, or gives an absent node a new one', async () => {
   expect(checkSuccessions(first, trusted().entry)?.message).toMatch(/drops tokens/);
 });
 
-test('a successor is readmitted where earlier releases do not look, and its peers wait for it', async () => {
+test("a successor's readmission is in a field that earlier releases ignore, and its peers wait for it", async () => {
   await publishWith([ceremony(0, 2)]);
   await publish(at.context, { readmit: [idOf(0), idOf(1)], renew: true });
   const readmitted = { entry: trusted().entry.sequence, nodes: [idOf(0), idOf(1)] };
@@ -151,7 +151,7 @@ test('a successor is readmitted where earlier releases do not look, and its peer
   expect(() => parseEntry(entry.line.replace(/"readmitted":\d+/, '"readmitted":1'))).toThrow(/by one entry/);
 });
 
-test('a replaced node must be absent for earlier releases', async () => {
+test('a replaced node must be listed as absent for earlier releases', async () => {
   await publishWith([ceremony(0, 2)]);
   expect(() => parseEntry(trusted().entry.line.replace(/,"absent":\[.*?\]/, ''))).toThrow(
     /replaced node in absent/,

@@ -573,7 +573,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   expect(status).toBe(1);
 });
 
-it('the judge does not take refusals for guesses', () => {
+it('the judge does not count refusals as guesses', () => {
   const { findings } = judge([DEPOSIT, ...times(10, LAST_GUESS)], { last: LOCKED });
   expect(findings.at(-1)).toMatch(/locked after 0 guesses/);
 });

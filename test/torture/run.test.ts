@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 
 const TORTURE = fileURLToPath(new URL('../../scripts/torture/main.ts', import.meta.url));
 
-test('five real nodes under load and faults tell nobody anything wrong', { timeout: 1_800_000 }, async () => {
+test('five real nodes give no wrong answer under load and faults', { timeout: 1_800_000 }, async () => {
   // Outside vitest, the nodes have the settings of production.
   const { VITEST: _, HOLDFAST_CEREMONIES: __, ...env } = process.env;
   const run = spawn(process.execPath, [TORTURE, '--minutes', '1'], {

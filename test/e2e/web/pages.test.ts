@@ -1,6 +1,6 @@
 /**
- * The page that verifies and the operator's page, where people open them: in a real Chromium, against nodes
- * and a witness that run. What is not so they do not show as good, and everybody can read them.
+ * Tests the verify page and the operator's page in a real Chromium, against running nodes and a witness. They show
+ * nothing false as good, and are accessible.
  */
 import { spawn } from 'node:child_process';
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -210,7 +210,7 @@ describe('the verify page, served beside published evidence,', () => {
   );
 
   it(
-    'takes a renewal after the evidence was published as good news',
+    'does not treat a renewal after the evidence was published as a fault',
     async () => {
       await renewEntry(fleet.folder);
       const page = await open(besideEvidence());

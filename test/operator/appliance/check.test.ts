@@ -1,4 +1,7 @@
-/** `holdfast appliance check --event-log` exits 0 for a firmware that will do, and otherwise names what to change. */
+/**
+ * Tests that `holdfast appliance check --event-log` exits with 0 for a suitable firmware, and otherwise says what
+ * to change.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,7 +32,7 @@ const PLAIN = FIRMWARES['as the profile says'];
 const IN_PCR_11 = event(11, 0xd, Buffer.from('section'));
 
 test.for(Object.entries(FIRMWARES))(
-  'a firmware %s will do, whatever system it has booted',
+  'a firmware %s passes the check, whatever system it has booted',
   async ([name, events]) => {
     const { code, out } = await check(writeLog([secureBoot(0), ...events, LOADER, program(), IN_PCR_11]));
     expect([code, out.includes('it first runs')]).toEqual([0, name.includes('of its own')]);
@@ -45,11 +48,11 @@ test.for<[string, Buffer]>([
   ['SHA-256 bank', writeLog([...PLAIN, LOADER], { algorithms: [0x4] })],
   ['not a binary TCG event log', Buffer.from('---\nversion: 1\nevents:\n- EventNum: 0\n')],
   ['truncated', Buffer.of()],
-])('it fails with "%s"', async ([words, log]) => {
+])('an unsuitable event log fails the check with "%s"', async ([words, log]) => {
   expect(await check(log)).toMatchObject({ code: 1, out: expect.stringContaining(words) });
 });
 
-test.for(['--vendors', '--makers'])('%s is an option for a machine, and not for a log', async (flag) => {
+test.for(['--vendors', '--makers'])('%s cannot be combined with --event-log', async (flag) => {
   const { err } = await holdfast('appliance', 'check', flag, folder, '--event-log', join(folder, 'log'));
   expect(err).toMatch(new RegExp(`${flag}.* cannot be used with .*--event-log`));
 });

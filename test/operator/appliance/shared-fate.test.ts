@@ -1,4 +1,7 @@
-/** `doctor` warns of an updater exactly if no token and no spare of a majority of the sites is out of its reach. */
+/**
+ * Tests that `doctor` warns of a vendor, provider or firmware that all tokens and spares of a majority of the sites
+ * depend on.
+ */
 import { expect, test } from 'vitest';
 import { sharedFates } from '../../../src/operator/doctor/shared-fate.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
@@ -13,11 +16,14 @@ test.for([
   [[[host('A', 'P')], [host('B', 'P')], [host('C')]], ['the provider P']],
   [[[host('A'), host('B')], [host('A'), host('C')], [host('A')]], []],
   [[[host('A')], [undefined], [undefined]], []],
-] as const)('fleet %#', ([sites, named]) => {
-  expect(sharedFates(sites, [])).toEqual(named);
-});
+] as const)(
+  'a vendor or provider is reported only if a majority of the sites depend on it alone (%#)',
+  ([sites, named]) => {
+    expect(sharedFates(sites, [])).toEqual(named);
+  },
+);
 
-test('a firmware counts as it is after its updates', () => {
+test("a shared firmware is judged by each host's current firmware, not the enrolled one", () => {
   const sites = ['a', 'b', 'c'].map((sealingKey) => [
     { published: { sealingKey, host: { firmware: 'enrolled' } } } as never,
   ]);

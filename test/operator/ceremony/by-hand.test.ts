@@ -268,7 +268,7 @@ it(
 );
 
 it(
-  'retiring a fleet destroys nothing while the fleet is active, and then leaves nothing',
+  'retiring a fleet destroys nothing while the fleet is active, and afterwards leaves no key',
   async () => {
     const line = ceremony.read('first-fleet', 'fleet-entry.json').trim();
     const parameters = (entry: string) =>

@@ -109,7 +109,7 @@ it('no PIN changes before the new cards are read back, and a crash between two P
   expect(verified('second').exceptions).toHaveLength(2);
 });
 
-it('the new custodians sign a release with the key that the token had', async () => {
+it("the new custodians sign a release with the token's existing key", async () => {
   const [vkey] = verified('first').files['keys.vkey']!.split('\n');
   await hold('release-signing', {
     ceremony: 'signing',
@@ -146,7 +146,7 @@ it("the CLI gives the operator's token new cards, and its machine the new PIN", 
   expect(pin).toBe((await pinOn(cards, 'operator', 'user')).reveal());
 });
 
-it('custodians change to one card for a role, and then to the next one', async () => {
+it('custodians can switch to one card for each role, and later replace that card', async () => {
   const custody = { ...second.custody, roles: [{ name: 'release', tokens: ['code'] }] };
   const change = (ceremony: string, from: string, former: object) =>
     hold(

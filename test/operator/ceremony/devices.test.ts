@@ -70,7 +70,7 @@ afterAll(() => hsm.remove());
 const excused = (step: string) =>
   verified.exceptions.filter(({ about }) => about === step).map(({ must }) => must);
 
-it('the entry claims what observers confirmed, and the least for an HSM that nobody knows', () => {
+it('the entry claims what observers confirmed, and the weakest properties for an unknown HSM', () => {
   expect(verified.entry?.fleets[0]?.nodes.map(({ token }) => token)).toMatchObject([
     { class: 'host', simulated: false },
     { class: 'device', simulated: false },
@@ -80,7 +80,7 @@ it('the entry claims what observers confirmed, and the least for an HSM that nob
   expect(prompter.shown.filter((text) => text.includes('counts as simulated'))).toHaveLength(1);
 });
 
-it('custodians get shares of a PIN that cannot be replaced, and an exception says so', async () => {
+it('custodians get shares of a PIN that cannot be replaced, and the transcript records an exception', async () => {
   const shares = [...prompter.cardsOf.values()]
     .flatMap((text) => readCards(text))
     .filter(({ token, pin }) => token === 'node-1' && pin === 'user');
@@ -91,7 +91,7 @@ it('custodians get shares of a PIN that cannot be replaced, and an exception say
   expect(readFileSync(join(folder, 'transcript.jsonl'), 'utf8')).not.toContain(CLOUD_PIN);
 });
 
-it('such an HSM gets new cards of its PIN with an exception, or of the next PIN that its tool sets', async () => {
+it('an HSM whose PIN cannot be changed gets new cards with an exception, or for a PIN that its tool has set', async () => {
   const { people, custody, ceremony } = rehearsalParameters(exampleParameters('first-fleet'), prompter) as {
     [name: string]: unknown;
   };
@@ -123,7 +123,7 @@ it.each([
   ['SoftHSM', () => SOFTHSM, /software token/],
   ['an HA group', () => makeHsm(hsm.folder, 'lunaHaGroup'), /can be rolled back/],
   ['an nShield', () => makeHsm(hsm.folder, 'nShield'), /can be rolled back/],
-])('no reason gives %s class device', async (_, module, message) => {
+])('%s cannot be declared as class device, whatever reason is given', async (_, module, message) => {
   const at = {
     module: module(),
     environment: { SOFTHSM2_CONF: hsm.conf },

@@ -205,7 +205,7 @@ describe('next-root', () => {
   );
 });
 
-it('a card of another ceremony of the same name is named as such', async () => {
+it('the error for a card from another ceremony with the same name says so', async () => {
   const prompter = new ScriptedPrompter();
   const { handOver } = new ScriptedPrompter();
   prompter.handOver = async (to, files) => {

@@ -40,6 +40,6 @@ it('the script warns if every custodian is needed', () => {
   ).toContain('Before you begin');
 });
 
-it('a name cannot hide pages of the script', () => {
+it("a person's name cannot hide pages of the printed script", () => {
   expect(renderHtml(script({ ceremony: '<!--' }))).not.toContain('<!--');
 });

@@ -1,4 +1,7 @@
-/** One node's ceremonies with people, in turn: a spare, a planned replacement, a new TLS key, and the end. */
+/**
+ * Tests one node's ceremonies with people, in turn: a spare, a planned replacement, a new TLS key, and the
+ * retirement.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -104,7 +104,7 @@ test('one command makes a fleet whose root demands TPM custody, and it takes a b
   expect(code, err).toBe(0);
 });
 
-test('clients and auditors see that it is for development', LONG, async () => {
+test('clients and auditors see that the fleet is for development', LONG, async () => {
   expect(verifyTranscript(read(TRANSCRIPT)).exceptions[0]?.text).toMatch(/^Nobody attended/);
   const [url] = JSON.parse(read('fleet/profile.json')).urls;
   const verify = (...flags: string[]) =>
@@ -113,7 +113,7 @@ test('clients and auditors see that it is for development', LONG, async () => {
   expect(await verify('--allow-simulated')).toMatchObject({ code: 0 });
 });
 
-test('its folder is a deployment that doctor finds no error in', LONG, async () => {
+test("doctor finds no error in the development fleet's deployment file", LONG, async () => {
   const { code, out } = await holdfast('doctor', at('fleet/holdfast.yaml'));
   expect(code, out).toBe(0);
 });

@@ -51,7 +51,7 @@ it('one command starts a fleet, and every node votes', () => {
     expect(one(atFirst, name)).toMatchObject({ membership: 'voting', inReach: 3, quorum: 2 });
 });
 
-it('the same command again changes nothing', async () => {
+it('starting a running fleet again changes nothing', async () => {
   const transcript = read('transcript.jsonl');
   const again = await status('up');
   expect(pids(again)).toEqual(pids(atFirst));
@@ -67,7 +67,7 @@ it('a running fleet cannot be resized', async () => {
 describe('an app', () => {
   const app = () => JSON.parse(read('app-profile.json'));
 
-  it('finds a profile without paths, a login by nonce, storage, and certificates that Apple takes', async () => {
+  it('gets a profile without paths, a login by nonce, storage, and certificates that Apple accepts', async () => {
     const profile = app();
     expect([
       Object.keys(profile).filter((key) => key.endsWith('File')),
@@ -93,7 +93,7 @@ describe('an app', () => {
   });
 
   it(
-    'can use its own signer, and a wrong file stops no node',
+    'can use its own token signer, and an invalid key file stops no node',
     async () => {
       const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       const service = { issuer: 'https://users.example.org', audience: 'vault', jwksFile: 'jwks.json' };

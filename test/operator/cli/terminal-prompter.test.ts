@@ -74,7 +74,7 @@ it('another custodian can step in after three wrong cards', async () => {
   expect(taken.map(codeOf)).toEqual([a, b]);
 });
 
-it('a card for a role takes only its rows, or its path, also after a slip', async () => {
+it("a role's card is accepted as its rows or as a file's path, also after a typing error", async () => {
   const card = makeRoleCard('spring', 'nodes', 'Eve', systemRandom).reveal();
   const rows = [...card.matchAll(/ \d\. (.*)$/gm)].map(([, row = '']) => row);
   const path = join(folder, 'eve.cards');

@@ -1,4 +1,7 @@
-/** What `doctor` makes of the answers of a witness and of a spare's agent. An error is never taken for absence. */
+/**
+ * Tests how `doctor` judges the answers of a witness and of a spare's agent. An error is never mistaken for
+ * absence.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -43,7 +46,7 @@ async function findings(check: (report: Report) => Promise<void>): Promise<strin
     .join('\n');
 }
 
-test('a witness answers only if it has the log', async () => {
+test('doctor accepts a witness only if it serves the log with all entries', async () => {
   const withPages = (served: typeof pages, stateDir = at.folder) => {
     pages = served;
     return findings((report) =>
@@ -60,7 +63,7 @@ test('a witness answers only if it has the log', async () => {
   expect(await withPages(log, join(at.folder, 'lost'))).toContain('recover-state');
 });
 
-test('only a token that does not open counts as lost', () => {
+test('doctor reports a token as lost only if its host cannot open it', () => {
   const problem = { cause: 'other-firmware', message: '' };
   const allowances = [{ what: 'unclean starts', left: 0, days: 9, isAwaited: true }];
   for (const waiting of [{ problem }, { allowances }])

@@ -1,4 +1,4 @@
-/** What `holdfast doctor` finds in a deployment file, before a ceremony makes it permanent. */
+/** Tests what `holdfast doctor` finds in a deployment file, before a ceremony makes it permanent. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,13 +25,13 @@ async function found(changes: object): Promise<string> {
   ].join('\n');
 }
 
-test('a sound file has no error, and one organisation is reported as one', async () => {
+test('a valid deployment file has no error, and a single organisation is reported', async () => {
   const report = await found({ organisation: 'Acme', ...sites(() => ({ operator: undefined })) });
   expect(report).not.toMatch(/^error/m);
   expect(report).toMatch(/^ok: spread: .*One organisation, Acme, runs 3/m);
 });
 
-test('only three nodes with a token of class host get a warning for that', async () => {
+test('doctor warns of tokens of class host only in a fleet of three nodes', async () => {
   const modules = {
     hsm: { path: '/nowhere.so', hardware: { class: 'device', reason: 'We saw the partition in lunacm.' } },
   };
@@ -69,6 +69,6 @@ test.each<[RegExp, object]>([
     /^error: token code-1: the PKCS#11 module does not load/m,
     { modules: { vendor: { path: '/nowhere.so' } }, signing: { module: 'vendor', slot: 0 } },
   ],
-])('doctor says %s', async (expected, changes) => {
+])('doctor reports a weakness or mistake in the deployment file: %s', async (expected, changes) => {
   expect(await found(changes)).toMatch(expected);
 });

@@ -1,4 +1,4 @@
-/** `holdfast doctor` on the hosts of a fleet, and on the fleet while it runs. */
+/** Tests `holdfast doctor` on the hosts of a fleet, and on the running fleet. */
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -46,12 +46,12 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
   expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
 });
 
-test('what it has not asked is no "ok"', async () => {
+test('a duty that doctor could not check is a warning, not "ok"', async () => {
   const { duties } = await examine(join(fleet.folder, 'profile.json'), options);
   expect(duties.find(({ what }) => what.includes('not asked'))).toMatchObject({ level: 'warning' });
 });
 
-test('a fleet of three days whose spares have no snapshot fails', async () => {
+test('doctor fails for a fleet that is three days old and has no snapshot', async () => {
   const sites = JSON.stringify([{ name: 'node-1', snapshotMs: 0, drilledMs: 0 }]);
   await using listener = createServer((_, response) => response.end(sites));
   await once(listener.listen(0, '127.0.0.1'), 'listening');
@@ -64,22 +64,25 @@ test('a fleet of three days whose spares have no snapshot fails', async () => {
 test.each([
   ['00', []],
   ['ab', ['node-1', 'node-2', 'node-3']],
-])('with the release %s… in the file, nodes that run another are named', async (byte, named) => {
-  const report = new Report();
-  const profile = await readPublishedProfile(join(fleet.folder, 'profile.json'));
-  await checkFleet(report, profile, new Map(), byte.repeat(32));
-  const found = report.findings.filter(({ message }) => message.includes('runs the release 000000000000'));
-  expect(found.map(({ subject }) => subject).sort()).toEqual(named);
-});
+])(
+  'with the release %s… in the deployment file, doctor reports the nodes that run another',
+  async (byte, named) => {
+    const report = new Report();
+    const profile = await readPublishedProfile(join(fleet.folder, 'profile.json'));
+    await checkFleet(report, profile, new Map(), byte.repeat(32));
+    const found = report.findings.filter(({ message }) => message.includes('runs the release 000000000000'));
+    expect(found.map(({ subject }) => subject).sort()).toEqual(named);
+  },
+);
 
-test('the host of a running node is checked without its PIN, and the node goes on', async () => {
+test("doctor checks a running node's host without its PIN, and without disturbing the node", async () => {
   const { code, out } = await holdfast('doctor', nodes[0].config);
   expect(code, out).toBe(0);
   expect(out).toMatch(/^ok +token +node-1 is there$/m);
   expect(errorsIn(await examine(nodes[0].config, options))).toEqual([]);
 });
 
-test('all mistakes of a host are named at once', async () => {
+test("doctor reports all mistakes in a host's configuration at once", async () => {
   await fleet.stop(3);
   const { config, folder } = nodes[2];
   const before = JSON.parse(readFileSync(config, 'utf8')) as ConfigFile;
@@ -115,7 +118,7 @@ test('all mistakes of a host are named at once', async () => {
   expect(profile.findings.find(({ subject }) => subject === 'node-3')?.next).toBe(REMEDIES['node-silent']);
 });
 
-test('the probes of our Kubernetes manifest need no HSM, and one that does is named', async () => {
+test('doctor accepts our Kubernetes probes, and reports a probe that depends on the HSM', async () => {
   const ours = join(import.meta.dirname, '../../../deploy/kubernetes/base/node.yaml');
   const { findings } = await examine(ours, options);
   expect(findings.map(({ level }) => level)).toEqual(['ok', 'ok']);
@@ -124,7 +127,7 @@ test('the probes of our Kubernetes manifest need no HSM, and one that does is na
   expect(errorsIn(await examine(file, options))).toEqual([expect.stringMatching(/HSM restarts node/)]);
 });
 
-test('while most nodes are down, it says that spares cannot be counted, and not that there are none', async () => {
+test('while most nodes are down, doctor says that spares cannot be counted, and not that there are none', async () => {
   for (const node of [2, 3]) await fleet.stop(node);
   const profile = join(fleet.folder, 'profile.json');
   const { out } = await holdfast('doctor', profile, '--metrics', `node-1=${nodes[0].metrics}`);
@@ -132,7 +135,7 @@ test('while most nodes are down, it says that spares cannot be counted, and not 
   expect(out).not.toContain('spare of');
 });
 
-test("an error page at a stopped node's metrics address ends no other check", async () => {
+test("an error page at a stopped node's metrics address does not abort the other checks", async () => {
   await fleet.stop(1);
   await using listener = createServer((_, response) => response.writeHead(503).end('<!DOCTYPE html>'));
   await once(listener.listen(0, '127.0.0.1'), 'listening');

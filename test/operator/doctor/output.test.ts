@@ -61,7 +61,7 @@ test.each([60, 72, 100, 130])('in %i columns every line fits, and no word is los
   expect(text.match(/\S+/g)).toEqual(expect.arrayContaining(words));
 });
 
-test('a pipe gets whole sentences, and so does a terminal that has room for them', () => {
+test('lines are not wrapped in a pipe, or in a terminal that is wide enough', () => {
   expect(printed()).toContain(`next: ${REMEDIES['clock-differs']}\n`);
   expect(printed()).toMatch(/^warning +last drill of node-2: none +now +a dead spare .* SNAPSHOT$/m);
   expect(printed(300)).toBe(printed());

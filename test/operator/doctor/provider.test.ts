@@ -1,4 +1,7 @@
-/** A login provider whose certificate is from the company's own authority: for a node, an exchange and `doctor`. */
+/**
+ * Tests a login provider whose certificate is from the company's own authority, with a node, an exchange and
+ * `doctor`.
+ */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createProxy } from 'node:http';
@@ -76,7 +79,7 @@ test('a core trusts the authority only for the account service that names it', a
     .toEqual(['fetched', 'fetched', refused, refused]);
 });
 
-test('stored keys count only under the authority that they came with', async () => {
+test("a core uses a provider's cached keys only with the caFile under which it fetched them", async () => {
   const dataDir = mkdtempSync(join(folder, 'core-'));
   const hasKeys = async (service: object) => {
     const { health, stop } = await accountServices({
@@ -109,7 +112,7 @@ test.each<[RegExp, Provider, ProviderOptions?]>([
   [/^error: caFile: .* contains no certificate/, { issuer, caFile: import.meta.filename }],
   [/warning: it does not announce DPoP/, { issuer, caFile }, { bindsTokens: true }],
   [/^warning: .* a name for examples, and was not asked/, { issuer: 'https://login.example.org' }],
-])('doctor says %s', async (expected, provider, options) => {
+])('doctor reports on the login provider: %s', async (expected, provider, options) => {
   expect(await findings(provider, options)).toMatch(expected);
 });
 

@@ -1,4 +1,4 @@
-/** A missed snapshot fails `doctor`, also if none was ever taken. */
+/** Tests that a missed snapshot fails `doctor`, also if none was ever taken. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,20 +13,23 @@ test.each([
   [3, 400, 'error'],
   [undefined, 1, 'warning'],
   [undefined, 3, 'error'],
-])('a snapshot of %s days in a fleet of %i is %s', async (snapshotDays, fleetDays, level) => {
-  const sites = [{ name: 'node-1', snapshotMs: ago(snapshotDays), drilledMs: 0 }];
-  await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  expect(await snapshotDuties([url], ago(fleetDays))).toMatchObject([{ level }, { level: 'warning' }]);
-  sites[0]!.name = null as never;
-  expect(await snapshotDuties([url])).toMatchObject([{ level: 'warning' }]);
-});
+])(
+  'a snapshot that is %s days old, in a fleet that is %i days old, is rated %s',
+  async (snapshotDays, fleetDays, level) => {
+    const sites = [{ name: 'node-1', snapshotMs: ago(snapshotDays), drilledMs: 0 }];
+    await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    expect(await snapshotDuties([url], ago(fleetDays))).toMatchObject([{ level }, { level: 'warning' }]);
+    sites[0]!.name = null as never;
+    expect(await snapshotDuties([url])).toMatchObject([{ level: 'warning' }]);
+  },
+);
 
 test.each([
   [149, 'ok'],
   [151, 'warning'],
-])('a drill of %i days is %s', async (days, level) => {
+])('a drill that was %i days ago is rated %s', async (days, level) => {
   const sites = [{ name: 'node-1', snapshotMs: ago(0), drilledMs: ago(days) }];
   await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -49,14 +52,17 @@ test.each([
   [[3, 0], 'error'],
   [[3, 1, 1], 'ok'],
   [[3, 3, 1, 1, 1], 'ok'],
-])('one node neither hides nor invents a missed snapshot: ages of %j days are %s', async (days, level) => {
-  await using server = createServer(({ headers }, response) => {
-    const age = days[Number(atob(headers.authorization!.slice('Basic '.length)).split(':')[0])];
-    const site = { name: 'node-1', snapshotMs: ago(age), drilledMs: 0 };
-    response.end(JSON.stringify(age === 3 ? [site] : [site, site, site]));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const urls = days.map((_, i) => `http://${i}:x@127.0.0.1:${(server.address() as AddressInfo).port}`);
-  expect((await snapshotDuties(urls))[0]).toMatchObject({ level });
-  expect(await sitesWithRecentSnapshot(urls, 0)).toEqual(level === 'ok' ? ['node-1'] : []);
-});
+])(
+  'a single node can neither hide nor invent a missed snapshot: reported ages of %j days are rated %s',
+  async (days, level) => {
+    await using server = createServer(({ headers }, response) => {
+      const age = days[Number(atob(headers.authorization!.slice('Basic '.length)).split(':')[0])];
+      const site = { name: 'node-1', snapshotMs: ago(age), drilledMs: 0 };
+      response.end(JSON.stringify(age === 3 ? [site] : [site, site, site]));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const urls = days.map((_, i) => `http://${i}:x@127.0.0.1:${(server.address() as AddressInfo).port}`);
+    expect((await snapshotDuties(urls))[0]).toMatchObject({ level });
+    expect(await sitesWithRecentSnapshot(urls, 0)).toEqual(level === 'ok' ? ['node-1'] : []);
+  },
+);

@@ -1,4 +1,7 @@
-/** A root from before a handover to TPM custody can have a rule for its standby that the hosts do not accept. */
+/**
+ * Tests that `doctor` warns if the root's rule for its standby is weaker than the hosts demand, as can happen after
+ * a handover to TPM custody.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,7 +34,7 @@ test.for([
   [3, 600, true],
   [2, 601, true],
 ])(
-  'hosts demand %i cosigners and %i seconds, and doctor warns: %s',
+  "doctor compares the root's standby rule with hosts that demand %i cosigners and %i seconds (warns: %s)",
   async ([threshold, waitSeconds, warns]) => {
     const policy = { standby: rootKeyId(STANDBY), threshold };
     const ceremonies = { policy, tpmCustody: [{ published: { waitSeconds } }] } as CeremonyHistory;

@@ -1,4 +1,4 @@
-/** Older evidence raises no alarm after a routine act, and a fleet that left its history does. */
+/** Tests that older evidence raises no alarm after routine changes, but does if the fleet has left its history. */
 import { describe, expect, test } from 'vitest';
 import { type Id, idToBytes, toId } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
@@ -77,7 +77,7 @@ const LIVE = ['live node-1: good', 'live node-2: good', 'live node-3: good'];
 const release = [noteKey('new-1.example.org'), noteKey('new-2.example.org')];
 const NEW_KEYS = { release: { threshold: 2, keys: release.map(({ vkey }) => vkey.text) } };
 
-describe('older evidence is good after', () => {
+describe('older evidence still verifies after', () => {
   test('a refresh', async () => {
     const { world, given } = await published();
     expect(await audit(world, given, [given])).toMatchObject({ outcome: 'stale' });
@@ -125,7 +125,7 @@ describe('older evidence is good after', () => {
   });
 });
 
-describe('it is bad if the nodes serve', () => {
+describe('older evidence fails verification if the nodes serve', () => {
   test.each([
     [1, 'views: bad'],
     [2, 'newer: bad'],
@@ -151,7 +151,7 @@ describe('it is bad if the nodes serve', () => {
   });
 });
 
-test('every failed check is said without the terms of logs, and with a next step', () => {
+test('every failed check is explained without log jargon, and with a next step', () => {
   for (const name of [...checkNames, 'live node-1', 'file VERIFY.txt', 'newer', 'views']) {
     const { problem, next } = failureOf(finding(name, 'bad', 'The leaf is not at this index in the tree.'))!;
     expect(`${problem} ${next}`).not.toMatch(/leaf|tree|index|cosign|bundle|entry/);

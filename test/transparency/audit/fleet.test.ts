@@ -209,7 +209,7 @@ describe('the audit by hand in the manual', () => {
   }
 
   it(
-    'finds log and node in order, with standard tools and with ours',
+    'finds no fault in the log and the node, with standard tools and with ours',
     async () => {
       const { failed, out } = await run(log);
       expect({ failed, out }).toEqual({
@@ -308,7 +308,7 @@ const statementOf = (node: number, nonce: string): Promise<string> =>
 
 describe('verify --live', () => {
   it(
-    'names the missing --ca',
+    'says that --ca is missing',
     async () => {
       const { code, out } = await holdfast('verify', urls[0]!, '--root', rootFile);
       expect([code, out]).toEqual([2, expect.stringMatching(/does not know the authority .* --ca FILE/)]);

@@ -89,7 +89,7 @@ describe('the comparison with cosigners', () => {
     [2, 0, 'good'],
     [3, 2, 'unknown'],
   ])(
-    'with one that has seen %i entries of a log that shows two exits with %i',
+    'exits, for a cosigner that has seen %i entries of a log that shows two, with code %i',
     async (size, code, result) => {
       expect(await compared(await world.checkpoint({ size }))).toEqual([code, result, 'noted']);
     },

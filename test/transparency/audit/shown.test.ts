@@ -1,4 +1,4 @@
-/** The words of others cannot hide anything, or pass for ours, in a terminal, a page or VERIFY.txt. */
+/** Tests that untrusted strings cannot hide anything, or pose as our output, in a terminal, a page or VERIFY.txt. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -41,7 +41,7 @@ async function audited(
 }
 
 test.each([false, true])(
-  'software tokens that run a release are described, with allowSimulated %s',
+  'verification describes software tokens that run a release, with allowSimulated %s',
   async (allowed) => {
     const { exitCode, screen, page, notice } = await audited([RELEASE], allowed);
     expect([exitCode, page.outcome]).toEqual(allowed ? [0, 'good'] : [1, 'bad']);
@@ -53,7 +53,7 @@ test.each([false, true])(
 );
 
 test.each([[[]], [[RELEASE, NO_ID]]])(
-  'software tokens with the measurements %j are for development',
+  'software tokens with the measurements %j are reported as a development fleet',
   async (digests) => {
     const { exitCode, screen, page, notice } = await audited(digests, false);
     expect([exitCode, page.title, notice?.label]).toEqual([1, 'Do not trust these keys', 'DEVELOPMENT']);
@@ -61,7 +61,7 @@ test.each([[[]], [[RELEASE, NO_ID]]])(
   },
 );
 
-test('software tokens hide no other failure', async () => {
+test('the finding about software tokens hides no other failure', async () => {
   const { screen, page } = await audited([RELEASE], false, (world) => [world.operator, ...world.cosigners]);
   expect(page.title).toBe('Do not trust these keys');
   expect(screen).toContain('Do not trust these keys');

@@ -1,4 +1,4 @@
-/** What an entry must be after those before it. This part of the witness's policy needs no network. */
+/** Tests the rules between an entry and those before it. This part of the witness's policy needs no network. */
 import { describe, expect, test } from 'vitest';
 import { fromBase64url, type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';

@@ -25,7 +25,7 @@ test.each([
   [{ holdfast_witness_certificate_ends_timestamp_seconds: 13 * DAY }, ['HoldfastWitnessCertificateEnds']],
   [{ holdfast_log_cosigned_timestamp_seconds: -3 * DAY }, ['HoldfastLogCosignerSilent']],
   [{ holdfast_log_entries_refused: 1 }, ['HoldfastLogEntryRefused']],
-])('%j raises %j', (changes, names) => {
+])("the witness's metrics %j raise the alerts %j", (changes, names) => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-witness-alerts-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const input_series = Object.entries({ ...HEALTHY, ...changes }).map(([name, value]) => ({

@@ -1,4 +1,4 @@
-/** The configuration file. Each refusal names the key. */
+/** Tests the witness's configuration file. Each refusal names the key. */
 import { chmodSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { withPin } from '../../../src/hsm/pkcs11/signers.ts';
@@ -43,7 +43,7 @@ test('paths in the configuration are relative to its folder', () => {
   ]);
 });
 
-test('a cosigner may have a key with ML-DSA-44, which is long', () => {
+test("a cosigner's long ML-DSA-44 key is accepted", () => {
   const witnesses = [{ vkey: `third.example+aabbccdd+${'A'.repeat(1752)}`, url: 'https://third.example/w' }];
   expect(read({ ...good, log: { ...good.log, witnesses } }).log?.witnesses).toMatchObject(witnesses);
 });

@@ -159,4 +159,6 @@ it.each([
   ['http://localhost.example.org/', false],
   ['data:text/plain,x', false],
   ['nonsense', false],
-])('an address may be fetched or not: %s, %s', (text, safe) => expect(isSafeUrl(text)).toBe(safe));
+])('an address is classified correctly as safe or unsafe to fetch: %s, %s', (text, safe) =>
+  expect(isSafeUrl(text)).toBe(safe),
+);

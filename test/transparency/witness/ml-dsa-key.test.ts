@@ -11,7 +11,7 @@ import { mlDsaKey } from '../../../src/transparency/witness/keys/ml-dsa.ts';
 
 const theirs = JSON.parse(readFileSync(new URL('golden/subtree.json', import.meta.url), 'utf8'));
 
-test('a library of others makes the same ML-DSA-44 key from a seed, and signs the same bytes for a subtree', () => {
+test('our ML-DSA-44 key and subtree signature match those of an independent library', () => {
   const { vkey, cosign } = mlDsaKey('third.example/w', fromBase64(theirs.seed));
   expect(vkey.text).toBe(theirs.vkey);
   const subtree = { ...theirs.subtree, hash: fromBase64(theirs.subtree.hash) };

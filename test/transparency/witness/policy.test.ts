@@ -1,6 +1,4 @@
-/**
- * The admission policy, item by item: what is refused, and with which name. All other items are reported too.
- */
+/** Tests the admission policy item by item: what each item refuses. The results of all other items are reported too. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -244,7 +242,7 @@ it.each([
 });
 
 describe('the nodes item refuses a fleet with', () => {
-  it('one that did not sign', async () => {
+  it('a node that did not sign', async () => {
     const failed = expectRefused(
       await world.sign(entry(), { nodes: () => undefined }),
       'nodes',
@@ -252,7 +250,7 @@ describe('the nodes item refuses a fleet with', () => {
     );
     expect(failed.evidence).toMatchObject({ node: 'node-1' });
   });
-  it('one whose signature is for another entry', async () => {
+  it('a node whose signature is for another entry', async () => {
     expectRefused(
       await world.sign(entry(), { nodes: () => new Uint8Array(64).fill(1) }),
       'nodes',
@@ -348,7 +346,7 @@ describe('the attestation item refuses', () => {
       entry({ fleets: [{ ...fleet, nodes: fleet.nodes.map((node, i) => (i === 1 ? from(node) : node)) }] }),
     );
   };
-  it('a key without one, if the token is not simulated', async () => {
+  it('a key without an attestation, if the token is not simulated', async () => {
     const bare = await change(({ attestation: _, ...node }) => node);
     expect(expectRefused(bare, 'attestation', /no attestation/).evidence).toMatchObject({ node: 'node-2' });
     const simulated = await change(({ attestation: _, ...node }) => ({

@@ -1,5 +1,5 @@
 /**
- * What a log refuses to start with, by name. Killed at any step, it continues, and never signs two trees of
+ * Tests which damage a log refuses to start with, and that it continues after a kill without signing two trees of
  * one size.
  */
 import { spawnSync } from 'node:child_process';

@@ -152,7 +152,7 @@ it('a witness answers 400 to a range that is no subtree of the checkpoint, and t
   expect(await statusOf(hashes(64))).toBe(422);
 });
 
-it('a witness answers 422 if the hash of the subtree or any hash of its proof is another', async () => {
+it('a witness answers 422 if the hash of the subtree or any hash of its proof is wrong', async () => {
   const lines = (await asking(8, 13)).split('\n');
   expect(lines.indexOf('')).toBe(6);
   for (let i = 1; i < 6; i += 1)

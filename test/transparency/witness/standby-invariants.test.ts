@@ -58,7 +58,7 @@ async function play(steps: Step[]): Promise<void> {
   expect(model.standbyAgrees(), 'invariant 5').toBe(model.watching.length >= STANDBY.threshold);
 }
 
-test('no witness is replaced early, and a lost one always can be', async () => {
+test('a witness is never replaced before its silence is long enough, and a lost one can always be replaced', async () => {
   const who = fc.oneof(fc.constant(ALL), fc.subarray(ALL));
   const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), who), { maxLength: 14, size: 'max' });
   await fc.assert(
@@ -115,7 +115,7 @@ test('the standby gets the log that was signed and cosigned, wherever its import
   await fc.assert(property, { numRuns });
 });
 
-test('the operator can neither add, drop nor change an entry', async () => {
+test('during a takeover, the operator can neither add, drop nor change an entry', async () => {
   const checkpoint = await world.checkpoint({ size: 2 });
   for (const entries of [leaves, leaves.slice(0, 1), [leaves[0]!, submitted[3]!]])
     await expect(

@@ -1,4 +1,4 @@
-/** What `witness join` refuses of an operator's requests about a standby, before it opens a token. */
+/** Tests which requests about a standby `witness join` refuses, before it opens a token. */
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -31,7 +31,7 @@ const STRANGER = rootKey('a stranger');
 const { origin, witness, standby, seconds } = silenceFor(ROOT);
 const { log, ...common } = firstConfig({ url: 'https://partner.example', log: true, operatorPort: 8444 });
 
-/** @returns the configuration file of a partner with these vkeys */
+/** Writes the configuration of a partner with these vkeys, and returns its path. */
 function partner(keys: string[], config: object = {}): string {
   const home = mkdtempSync(join(folder, 'partner-'));
   writeAtomically(join(home, 'data/mark.json'), JSON.stringify({ type: 'holdfast/witness/v2', keys }));
@@ -60,7 +60,7 @@ test.for([
   await expect(send(file, padded)).rejects.toThrow('bytes of UTF-8');
 });
 
-test("a cosigner that has left the witness takes no log key but the standby's", () => {
+test("after a takeover, a cosigner accepts only the standby's log key", () => {
   const logKeys = fc.constantFrom(ROOT.log.text, STANDBY.log, noteKey(origin, 'another').vkey.text);
   const claimed = fc.constantFrom(ROOT_KEYS.witness, ROOT_KEYS.standby, STRANGER);
   const witnessed = [{ vkey: STANDBY.log }];
@@ -77,7 +77,7 @@ test("a cosigner that has left the witness takes no log key but the standby's", 
 });
 
 test.for([false, true])(
-  'a cosigner that has left watches only that standby (already: %s)',
+  'after a takeover, a cosigner watches only the standby that took over (already watching: %s)',
   async (isWatching) => {
     const watch = { origin, url: 'https://witness.example', intervalMs: 1000 };
     const left = { ...watch, witness, replacedBy: { standby, seconds } };
@@ -128,7 +128,7 @@ test("a standby verifies the operator's signature of the takeover", async () => 
   await expect(send(file, forged.text, [ROOT])).rejects.toThrow('not the takeover');
 });
 
-test('a report has the tree that a cosigner signed just before it left the witness', async () => {
+test("a cosigner's report includes the checkpoint that it signed just before the takeover", async () => {
   let tree = 'earlier';
   const server = createServer(({ url }, response) => {
     if (url?.endsWith('/checkpoint')) return void response.end(tree);

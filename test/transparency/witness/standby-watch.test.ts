@@ -1,4 +1,4 @@
-/** A cosigner judges only by what it has heard from the witness itself. */
+/** Tests that a cosigner judges the witness's silence only by what it has heard from the witness itself. */
 import { expect, test } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { formatNote, signNote } from '../../../src/protocol/tlog/note.ts';
@@ -17,17 +17,17 @@ const observation = { root, silentMs: STANDBY.silenceSeconds * 1000 };
 const blank = { witnessed: [], watched: [], keys: [], observation: undefined, nowMs: NOW_MS };
 const state = { ...blank, ...followRoot(blank, root, undefined), observation };
 
-test("a heartbeat needs the log's key", async () => {
+test("a heartbeat is refused unless the log's key has signed it", async () => {
   const text = heartbeatText(NO_ID, root);
   const forged = formatNote({ text, signatures: [await signNote(text, otherLog.vkey, otherLog.sign)] });
   expect(() => openHeartbeat(forged, NO_ID)).toThrow('did not sign');
 });
 
-test('a heartbeat with an earlier root ends no silence', () => {
+test("a heartbeat with an earlier root does not reset the witness's silence", () => {
   expect(observe({ root, silentMs: 1 }, earlier, 2)).toEqual({ root, silentMs: 3 });
 });
 
-test('after a restart, it polls before it states a silence', async () => {
+test('after a restart, a cosigner polls the witness before it attests a silence', async () => {
   const nothing = async () => undefined;
   const watcher = new Watcher(state.watched[0]!, observation, {
     ...COSIGNERS[0]!,
@@ -42,13 +42,13 @@ test('after a restart, it polls before it states a silence', async () => {
   expect(await watcher.report()).toHaveProperty('statement');
 });
 
-test('it leaves for no log key that only an earlier root names', () => {
+test('a cosigner does not switch to a standby that only an earlier root names', () => {
   const takeover = { roots: [earlier.text], statements: [], checkpoint: '', entries: [] };
   const next = signedBy(takeoverOf(earlier), ROOT_KEYS.operator);
   expect(() => followRoot(state, next, takeover)).toThrow('does not name this standby');
 });
 
-test('no ordinary request turns its watch to another witness', async () => {
+test('an ordinary request cannot make a cosigner watch another witness', async () => {
   const other = await standbyRoot({}, rootKey('a stranger'));
   expect(() => followRoot(state, other, undefined)).toThrow('has another witness');
 });
