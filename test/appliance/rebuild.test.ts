@@ -75,7 +75,7 @@ test('an existing image is reused only for the same release and serial number', 
 
 test("an observer needs their own copy of a vendor's client", async () => {
   writeFileSync(at('image-2/add.tar'), '');
-  await expect(reproduceImage(image, { release }, say)).rejects.toThrow('give your own copy');
+  await expect(reproduceImage(image, { release }, say)).rejects.toThrow('pass your own copy');
 });
 
 test('a build removes the leftovers of an interrupted build, but never the files of a running one', async () => {

@@ -121,7 +121,7 @@ export class Raw {
     return spell({ bytes, signature: await by.sign(bytes) });
   }
 
-  /** The way in and the client key, as every body carries them. */
+  /** The recovery method and the client key, as every body carries them. */
   get caller(): Json {
     return { way: { kind: 'passcode', name: '' }, clientKey: toBase64url(this.clientKey.publicKey) };
   }

@@ -245,7 +245,7 @@ test('a snapshot without records is never exempt from expiry', () => {
   expect(exemptions([infoOf({ ...FACTS, records: 0 }, [])]).size).toBe(0);
 });
 
-test('a snapshot that is dated in the future is left for a person to handle', () => {
+test('a snapshot that is dated in the future is reported as overdue', () => {
   const ahead = infoOf({ ...FACTS, takenMs: 400 * DAY_MS }, []);
   expect(isOverdue(ahead, infoOf(FACTS, [ahead]), KEEP_DAYS)).toBe(true);
 });

@@ -30,7 +30,7 @@ export function serialOf({ platform }: Pick<ImageFacts, 'platform'>): number {
 /** @throws `configuration` if this image has a vendor's client, and the next build would not */
 export function requireAdditions(folder: string, { add }: Pick<BuildOptions, 'add'>): void {
   if (add === undefined && existsSync(join(folder, IMAGE.add)))
-    fail('configuration', `${folder} was built with --add: give your own copy of that folder`);
+    fail('configuration', `${folder} was built with --add: pass your own copy of that folder`);
 }
 
 async function requireBuiltFrom(folder: string, release: string): Promise<void> {

@@ -1,4 +1,4 @@
-/** A ceremony's token behind an appliance, whose agent holds the PIN (appliance/agent/token-calls.ts). */
+/** Lets a ceremony use a token behind an appliance, whose agent holds the PIN (appliance/agent/token-calls.ts). */
 
 import type { Binding, Slot } from '#appliance/custody';
 import {
@@ -32,7 +32,10 @@ import type { LogAccess } from './wait-proof.ts';
 type Pin = Parameters<CeremonyToken['adopt']>[0];
 const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.file, 'the PIN file'));
 
-/** A host that gets a sealed policy needs a true endorsement certificate, as its spares will. */
+/**
+ * Whether a listed vendor has certified the host's TPM. A host that gets a sealed policy needs a true endorsement
+ * certificate, as its spares will.
+ */
 export const isCertified = (
   { certificate, intermediates }: Enrolment,
   { makers: vendors, policy }: ApplianceLocation,
@@ -56,15 +59,15 @@ export async function requireHost(location: ApplianceLocation): Promise<Enrolmen
 
 export interface ApplianceAccess {
   readonly operator: () => Promise<Signer>;
-  /** What the custodians' cards hold as the token's PIN. */
+  /** Returns the secret that the custodians' cards hold in place of the token's PIN. */
   readonly approval: () => Promise<string>;
 }
 
-/** Where a spare has waited, and under which id. */
+/** The log in which a spare has waited, and the id of its change. */
 export interface Wait {
   readonly log: LogAccess;
   readonly change: Id;
-  /** As in that change. */
+  /** The spare that is replaced, as named in that change. */
   readonly replaces?: string | undefined;
 }
 
@@ -83,7 +86,7 @@ export class ApplianceToken implements CeremonyToken {
   }
 
   readonly readSlot = () => this.#call<Facts>('readSlot', this.#slot, '');
-  /** The image makes PINs of its own. */
+  /** The given PIN only approves ceremonies, because the image makes the token's real PINs itself. */
   readonly initialise = (_: Pin, pin: Pin) => this.#call<void>('take', { slot: this.#slot }, textOf(pin));
   readonly adopt = (old: Pin, pin: Pin) =>
     this.#call<void>('take', { slot: this.#slot, old: { user: textOf(old) } }, textOf(pin));
@@ -110,7 +113,7 @@ export class ApplianceToken implements CeremonyToken {
     return keys === undefined ? undefined : fromBase64url(keys);
   }
 
-  /** The cards only approve ceremonies, so that is what changes. */
+  /** Changes the secret on the cards, which only approves ceremonies. The token's real PINs stay. */
   async changePin(whose: PinId['pin'], pin: Secret<string>, old = pin): Promise<void> {
     const approve = (by: Secret<string>) => this.#call('approve', pin.reveal(), by.reveal());
     if (whose === 'user') await approve(old).catch(() => approve(pin));
@@ -122,7 +125,7 @@ export class ApplianceToken implements CeremonyToken {
     return fromBase64url(await this.#call('signRequest', toBase64url(bytes)));
   }
 
-  /** Gives the agent the PINs of a token that has its keys. It replaces them. */
+  /** Hands the PINs of a token that already has its keys to the agent, which replaces them with its own. */
   handOver(
     old: { readonly user: string; readonly officer?: string | undefined },
     binding: Binding,
@@ -130,7 +133,7 @@ export class ApplianceToken implements CeremonyToken {
     return this.#call('take', { slot: this.#slot, old, terms: binding }, old.user);
   }
 
-  /** Carries the messages by which this token's agent checks the spare's host. */
+  /** Relays the messages with which this token's agent checks the spare's host. */
   async acceptSpare(spare: ApplianceToken, wait?: Wait): Promise<void> {
     const { url, makers: vendors, endorsement } = spare.#appliance;
     const credential = await this.#call<string>('challenge', {
@@ -143,7 +146,7 @@ export class ApplianceToken implements CeremonyToken {
     await this.#call('acceptSpare', proof ? { quote: text, proof, replaces: wait?.replaces } : text);
   }
 
-  /** @returns this token's vote to withdraw its spare, for the replacement that it has accepted */
+  /** Returns this token's vote to withdraw its spare, in favour of the replacement that it has accepted. */
   async requestWithdrawal(before: Succession): Promise<Signed> {
     return v.decodeJson(
       signedStatement,
@@ -159,7 +162,7 @@ export class ApplianceToken implements CeremonyToken {
     });
   }
 
-  /** @returns the text of the succession file */
+  /** Has the agent certify the spare, and returns the content of the succession file. */
   certifySpare(
     before: Succession,
     sealing: SealingSuite,
@@ -175,7 +178,7 @@ export class ApplianceToken implements CeremonyToken {
     });
   }
 
-  /** What the enrolled TPM signs now. */
+  /** Returns the host's enrolment, and what its TPM attests now. */
   async attest(): Promise<{ readonly host: Enrolment; readonly attested: Attested }> {
     this.#host ??= requireHost(this.#appliance);
     const host = await this.#host;

@@ -1,4 +1,4 @@
-/** `holdfast appliance check`: whether a machine will do as an appliance. It only reads. */
+/** Implements `holdfast appliance check`: tests whether a machine is suitable as an appliance. It changes nothing. */
 import { existsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -25,15 +25,15 @@ import { tryVerify } from '#protocol/statements';
 import { describe, Report } from '../report.ts';
 import { checkFirmware } from './check-firmware.ts';
 
-/** What Linux shows of 2 GiB. */
+/** The memory that Linux reports on a machine with 2 GiB. */
 const MEMORY_BYTES_MIN = 1.75 * 2 ** 30;
 const TPM_FOLDER = '/sys/class/tpm/tpm0';
 
 export interface CheckedMachine {
-  /** The folder under which `/sys` is. */
+  /** The folder that contains `/sys`. */
   readonly root: string;
   readonly tpm2: Tpm2;
-  /** As `appliance.vendors`. */
+  /** The TPM vendors' certificates, as in `appliance.vendors`. */
   readonly vendors?: string | undefined;
 }
 
@@ -50,7 +50,7 @@ async function checkLog(report: Report, file: string): Promise<EventLog | undefi
   return log;
 }
 
-/** For the log of another machine. */
+/** Checks the event log of another machine. */
 export async function checkEventLog(file: string): Promise<Report> {
   const report = new Report();
   if (await checkLog(report, file))
@@ -81,7 +81,8 @@ export async function checkMachine(machine: CheckedMachine): Promise<Report> {
     if (!existsSync(file))
       report.add('warning', 'event log', 'it was not compared with the PCRs, which needs Linux 5.12');
     else if (readText(file).trim().toLowerCase() !== replay(log, pcr).toString('hex'))
-      // The other two are pinned by their values, and their events only explain a change.
+      // Only the boot PCR is an error. The other two are pinned by their values, and their events only explain a
+      // change.
       report.add(
         pcr === BOOT_PCR ? 'error' : 'warning',
         'event log',

@@ -1,4 +1,4 @@
-/** The operator's calls to a host in TPM custody (appliance/agent/custody-calls.ts). */
+/** Provides the operator's calls to a host in TPM custody (appliance/agent/custody-calls.ts). */
 
 import type { WaitProof } from '#appliance/custody';
 import {
@@ -15,7 +15,10 @@ import { verifyP256 } from '#protocol/statements';
 import type { Signer } from '../signer.ts';
 import { type Challenge, fetchWaitProof, type LogAccess } from './wait-proof.ts';
 
-/** @param certificate from a quote that is verified */
+/**
+ * Signs the operator's authorisation for one agent.
+ * @param certificate the agent's TLS certificate, from a verified quote
+ */
 export async function operatorAccess(url: string, certificate: string, signer: Signer): Promise<AgentAccess> {
   return { url, certificate, authorization: toBase64url(await signer.sign(operatorChallenge(certificate))) };
 }
@@ -27,7 +30,10 @@ export interface ReachedHost {
   readonly firmware: Firmware;
 }
 
-/** @throws `not-signed` unless the TPM with this key answers; `unreachable` */
+/**
+ * Verifies a host's quote, and returns the operator's access to it.
+ * @throws `not-signed` unless the TPM with this key answers; `unreachable`
+ */
 export async function reachHost(
   { url, attestationKey }: { readonly url: string; readonly attestationKey: string },
   signer: Signer,
@@ -47,7 +53,7 @@ export async function askHost<T>(access: AgentAccess, name: CustodyCall, argumen
   return (await callAgent(access, '/v1/custody', answer, { name, argument })).result as T;
 }
 
-/** The proof is good for this host alone, and for ten minutes. */
+/** Fetches the proof that a change has waited in the log. It is valid only for this host, and for ten minutes. */
 export async function waitProofFor(access: AgentAccess, log: LogAccess, change: Id): Promise<WaitProof> {
   return fetchWaitProof(log, change, await askHost<Challenge>(access, 'nonce'));
 }

@@ -1,4 +1,4 @@
-/** What custodians and the operator do with an appliance, from their copy of its host's folder. */
+/** Provides the actions of custodians and the operator on an appliance, using their copy of its host folder. */
 import { createReadStream, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { IMAGE, signedImage } from '#appliance/image';
@@ -25,7 +25,11 @@ export interface Host {
   readonly settings: Settings;
 }
 
-/** @param node the node's name, or the address of its agent @throws `missing`, `configuration` */
+/**
+ * Finds an appliance's host folder.
+ * @param node the node's name, or the address of its agent
+ * @throws `missing`, `configuration`
+ */
 export function findHost(hosts: string, node: string): Host {
   const isMeant = (file: string) =>
     file === join(hosts, node, 'etc', APPLIANCE_FILE) ||
@@ -42,7 +46,10 @@ export function findHost(hosts: string, node: string): Host {
   return { folder, settings: parseSettings(files) };
 }
 
-/** @throws `not-signed` unless the enrolled TPM of this node answers */
+/**
+ * Fetches and verifies a host's quote.
+ * @throws `not-signed` unless the enrolled TPM of this node answers
+ */
 async function attest({ url, node, fleet }: Settings): Promise<Attested> {
   const { quote, nonce } = await fetchQuote(url);
   return verifyHost(quote, node, fleet.nodes, nonce, verifyP256);
@@ -71,7 +78,10 @@ export async function checkForCustodian({ folder, settings }: Host) {
   return { ...signed, waits: state === 'custodians', send };
 }
 
-/** Any image will do, so that the operator can look at a host that runs a wrong one. */
+/**
+ * Authenticates to a host as its operator. Any image is accepted, so that the operator can inspect a host that runs
+ * a wrong one.
+ */
 export async function asOperator({ settings }: Host, signer: Signer): Promise<AgentAccess> {
   const { certificate } = await attest(settings);
   return operatorAccess(settings.url, certificate, signer);
@@ -86,7 +96,7 @@ export function install({ folder, settings }: Host, access: AgentAccess): Promis
   return callAgent(access, '/v1/settings', agentStatus, { files, tokens: Object.fromEntries(tokens) });
 }
 
-/** Takes the image through the gate of a host in TPM custody. */
+/** Proves to a host in TPM custody that an image has waited in the log, so that the host accepts it. */
 export async function admitImage(
   { settings }: Host,
   access: AgentAccess,
@@ -98,8 +108,8 @@ export async function admitImage(
 }
 
 /**
- * The same for a host of release 0.4, which takes two bundles.
- * @throws `missing`; what the host says of the newest entry, if it accepts none
+ * Proves an image's wait to a host of release 0.4, which takes two bundles.
+ * @throws `missing`; the host's error for the newest entry, if it accepts none
  */
 export async function showWaited(
   { settings }: Host,
@@ -121,7 +131,7 @@ export async function showWaited(
   );
 }
 
-/** The host then restarts, and tries the new image. */
+/** Uploads an image to a host, which then restarts and tries it. */
 export async function upgrade({ folder }: Host, access: AgentAccess, image: string): Promise<void> {
   const note = new URLSearchParams({ note: readText(join(folder, NOTE_FILE)) });
   await callAgent(access, '/v1/kernel', v.unknown(), createReadStream(join(image, IMAGE.kernel)));

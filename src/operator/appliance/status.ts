@@ -1,4 +1,4 @@
-/** Says in words what an agent reports, and what helps. `appliance status` and `doctor` both use it. */
+/** Describes an agent's status, and the next steps, for `appliance status` and `doctor`. */
 import { createPublicKey } from 'node:crypto';
 import type { AgentStatus, Cause } from '#appliance/operator-client';
 import { keyObjectOf } from '../signer.ts';
@@ -9,7 +9,7 @@ export type HostRole = 'token' | 'spare' | 'cards';
 const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';
 const SPARE_LOST =
   'If that cannot be done, the site has lost its spare: "holdfast deploy spare SITE --replace SPARE" makes another.';
-/** These are no reason to give a host up. */
+/** The causes that may pass, and so are no reason to give a host up. */
 const PASSING: readonly (string | undefined)[] = ['device-error', 'token-disk'] satisfies Cause[];
 const REMEDIES: Readonly<Record<Cause, string>> = {
   'other-firmware':
@@ -22,7 +22,7 @@ const REMEDIES: Readonly<Record<Cause, string>> = {
   'token-disk':
     'If a restart does not help, run "holdfast appliance restart --repair token". That costs a counter reset.',
 };
-/** Release 0.4 names no cause. */
+/** The advice for a host of release 0.4, which names no cause. */
 const ANY_CAUSE = 'Bring back the newest disk and the old firmware.';
 const READMIT = '"holdfast appliance readmit" asks the witness for one more start.';
 
@@ -66,7 +66,7 @@ export function troublesOf(
   return [...allowanceTroubles(allowances), ...(custody?.gate?.firmwares ? [updating] : [])];
 }
 
-/** What needs each allowance. */
+/** For each allowance of starts, the event that uses it up. */
 const NEEDED_AFTER: Readonly<Record<string, string>> = {
   'unclean starts': 'a power cut or crash',
   'unverified starts': 'a power cut at a majority of the sites',
@@ -98,7 +98,7 @@ function allowanceTroubles(allowances: NonNullable<AgentStatus['allowances']>): 
   });
 }
 
-/** Whether the host's disk has another key of the operator. A host of release 0.4 does not say. */
+/** Whether the host's disk has another operator key than this one. A host of release 0.4 does not report its key. */
 export function refusesOperator({ operatorKey }: AgentStatus, line: string): boolean {
   try {
     return operatorKey !== undefined && !createPublicKey(operatorKey).equals(keyObjectOf(line));

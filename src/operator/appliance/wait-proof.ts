@@ -1,4 +1,4 @@
-/** Collects from the log what a host's gate needs to accept a change (appliance/custody/gate.ts). */
+/** Collects from the log the proofs that a host needs to accept a change (appliance/custody/gate.ts). */
 
 import type { Approval, WaitProof } from '#appliance/custody';
 import { changeIdsIn, headPrefix } from '#protocol/attestation';
@@ -20,7 +20,7 @@ export const logAccess = v.strictObject({
 });
 export type LogAccess = v.Output<typeof logAccess>;
 
-/** What a host asks for. `size` is that of the log when its gate last saw it. */
+/** A host's request for a proof. `size` is the size of the log when the host last saw it. */
 export interface Challenge {
   readonly nonce: Id;
   readonly size: number;
@@ -37,7 +37,10 @@ async function withWitness<T>(
   return use(get).finally(() => web.close());
 }
 
-/** @throws `not-allowed` unless a person at the witness has approved the change; `unreachable` */
+/**
+ * Fetches the witness's approval of a change.
+ * @throws `not-allowed` unless a person at the witness has approved it; `unreachable`
+ */
 export function fetchApproval(log: LogAccess, change: Id, nonce: Id): Promise<Approval> {
   return withWitness(log, async (get) => ({
     root: log.root,
@@ -45,7 +48,10 @@ export function fetchApproval(log: LogAccess, change: Id, nonce: Id): Promise<Ap
   }));
 }
 
-/** @throws `missing` if the newest entry does not list the change; `unreachable`; the witness's refusal */
+/**
+ * Builds the proof that a change has waited in the log.
+ * @throws `missing` if the newest entry does not list the change; `unreachable`; the witness's refusal
+ */
 export async function fetchWaitProof(
   log: LogAccess,
   change: Id,
@@ -74,7 +80,11 @@ export async function fetchWaitProof(
 
 const sizeOf = (checkpoint: string): number => parseCheckpoint(parseNote(checkpoint).text).size;
 
-/** @param first the index of the first entry to show @param seen as `Challenge.size` */
+/**
+ * Builds the Merkle proofs of a wait.
+ * @param first the index of the first entry to show
+ * @param seen as `Challenge.size`
+ */
 export async function merkleProofs(
   leaves: readonly Uint8Array[],
   first: number,

@@ -110,7 +110,8 @@ export function applianceCommands(): Command {
       const held = custody?.isSpare ? 'spare' : 'token';
       const troubles = troublesOf(status, custody ? held : 'cards');
       for (const { level, message, next } of troubles) say(`${level}: ${message}. ${next}`);
-      // Scripts for release 0.4 expect 0 from a host that only waits, for custodians or for its allowance.
+      // Fail only for a lost token: scripts for release 0.4 expect 0 from a host that waits for custodians or its
+      // allowance.
       if (troubles.some(({ isTokenLost }) => isTokenLost)) process.exitCode = EXIT.failure;
     });
   return group.addHelpText(

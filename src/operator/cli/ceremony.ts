@@ -282,7 +282,10 @@ async function parametersFor(name: string, { nodes, parameters }: ParameterOptio
   );
 }
 
-/** @throws `configuration` naming the file that cannot be read */
+/**
+ * Reads a ceremony's parameters, and inlines the files that they name.
+ * @throws `configuration` naming a file that cannot be read
+ */
 function readParametersFile(file: string): unknown {
   return inlineFiles(readJson(file), dirname(file));
 }

@@ -34,14 +34,14 @@ interface Sockets {
   readonly socket?: readonly string[];
 }
 
-/** On a node's host, and beside a deployment file. */
+/** Where share files are looked for: on a node's host, and beside a deployment file. */
 const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
 const NODE_SOCKET = '/run/holdfast/custodians';
 const START_SECONDS = 120;
 const UNLOCKED = 'the node has its PIN already, and needs no custodian';
 
-/** Asks the server on this host. If it does not answer, nothing is known. */
+/** Asks the server on this host whether its node has the PIN. Without an answer, that is unknown. */
 async function nodeHasPin(): Promise<boolean> {
   try {
     const { metrics } = propertiesOf(readJson('/etc/holdfast/node.json'));
@@ -56,8 +56,9 @@ async function nodeHasPin(): Promise<boolean> {
 }
 
 /**
- * systemd makes the folder at once. The socket comes when the launcher has verified the release.
- * @returns whether the node needs nobody
+ * Waits for a starting node's socket, which appears once the launcher has verified the release. systemd makes its
+ * folder at once.
+ * @returns whether the node needs no custodians
  */
 async function isUnlockedAfterStart(socket: string): Promise<boolean> {
   if (socket !== NODE_SOCKET || !existsSync(dirname(socket))) return false;
@@ -70,7 +71,10 @@ async function isUnlockedAfterStart(socket: string): Promise<boolean> {
   return false;
 }
 
-/** @throws `configuration` if the node has tried and failed */
+/**
+ * Whether the node has stored its PIN.
+ * @throws `configuration` if it has tried and failed
+ */
 function hasStoredPin(socket: string): boolean {
   const status = readPinStoreStatus(socket);
   if (status?.state === 'failed')
@@ -78,7 +82,10 @@ function hasStoredPin(socket: string): boolean {
   return status?.state === 'stored';
 }
 
-/** The custodians must not go home in the belief that the node can restart without them. */
+/**
+ * Waits until the node has stored its PIN, so that custodians do not leave in the false belief that it can restart
+ * without them.
+ */
 async function untilPinIsStored(socket: string): Promise<void> {
   // systemd removes the folder when the core ends.
   for (let waited = 0; waited < START_SECONDS && existsSync(dirname(socket)); waited += 1) {
@@ -89,7 +96,10 @@ async function untilPinIsStored(socket: string): Promise<void> {
   fail('token-unavailable', 'the node has not confirmed that it stored the PIN: read the log of its core');
 }
 
-/** @returns whether more custodians must come */
+/**
+ * Reads one custodian's card, and sends its share to the socket.
+ * @returns whether more custodians must come
+ */
 async function give(options: Options, reader: LineReader): Promise<boolean> {
   const { socket, json } = options;
   const { token, ceremony, storesPin } = await readUnlockState(socket);
@@ -106,7 +116,7 @@ async function give(options: Options, reader: LineReader): Promise<boolean> {
   return given.needed > 0;
 }
 
-/** Checks the appliance before the card is read. */
+/** Sends a custodian's share to an appliance. It checks the appliance before the card is read. */
 async function giveRemotely(
   node: string,
   options: Omit<Options, 'socket'>,
@@ -137,14 +147,14 @@ async function readShare(
   return isTypedShare ? new Secret(text) : cardAmong(cards, { ...wanted, pin: 'user' });
 }
 
-/** A wrong card must not send away the custodians who wait their turn. */
+/** Reports a wrong card and continues, so that the custodians who wait their turn can still give theirs. */
 function goOn(error: unknown): true {
   if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
   say(`  ${error.message}`);
   return true;
 }
 
-/** For a command that opens a token itself: custodians type their cards in turn. */
+/** Rebuilds a PIN from cards that custodians type in turn, for a command that opens a token itself. */
 export function pinFromCards(
   wanted: Pick<UnlockState, 'ceremony' | 'token'>,
   folders: readonly string[] = SHARE_FOLDERS,

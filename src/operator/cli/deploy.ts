@@ -232,7 +232,10 @@ Examples:
   );
 }
 
-/** `--replace` names the spare, so that repeating the command never withdraws the new one. */
+/**
+ * Makes or replaces a site's spare. `--replace` names the old spare, so that repeating the command never withdraws
+ * the new one.
+ */
 async function makeSpare(name: string, options: Options & { replace?: string }): Promise<void> {
   const loaded = await load(options);
   const { ceremonies } = loaded;

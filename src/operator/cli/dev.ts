@@ -129,7 +129,7 @@ export function devCommands(): Command {
   group
     .command('host <file>', { hidden: true })
     .action(async (file: string) => (await import('../dev/simulation/host.ts')).runHost(file));
-  // For scripts/container/container-trial, where other containers run the fleet.
+  // This hidden command is for scripts/container/container-trial, where other containers run the fleet.
   group
     .command('create', { hidden: true })
     .addOption(folderOption())
@@ -224,7 +224,7 @@ async function up({
       'a fleet in TPM custody takes neither --host nor --login, --webhook or --guess-delays',
     );
   requireSoftwareTpm();
-  // Other fleets start sooner without these.
+  // These modules are imported on demand, so that other fleets start sooner.
   const { startRehearsal } = await import('../dev/rehearsal/up.ts');
   const { holdFirstCeremony } = await import('./deploy/steps.ts');
   return startRehearsal(folder, { ...choices, hosts: appliances, holdCeremony: holdFirstCeremony });
@@ -273,7 +273,10 @@ function showStatus(status: FleetStatus, json: true | undefined): void {
   if (status.vaultPage !== undefined) say(`Web client:              ${status.vaultPage}`);
 }
 
-/** For the commands that may have changed the fleet's keys or certificates. */
+/**
+ * Rewrites the apps' profile and shows the status, after a command that may have changed the fleet's keys or
+ * certificates.
+ */
 function showStatusForApps(status: FleetStatus, json: true | undefined): void {
   const layout = readRehearsal(status.folder) === undefined ? requireLayout(status.folder) : undefined;
   if (layout !== undefined) writeAppProfile(layout);
@@ -318,7 +321,10 @@ function showStopped(stopped: ReadonlyMap<string, Stopped>, json: true | undefin
   else for (const [name, how] of stopped) print(`${name}: ${how}`);
 }
 
-/** @throws `unreachable` if the account service does not run */
+/**
+ * Prints the events that the account service has received.
+ * @throws `unreachable` if it does not run
+ */
 async function showEvents(folder: string, json: true | undefined): Promise<void> {
   const { accounts, nodes } = requireLayout(folder);
   const { body } = await new HttpClient()

@@ -7,7 +7,7 @@ import { Help } from 'commander';
 import { type Cell, plainLine, print, printStyled, printTable } from '#platform/output';
 import type { Duty, Finding, Level, Report } from '../report.ts';
 
-/** Some terminals report zero columns. */
+/** The width for terminals that report zero columns. */
 const DEFAULT_COLUMNS = 80;
 const GAP = '  ';
 const LEVEL_COLUMNS = 'warning'.length + GAP.length;
@@ -17,7 +17,7 @@ const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;
 type Row = readonly [level: Level | undefined, ...texts: string[]];
 
 function findingRows({ level, subject, message, next }: Finding): Row[] {
-  // The reader of the deployment file gives each problem a line.
+  // Split a message about the deployment file, whose reader puts each problem on a line.
   const texts = subject === 'file' ? message.split('\n') : [message];
   const rows = texts.map((text): Row => [level, subject, text]);
   return next === undefined ? rows : [...rows, [undefined, '', `next: ${next}`]];
@@ -27,7 +27,7 @@ const dueOf = ({ level, due }: Duty): string => due?.slice(0, 10) ?? (level === 
 
 const dutyRow = (duty: Duty): Row => [duty.level, duty.what, dueOf(duty), duty.otherwise, duty.command];
 
-/** Four columns of sentences have no room side by side. */
+/** Formats a duty on several lines, for a terminal that has no room for four columns of sentences. */
 const stackedDutyRow = (duty: Duty): Row => [
   duty.level,
   duty.what,
@@ -55,7 +55,7 @@ function printUnwrapped(headings: readonly string[], rows: readonly Row[]): void
 
 const wrapper = Object.assign(new Help(), { minWidthToWrap: 1 });
 
-/** A word that is longer than a line stays whole, so that a path or an address can be copied. */
+/** Wraps text to a width. A longer word is not broken, so that a path or an address can be copied. */
 const wrap = (text: string, columns: number): string[] =>
   text.split('\n').flatMap((line) => wrapper.boxWrap(plainLine(line), columns).split('\n'));
 

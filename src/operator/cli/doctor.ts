@@ -60,8 +60,8 @@ Examples:
 }
 
 /**
- * Runs before a ceremony, and prints what is not in order.
- * @param isFirst later ceremonies may be urgent repairs, so nothing else may hold them up
+ * Checks a deployment before a ceremony, and prints the problems.
+ * @param isFirst only the first ceremony gets all checks, because later ones may be urgent repairs
  * @returns whether there is no error
  */
 export async function checkDeployment(deployment: Deployment, isFirst: boolean): Promise<boolean> {
@@ -76,16 +76,19 @@ export async function checkDeployment(deployment: Deployment, isFirst: boolean):
   return report.errors === 0;
 }
 
-/** deploy/holdfast.sysusers.conf */
+/** The users of the services, as in deploy/holdfast.sysusers.conf. */
 const USERS: Readonly<Record<Part, string>> = { core: 'holdfast', server: 'holdfast-server' };
 
-/** Root may read everything, so its checks would pass where the services fail. */
+/**
+ * Whether the checks can run as the services' users. As root they would pass where the services fail, because root
+ * may read everything.
+ */
 function hasServiceUsers(file: string): boolean {
   try {
     const isSplit = kindOf(file) === 'host' && propertiesOf(readJson(file))['core'] !== undefined;
     return isSplit && process.getuid?.() === 0 && spawnSync('id', Object.values(USERS)).status === 0;
   } catch {
-    // The checks name what is wrong with the file.
+    // Ignore an invalid file here, because the checks report what is wrong with it.
     return false;
   }
 }
@@ -111,7 +114,10 @@ async function asServiceUsers(file: string, release: string): Promise<Report> {
   return report;
 }
 
-/** @param out the JSON that `--part` printed */
+/**
+ * Adds the findings of one part to the report.
+ * @param out the JSON that `--part` printed
+ */
 function addPart(report: Report, part: Part, out: string, err: string): void {
   const user = USERS[part];
   if (!out.startsWith('{'))

@@ -1,4 +1,4 @@
-/** How a drill ends: what it prints, its receipt, and its exit code. */
+/** Reports the result of a drill: its output, its receipt, and its exit code. */
 import { Option } from 'commander';
 import type { drillSpare } from '#hsm/provisioning';
 import { EXIT, print, printJson } from '#platform/output';

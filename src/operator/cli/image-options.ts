@@ -29,7 +29,10 @@ export const withBuildOptions = (command: Command): Command =>
     .option('--kernel <package>', 'without --lock: another kernel of Debian than linux-image-amd64')
     .option('--packages <names...>', 'without --lock: more Debian packages, for their libraries');
 
-/** The operator's key as a disk has it. @param source where it was given */
+/**
+ * Converts the operator's key to PEM, as an appliance's disk stores it.
+ * @param source the option or key that errors name
+ */
 export function pemOf(key: string, source = '--operator'): string {
   try {
     return keyObjectOf(key).export({ type: 'spki', format: 'pem' }) as string;

@@ -87,7 +87,7 @@ async function init(options: Options): Promise<void> {
   print('Then run "holdfast deploy ceremony --check".');
 }
 
-/** It can be run again, and replaces nothing. */
+/** Sets up a deployment for TPM custody. It can be run again, and replaces nothing. */
 async function initTpmCustody(options: Options): Promise<void> {
   const { file, runtime } = options;
   if (runtime !== 'appliance') fail('configuration', '--custody tpm needs the runtime appliance');
@@ -112,7 +112,7 @@ async function writeMissing(
   if (sites === '3') say(`Warning: ${THREE_HOSTS}.`);
 }
 
-/** A run that was interrupted may have left the key without its certificate. */
+/** Writes the authority's key and certificate. It reuses an existing key, which an interrupted run may have left. */
 async function writeAuthority(file: string, keyFile: string): Promise<void> {
   if (!existsSync(keyFile)) {
     const pem = makeAuthorityKey().export({ type: 'pkcs8', format: 'pem' });

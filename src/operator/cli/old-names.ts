@@ -8,6 +8,7 @@ const MOVED: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
+ * Builds the alias `holdfast fleet`.
  * @param today today's commands by name. A release has no `dev`.
  * @param args the arguments. Only the group that they ask for is loaded.
  */

@@ -72,7 +72,7 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
   const entryFleet = selectFleet(entry, config.fleet);
   const isBucket = config.to.startsWith('s3:');
   const to = isBucket ? config.to.replace(/\/$/, '') : at(config.to);
-  // A new folder in the place of a missing disk would look like success.
+  // Do not create the folder: a new one in place of an unmounted disk would look like success.
   if (!isBucket && !existsSync(to))
     fail('path', `${to} is missing: run this on the machine of the snapshot job, with its disk mounted`);
   const { id } = entryFleet.fleet;
@@ -96,7 +96,10 @@ function connect({ at, urls, caFile, secretFile }: OpenJob): Promise<SnapshotNod
   );
 }
 
-/** A file may name several authorities during a change, so the last to end counts for it. */
+/**
+ * Returns when the first of the job's CA files expires. A file may have several authorities during a change, so its
+ * last expiry counts.
+ */
 function firstAuthorityEndMs({ at, caFile, loginCaFile }: OpenJob): number | undefined {
   const ends = [caFile, loginCaFile]
     .filter((file) => file !== undefined)
@@ -106,7 +109,10 @@ function firstAuthorityEndMs({ at, caFile, loginCaFile }: OpenJob): number | und
   return ends.length === 0 ? undefined : Math.min(...ends);
 }
 
-/** The job's user could not read what root has stored, and so all its later runs would fail. */
+/**
+ * Refuses to run as root in another user's folder. The job's user could not read what root stores, so all its later
+ * runs would fail.
+ */
 function requireOwnFolder({ location }: OpenJob): void {
   const owner = existsSync(location) ? statSync(location).uid : 0;
   if (process.getuid?.() === 0 && owner !== 0)

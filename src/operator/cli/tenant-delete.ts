@@ -49,13 +49,16 @@ Examples:
 
 async function accountOf(profile: string, signer: readonly string[]): Promise<AccountManager> {
   const { connect } = await import('#client/node');
-  // A storage that lasts would keep the records of a deleted account.
+  // Use storage in memory, because a persistent one would keep the records of a deleted account.
   const { memoryTexts } = await import('#client');
   return (await connect({ profile, storage: memoryTexts(), login: (request) => run(signer, request) }))
     .account;
 }
 
-/** Not as an argument, because a nonce can begin with a dash. */
+/**
+ * Runs the program that signs a login. The nonce is passed in the environment, because as an argument it could
+ * begin with a dash.
+ */
 async function run([program = '', ...args]: readonly string[], { nonce }: LoginRequest): Promise<string> {
   const options = { env: { ...process.env, NONCE: nonce }, timeout: SIGNER_TIMEOUT_MS };
   const { stdout } = await promisify(execFile)(program, args, options).catch((error: Error) =>

@@ -139,7 +139,7 @@ function drill(): Command {
     );
 }
 
-/** The file holds no PIN and no key, but the token's serial number. */
+/** Writes the check's report. It holds no PIN and no key, but does hold the token's serial number. */
 function writeReport(file: string, report: object): void {
   const host = {
     node: process.version,
@@ -150,7 +150,10 @@ function writeReport(file: string, report: object): void {
   say(`The report is in ${file}. Read it, and send it to us in an issue (docs/operate/hsm.md).`);
 }
 
-/** OpenSC's spy module logs every call, including PINs and shares that are not wrapped yet. */
+/**
+ * Warns if OpenSC's spy module is in use, because it logs every call, including PINs and shares that are not
+ * wrapped yet.
+ */
 function warnOfSpy(): void {
   const spyOutput = process.env['PKCS11SPY_OUTPUT'];
   if (process.env['PKCS11SPY'] !== undefined)

@@ -10,7 +10,7 @@ import { refusalIn } from '#protocol/api';
 import { fail } from '#protocol/base';
 
 export interface WebOptions {
-  /** PEM. By default the system's authorities. */
+  /** The CA certificates in PEM. By default the system's authorities. */
   readonly authority?: string | undefined;
   /** The TLS certificate and key for servers that require them. */
   readonly credentials?: { readonly cert: string; readonly key: string; readonly isInToken?: true };
@@ -29,19 +29,26 @@ export class Web {
     this.#who = who;
     const { isInToken, ...identity } = credentials ?? {};
     const tls = { ...identity, ...(authority !== undefined && { ca: authority }) };
-    // A key in a token signs only for the TLS thread, which knows no proxies.
+    // With a key in a token, connect directly: it signs only for the TLS thread, which supports no proxies.
     const route = isInToken ? { connect: connectorOver(() => tls, { limitMs }) } : { tls, proxy: true };
     this.#client = new HttpClient({ ...route, timeoutMs: limitMs });
   }
 
-  /** @returns undefined if there is nothing (404) @throws `unreachable`, and the server's refusal */
+  /**
+   * Sends a GET request.
+   * @returns undefined for status 404
+   * @throws `unreachable`, and the server's refusal
+   */
   async get(url: string): Promise<Uint8Array | undefined> {
     const { status, bytes } = await this.#ask('GET', url);
     if (status === 404) return undefined;
     return status === 200 ? bytes : refused(url, status, bytes);
   }
 
-  /** @throws `unreachable`, and the server's refusal */
+  /**
+   * Sends a POST request.
+   * @throws `unreachable`, and the server's refusal
+   */
   async post(url: string, type: string, body: string): Promise<Uint8Array> {
     const { status, bytes } = await this.#ask('POST', url, { type, body });
     return status === 200 ? bytes : refused(url, status, bytes);
@@ -75,10 +82,10 @@ function refused(url: string, status: number, bytes: Uint8Array): never {
   return fail(code, `${url}: ${message}`, evidence);
 }
 
-/** @param url or host:port */
+/** Returns the host of a URL, or of host:port. */
 export const hostOf = (url: string): string =>
   new URL(url.includes('://') ? url : `https://${url}`).hostname.replace(/^\[(.*)\]$/, '$1');
 
-/** Names for documentation (RFC 2606, sections 2 and 3). Nobody is asked about them. */
+/** Whether a host name is reserved for documentation (RFC 2606, sections 2 and 3). Such hosts are never contacted. */
 export const isExample = (host: string): boolean =>
   /(^|\.)(example\.(com|net|org)|example|invalid|test)\.?$/i.test(host);

@@ -13,7 +13,7 @@ const ANSWER_MS = 10_000;
 export interface TlsEndpoint {
   /** Where clients reach the node. */
   readonly url: string;
-  /** PEM. By default the system's authorities. */
+  /** The CA certificates in PEM. By default the system's authorities. */
   readonly ca: string | undefined;
   readonly secret: Secret<string>;
 }
@@ -34,7 +34,7 @@ export const clientFor = (endpoint: Endpoint, timeoutMs: number): HttpClient =>
 
 export const bearer = (secret: Secret<string>) => ({ authorization: `Bearer ${secret.reveal()}` });
 
-/** The public listener adds advice for users to an error. */
+/** An error's body, which may have more fields, because the public listener adds advice for users. */
 const errorBody = v.object({ error: v.object(refusal.entries.error.entries) });
 
 export const errorIn = (text: string) => tryVerify(() => decodeText(errorBody, text, 'the answer'))?.error;
@@ -55,7 +55,10 @@ export async function readPage(
   return { status, text: body.toString() };
 }
 
-/** Asks without the secret: where the routes are closed, a load balancer that ends TLS need not see it. */
+/**
+ * Whether the node serves its operator routes. It asks without the secret, so that a load balancer that ends TLS
+ * does not see it where the routes are closed.
+ */
 async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
   const client = clientFor(endpoint, ANSWER_MS);
   const { status } = await client.read(pageUrl(endpoint, '/health')).finally(() => client.close());
@@ -63,7 +66,10 @@ async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
   return status !== 404;
 }
 
-/** Snapshots and counts may take minutes, so their timeouts are too long for a host that is off. */
+/**
+ * Probes an endpoint, and returns why it cannot be used, if so. Snapshots and counts may take minutes, so their own
+ * timeouts are too long for a host that is off.
+ */
 export async function whyUnusable(endpoint: TlsEndpoint): Promise<string | undefined> {
   const { url } = endpoint;
   try {

@@ -1,4 +1,7 @@
-/** The nodes of the operator's fleets, at the addresses in the entry. They sign entries and take bundles. */
+/**
+ * Provides the client with which the operator has nodes sign entries and accept bundles, at the addresses in the
+ * entry.
+ */
 
 import { readConfiguredFile } from '#platform/system';
 import {
@@ -20,13 +23,20 @@ export interface NodesPort {
    */
   sign(url: string, entry: Candidate): Promise<Signed>;
   /**
-   * @returns whether the node took the bundle; false if it serves it already @throws `superseded`,
-   * `unreachable`
+   * Offers a bundle to a node.
+   * @returns whether the node accepted it; false if it serves it already
+   * @throws `superseded`, `unreachable`
    */
   offer(url: string, bundle: string): Promise<boolean>;
-  /** @returns the bundle that it serves, if any. It is not verified yet. @throws `unreachable` */
+  /**
+   * Fetches the bundle that a node serves, if any. It is not verified yet.
+   * @throws `unreachable`
+   */
   bundle(url: string): Promise<string | undefined>;
-  /** @returns its statement of what it runs. It is not verified yet. @throws `unreachable` */
+  /**
+   * Fetches a node's statement of what it runs. It is not verified yet.
+   * @throws `unreachable`
+   */
   live(url: string, nonce: Uint8Array): Promise<string>;
 }
 

@@ -6,7 +6,10 @@ import { parseReadyJson } from './ready-json.ts';
 /** Maximum time for an answer. A healthy program needs much less. */
 const READINESS_TIMEOUT_MS = 2000;
 
-/** @param ca the authority of the programs' TLS certificates, by default those of the system */
+/**
+ * Makes a client with a short timeout.
+ * @param ca the authority of the programs' TLS certificates, by default those of the system
+ */
 export const probeClient = (ca: string | undefined): HttpClient =>
   new HttpClient({ tls: { ca }, timeoutMs: READINESS_TIMEOUT_MS });
 
@@ -36,7 +39,10 @@ export async function fetchReadiness(
 
 const REACH_TIMEOUT_MS = 10_000;
 
-/** Counts and imports may take minutes, so their timeouts are too long for a listener behind a firewall. */
+/**
+ * Returns the listeners that answer quickly. Counts and imports may take minutes, so their own timeouts are too
+ * long for a listener behind a firewall.
+ */
 export async function reachableListeners(urls: readonly string[]): Promise<string[]> {
   const client = new HttpClient({ timeoutMs: REACH_TIMEOUT_MS });
   const answers = await Promise.allSettled(

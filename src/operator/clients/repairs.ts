@@ -5,17 +5,17 @@ import { probeClient } from './readiness.ts';
 
 const behind = v.array(v.object({ name: v.string(), changes: v.optional(v.int(0)) }));
 
-/** @returns the steps that are under way */
+/** Fetches the steps of a node's repair that are under way. */
 export function fetchRepairs(metricsUrl: string): Promise<readonly Repair[]> {
   return fetchList(new URL('/repairs', metricsUrl), repairs);
 }
 
-/** @returns how many changes of this peer the node still has to learn, if it says so */
+/** Fetches how many changes of this peer the node still has to learn, if it reports that. */
 export async function fetchBehind(metricsUrl: string, peer: string): Promise<number | undefined> {
   return (await fetchList(new URL('/behind', metricsUrl), behind)).find(({ name }) => name === peer)?.changes;
 }
 
-/** @returns nothing if the node does not answer, or is of an earlier release */
+/** Fetches a list from a node. It is empty if the node does not answer, or is of an earlier release. */
 async function fetchList<T>({ href }: URL, schema: v.Schema<readonly T[]>): Promise<readonly T[]> {
   const client = probeClient(undefined);
   try {

@@ -11,11 +11,14 @@ import { Web } from './https.ts';
 const ROUTE = '/v1/withdrawal';
 
 export interface Voters extends Pick<EntryFleet, 'fleet' | 'nodes'> {
-  /** Of their TLS certificates, in PEM. By default those that the system trusts. */
+  /** The CA certificates for the nodes, in PEM. By default those that the system trusts. */
   readonly authority?: string | undefined;
 }
 
-/** @throws `no-quorum` with the cause at each node, unless those that answer make a quorum with the site */
+/**
+ * Asks all nodes except the site.
+ * @throws `no-quorum` with the cause at each node, unless those that answer make a quorum with the site
+ */
 async function askOthers<T>(
   { fleet, nodes, authority }: Voters,
   site: Id,
@@ -41,7 +44,10 @@ async function askOthers<T>(
   return answers;
 }
 
-/** Before the custodians come. A node of release 0.4 would refuse the copies for the new spare. */
+/**
+ * Checks that the other nodes support a withdrawal, before the custodians come. A node of release 0.4 would refuse
+ * the copies for the new spare.
+ */
 export async function requireVoters(voters: Voters, site: Id): Promise<void> {
   const answers = await askOthers(voters, site, async (web, { name, url }) =>
     fromUtf8((await web.get(`${url}/openapi.json`)) ?? new Uint8Array()).includes(ROUTE) ? [] : [name],
@@ -51,13 +57,17 @@ export async function requireVoters(voters: Voters, site: Id): Promise<void> {
     fail('not-allowed', `a withdrawal needs release 0.5 at every node: upgrade ${outdated.join(', ')} first`);
 }
 
-/** It may be repeated. @param request the site's own vote @returns the certificate */
+/**
+ * Collects the other nodes' votes for a withdrawal. It is safe to repeat.
+ * @param request the site's own vote
+ * @returns the certificate
+ */
 export async function collectVotes(voters: Voters, request: Signed): Promise<WithdrawalVotes> {
   const wanted = readWithdrawal([request]);
   const others = await askOthers(voters, wanted.site, async (web, { id, url }) => {
     const answer = await web.post(url + ROUTE, 'application/json', encodeText(signedStatement, request));
     const { signed } = decodeText(nodeStatement, fromUtf8(answer), 'its answer');
-    // The entry may be from before that node's own withdrawals, so its chains do not count.
+    // Ignore the entry's chains of tokens, because it may be from before that node's own withdrawals.
     const vote = verifyNodeStatement('node/withdrawal', signed, withoutSuccessors(voters.fleet), verifyP256);
     return matches({ ...wanted, signer: id }, vote)
       ? signed

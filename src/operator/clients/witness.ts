@@ -10,7 +10,7 @@ import { type Tile, tilePath } from '#transparency/tiles';
 import type { OperatorConfig } from '../config.ts';
 import { Web, type WebOptions } from './https.ts';
 
-/** The witness first fetches the entry's evidence, which for an image has 200 MB. */
+/** The timeout of a submission. The witness first fetches the entry's evidence, which for an image has 200 MB. */
 const SUBMIT_LIMIT_MS = 120_000;
 
 /** Reads the log like anybody else. The caller verifies the results. */

@@ -8,7 +8,10 @@ import { sharedFates } from './shared-fate.ts';
 
 const ANSWER_MS = 10_000;
 
-/** @returns undefined if it is off, or after a warning of what answered in its place */
+/**
+ * Fetches an agent's status.
+ * @returns undefined if the host is off, or after a warning that something else answered
+ */
 async function statusAt(report: Report, subject: string, url: string): Promise<AgentStatus | undefined> {
   if (isExample(hostOf(url))) return undefined;
   return callAgent({ url, silenceMs: ANSWER_MS }, '/v1/status', agentStatus).catch((error) => {
@@ -18,7 +21,7 @@ async function statusAt(report: Report, subject: string, url: string): Promise<A
   });
 }
 
-/** Call it after the nodes were asked, because it corrects the advice for them. */
+/** Checks all appliances. Call it after the nodes were asked, because it corrects the advice for them. */
 export async function checkAppliances(
   report: Report,
   deployment: Deployment,
@@ -75,7 +78,11 @@ async function checkSite(
     );
 }
 
-/** @param sealingKey of the token that its TPM should have @returns whether the host lets its node vote */
+/**
+ * Reports the problems in one host's status.
+ * @param sealingKey that of the token that its TPM should have
+ * @returns whether the host lets its node vote
+ */
 function checkHost(
   report: Report,
   { people }: Deployment,

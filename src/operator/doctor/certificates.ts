@@ -18,7 +18,10 @@ export function databaseDuty(report: Report, endsMs: number): void {
   });
 }
 
-/** @param url where clients reach the node; undefined if a proxy may show them another certificate */
+/**
+ * Checks a node's certificate chain.
+ * @param url where clients reach the node; undefined if a proxy may show them another certificate
+ */
 export function checkChain(report: Report, node: string, chain: Certificates, url: string | undefined): void {
   const [leaf] = chain;
   const subject = `certificate of ${node}`;
@@ -40,7 +43,10 @@ export function checkChain(report: Report, node: string, chain: Certificates, ur
   certificateDuty(report, node, validityOf(firstToEnd));
 }
 
-/** A file may name several authorities during a change, so the last to end counts. @returns whether it reads */
+/**
+ * Lists when a CA file expires. It may have several authorities during a change, so the last expiry counts.
+ * @returns whether the file is readable
+ */
 export async function checkAuthorities(report: Report, subject: string, file: string): Promise<boolean> {
   const all = await report.check(subject, () => readCertificates(file, 'caFile'));
   if (all === undefined) return false;

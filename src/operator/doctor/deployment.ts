@@ -1,4 +1,7 @@
-/** Checks a deployment file against the world. Its reader has checked the file in itself. */
+/**
+ * Checks a deployment file against the tokens, hosts and services that it names. Its own consistency was checked
+ * when it was read.
+ */
 import { existsSync } from 'node:fs';
 import { moduleEnvironment, SOFTHSM_MODULE } from '#hsm/config';
 import { lookForToken } from '#hsm/provisioning';
@@ -60,8 +63,8 @@ export async function checkLogin(report: Report, deployment: Deployment): Promis
 }
 
 /**
- * @param given takes the place of what the file says of these nodes
- * @returns where each node answers its operator, by its name
+ * Finds the address at which each node answers its operator, by node name.
+ * @param given addresses that override those in the deployment file
  */
 export async function listenersOf(
   report: Report,
@@ -100,7 +103,7 @@ export function checkVendors(report: Report, deployment: Deployment): void {
     for (const problem of vendorsOf(deployment).unreadable)
       report.add('warning', 'TPM vendors', `left out: ${problem}`);
   } catch (error) {
-    // A ceremony that needs them fails by itself, and no other is held up.
+    // Only warn: a ceremony that needs the vendors' certificates fails by itself, and no other must be blocked.
     report.add('warning', 'TPM vendors', describe(error));
   }
 }
@@ -116,7 +119,10 @@ export function checkCustodians(report: Report, { people, sites }: Deployment): 
       );
 }
 
-/** The ceremony finds out whether the token is blank, and asks before it changes one. */
+/**
+ * Checks that a planned token can be reached. The ceremony finds out whether it is blank, and asks before it
+ * changes one.
+ */
 async function lookForBlank({ token }: Site['token'], folder: string): Promise<void> {
   if ('softhsm' in token) {
     if (!existsSync(SOFTHSM_MODULE)) fail('configuration', `${SOFTHSM_MODULE} is missing: install softhsm2`);

@@ -46,7 +46,10 @@ export interface DoctorOptions extends HostOptions {
 
 type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
 
-/** Any of these keys will do, so that the right reader names a misspelt one. */
+/**
+ * The keys by which a kind of file is recognised. Any one is enough, so that the right reader can report a misspelt
+ * one.
+ */
 const KEYS: readonly (readonly [Kind, ...string[]])[] = [
   ['deployment', 'sites', 'people'],
   ['host', 'self', 'peers'],
@@ -54,7 +57,10 @@ const KEYS: readonly (readonly [Kind, ...string[]])[] = [
   ['profile', 'accounts', 'allowSimulated'],
 ];
 
-/** @throws `configuration` */
+/**
+ * Tells from a file's content what it describes.
+ * @throws `configuration`
+ */
 export function kindOf(file: string): Kind {
   const text = readText(file);
   if (!text.trimStart().startsWith('{')) return /^apiVersion:/m.test(text) ? 'manifest' : 'deployment';
@@ -84,7 +90,10 @@ async function checkProfile(report: Report, file: string, { metrics }: DoctorOpt
   await checkFleet(report, profile, metrics);
 }
 
-/** @param signer an issuer that only signs tokens, and so has no metadata to ask for */
+/**
+ * Checks the login provider that a profile names.
+ * @param signer an issuer that only signs tokens, and so has no metadata to ask for
+ */
 async function checkSignIn(
   report: Report,
   { accounts, caFile }: PublishedProfile,
@@ -102,7 +111,7 @@ async function checkLogins(report: Report, deployment: Deployment, profile: Publ
   await checkSignIn(report, profile, isSigner ? issuer : undefined);
 }
 
-/** After the ceremony, the generated files say what there is. */
+/** Runs the checks for a deployment file. After the ceremony, it checks what the generated files describe. */
 async function checkDeployment(report: Report, file: string, options: DoctorOptions): Promise<void> {
   const deployment = readDeployment(file);
   const release = await report.check(
@@ -140,7 +149,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const operator = publisherOf(deployment).at(OPERATOR_CONFIG);
   if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
   if (ceremonies) await report.check('standby', () => checkStandbyWitness(report, deployment, ceremonies));
-  // A node that runs has shown its certificate, which may be newer than the operator's copy.
+  // Prefer the certificate that a running node has presented, which may be newer than the operator's copy.
   for (const { name, url } of deployment.sites) {
     const subject = `certificate of ${name}`;
     const pem = deployment.at(`${HOSTS}/${name}/tls.pem`);

@@ -1,4 +1,4 @@
-/** Recommends that announcements expire. */
+/** Recommends `login.coolingOff.expirySeconds`, so that announced changes expire. */
 import { RECOMMENDED_EXPIRY_SECONDS } from '#protocol/registration';
 import type { Deployment } from '../deployment/deployment.ts';
 import { requireReleaseForExpiry, takesExpiry } from '../deployment/release/expiry.ts';

@@ -10,7 +10,10 @@ import { requireNoRollback } from '../deployment/fleet-lineage/summary.ts';
 import { isPinned } from '../deployment/snapshots/snapshots.ts';
 import type { Report } from '../report.ts';
 
-/** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */
+/**
+ * Reports the remaining steps of a succession.
+ * @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens.
+ */
 export async function checkFleetLineage(report: Report, deployment: Deployment): Promise<boolean> {
   if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;
   const lineage = readFleetLineage({ deployment, ceremonies: new CeremonyHistory(deployment) });

@@ -40,8 +40,9 @@ export interface FleetState {
 }
 
 /**
+ * Checks a running fleet.
  * @param metrics the addresses of the nodes' metrics, by name
- * @param measurement of the release that the nodes should run
+ * @param measurement that of the release that the nodes should run
  * @param made the entry of the ceremony, which says whom to ask if no node has a bundle
  */
 export async function checkFleet(
@@ -83,7 +84,7 @@ export async function checkFleet(
       report.add('warning', 'nodes', 'they have names for examples, and were not asked');
       continue;
     }
-    // All fleets share one bundle.
+    // Only the first fleet's monitor gets the root, because all fleets share one bundle.
     const root = i === 0 ? keys.root : undefined;
     const monitor = new FleetMonitor({ fleet, metrics, root, read, clock: Date.now });
     await monitor.poll();
@@ -109,7 +110,7 @@ export async function checkFleet(
   return states;
 }
 
-/** If no node gave the keys, their certificates are a likely cause. */
+/** Lists when the nodes' certificates expire. They are a likely cause if no node has served the keys. */
 async function listCertificates(report: Report, urls: readonly string[]): Promise<void> {
   const shown = await Promise.all(urls.map((url) => fetchCertificate(url).catch(() => undefined)));
   for (const [i, one] of shown.entries())
@@ -137,7 +138,7 @@ async function keysOf(
 
 function reportNode(report: Report, name: string, node: NodeState): void {
   const { ready, silent: whyUnreachable, troubles = [], membership, metricsFault } = node;
-  // Metrics have a finding of their own, and catching up is no fault.
+  // Leave out faults of the metrics, which have a finding of their own, and catching up, which is no fault.
   const problem = stateProblem({ ...node, metricsFault: undefined, behind: 0 });
   const why = [
     ...(whyUnreachable === undefined ? [] : [whyUnreachable || 'it does not answer']),
@@ -201,7 +202,7 @@ async function checkSpares(
   report.duties.push(...(await snapshotDuties(metrics, runsSinceMs)));
   const counts = await report.check('spares', () => fetchCounts(metrics));
   if (counts === undefined) return;
-  // Such a count leaves out the spares that it cannot vouch for.
+  // With so many nodes unreachable, the count leaves out the spares that it cannot vouch for.
   if (2 * counts.unreachable.length >= counts.nodes)
     report.add('warning', 'spares', 'too few nodes answer to count their shares', 'Start the other nodes.');
   else if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
@@ -209,7 +210,10 @@ async function checkSpares(
     spareDuty(report, name, hasSpare ? lacking || 'current' : 'none');
 }
 
-/** Asks the node on this machine. @returns whether it runs */
+/**
+ * Checks the node that runs on this machine.
+ * @returns whether it runs
+ */
 export async function checkRunningNode(
   report: Report,
   name: string,
@@ -227,7 +231,7 @@ export async function checkRunningNode(
   if (state === undefined) return false;
   const { ready, troubles = [] } = state;
   const [first = ''] = troubles;
-  // That is the moment to run this command, and no mistake.
+  // Waiting for custodians is only a warning, because that is the usual moment to run `doctor`.
   if (troubleName(first) === 'waits-for-custodians')
     report.add('warning', name, first, REMEDIES['waits-for-custodians']);
   else reportNode(report, name, state);

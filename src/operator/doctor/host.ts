@@ -48,7 +48,10 @@ interface Host {
   readonly fleet: EntryFleet | undefined;
 }
 
-/** @throws `configuration` if the file is invalid */
+/**
+ * Checks the host of a node.
+ * @throws `configuration` if its configuration file is invalid
+ */
 export async function checkHost(
   report: Report,
   file: string,
@@ -73,7 +76,10 @@ export async function checkHost(
   if (parts.includes('server')) await checkServer(host);
 }
 
-/** systemd makes the units' state folders only at their first start. */
+/**
+ * Adapts the configuration for state folders that do not exist yet, because systemd makes them only at a unit's
+ * first start.
+ */
 function beforeSystemd(config: Config): Config {
   const made = (folder: string) => {
     const [state] = /^\/var\/lib\/holdfast(-server)?(?=\/|$)/.exec(folder) ?? [];
@@ -89,7 +95,10 @@ function beforeSystemd(config: Config): Config {
   };
 }
 
-/** As the launcher does. A node that runs from source or from an image has no keys beside its configuration. */
+/**
+ * Verifies the installed release as the launcher does. It skips a node that runs from source or from an image,
+ * which has no release keys beside its configuration.
+ */
 async function checkInstalled({ report, config, entry, fleet }: Host, release: string, keys: string) {
   if (!existsSync(keys) || !existsSync(release)) return;
   const check = () => {
@@ -102,7 +111,7 @@ async function checkInstalled({ report, config, entry, fleet }: Host, release: s
   await report.check('release', check, `${release} is signed, and the fleet entry permits it`);
 }
 
-/** The unit sets this variable for the core, and a shell does not. */
+/** The value of SOFTHSM2_CONF that the core's unit sets, and a shell lacks. */
 const SOFTHSM_CONF = '/var/lib/holdfast/softhsm2.conf';
 
 const MISSING_TOKEN = `Connect the token. If it is lost for good, the operator runs "holdfast deploy replace", or if most tokens are lost, ${RESTORE}. Then install this host's new folder.`;

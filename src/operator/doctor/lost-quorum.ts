@@ -1,4 +1,4 @@
-/** Advice for nodes that wait in vain, because too few others vote. It needs no deployment file. */
+/** Gives advice for nodes that wait in vain, because too few others vote. It needs no deployment file. */
 import type { NodeState } from '#protocol/api';
 import { REMEDIES, troubleName } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
@@ -12,13 +12,19 @@ export const RESTORE = '"holdfast deploy restore SNAPSHOT --dead NODE..."';
 export const hasTrouble = ({ troubles = [] }: NodeState, name: string): boolean =>
   troubles.map(troubleName).includes(name);
 
-/** A successor that has not heard enough others yet calls itself "starting". */
+/**
+ * Whether a node waits in quarantine. That includes a successor that has not heard enough others yet, and reports
+ * "starting".
+ */
 export const isQuarantined = (node: NodeState): boolean =>
   node.membership === 'quarantined' || hasTrouble(node, 'resync-waits');
 
 export const isDown = (node: NodeState): boolean => node.silent !== undefined || node.token === false;
 
-/** @param nodes those that the entry does not state as absent */
+/**
+ * Gives advice for a fleet in which too few nodes vote.
+ * @param nodes those that the entry does not state as absent
+ */
 export function adviseFleet(
   report: Report,
   { fleet, custody }: EntryFleet,
@@ -54,7 +60,10 @@ export function adviseFleet(
         );
 }
 
-/** A host knows only its own entry, and what its node says of the peers. */
+/**
+ * Gives advice for a quarantined node from its own host, which knows only its entry, and what the node says of its
+ * peers.
+ */
 export function adviseHost(
   report: Report,
   { fleet, restored, readmitted }: EntryFleet,

@@ -1,9 +1,12 @@
-/** What systemd gives the core for its HSM's module. Without the same, `doctor` would not find the token. */
+/**
+ * Reads the environment and groups that systemd gives the core for its HSM's module. `doctor` needs the same to
+ * find the token.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readText } from '#platform/system';
 
-/** deployment/hosts/host-folder.ts writes it. */
+/** The drop-in that deployment/hosts/host-folder.ts generates. */
 const UNIT = '/etc/systemd/system/holdfast-core.service.d/module.conf';
 
 export function readModuleUnit(): { environment: Record<string, string>; groups: string[] } {
@@ -15,7 +18,7 @@ export function readModuleUnit(): { environment: Record<string, string>; groups:
   return { environment: Object.fromEntries(variables), groups };
 }
 
-/** The option of setpriv for the user's own groups, and these. */
+/** Builds the option of setpriv that gives a user its own groups and `groups`. */
 export function groupsOption(user: string, groups: readonly string[]): string {
   const own = spawnSync('id', ['-G', user], { encoding: 'utf8' }).stdout.trim().split(' ');
   return `--groups=${[...own, ...groups].join(',')}`;

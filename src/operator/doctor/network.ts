@@ -1,10 +1,10 @@
-/** Checks of names and of the clock. */
+/** Checks that host names resolve, and that this machine's clock is right. */
 import { lookup } from 'node:dns/promises';
 import { SKEW_MAX_MS } from '#node/preflight';
 import { hostOf, isExample } from '../clients/https.ts';
 import type { Report } from '../report.ts';
 
-/** Only warns: the names may be entered later, or exist in another network. */
+/** Warns of host names that do not resolve. That is no error: they may be added later, or exist in another network. */
 export async function checkNames(report: Report, subject: string, urls: readonly string[]): Promise<void> {
   const hosts = [...new Set(urls.map(hostOf))];
   const resolves = async (host: string) => !isExample(host) && (await lookup(host).catch(() => false));
@@ -14,10 +14,14 @@ export async function checkNames(report: Report, subject: string, urls: readonly
   else report.add('warning', subject, `this machine finds no address of ${unknown.join(', ')}`);
 }
 
-/** A request is valid for a few minutes, and a ceremony writes the time into the fleet entry. */
+/**
+ * The clock error that is reported. A request is valid for a few minutes, and a ceremony writes the time into the
+ * fleet entry.
+ */
 const WRONG_MS = 120_000;
 
 /**
+ * Compares this machine's clock with a server's.
  * @param date the header Date of an answer that has just arrived. It is rounded down to the second.
  * @param askedMs when the request was sent
  */

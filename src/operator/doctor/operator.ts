@@ -17,7 +17,10 @@ import { describe, type Level, type Report } from '../report.ts';
 import { checkFleet } from './fleet.ts';
 import { checkSpread } from './spread.ts';
 
-/** @throws `configuration` if the file or the roots are invalid */
+/**
+ * Checks the operator's configuration.
+ * @throws `configuration` if the file or the roots are invalid
+ */
 export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, Endpoint>) {
   const config = readOperatorConfig(file);
   const { rootsDir, minCosigners, nodesAuthorityFile: caFile } = config;
@@ -38,7 +41,7 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
       urls.push(...nodes.map(({ url }) => url));
     }
   }
-  // The witness knows this certificate by its key, and ignores its dates.
+  // Only check that the certificate is readable: the witness knows it by its key, and ignores its dates.
   await report.check('operator', () => readCertificates(config.tls.certificateFile, 'tls.certificateFile'));
   await checkWitness(report, config, 'error');
   if (new OperatorState(config.stateDir).bundle === undefined && !config.sharedLog)
@@ -48,7 +51,10 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
     await checkFleet(report, { rootFile, urls, thirdParties: minCosigners, caFile }, metrics);
 }
 
-/** @param level of its silence. A fleet goes on without it for a while, but nothing can be published. */
+/**
+ * Checks that the witness serves the log.
+ * @param level how to report its silence. A fleet works without it for a while, but nothing can be published.
+ */
 export async function checkWitness(
   report: Report,
   { witness, stateDir, sharedLog }: OperatorConfig,

@@ -14,9 +14,9 @@ export interface Provider {
 }
 
 export interface ProviderOptions {
-  /** A ceremony's machine has no network, so silence is no error there. */
+  /** Whether silence is no error, as on a ceremony's machine, which has no network. */
   readonly mayBeOffline?: boolean;
-  /** Devices get their access tokens from the provider itself, without an exchange. */
+  /** Whether devices get their access tokens from the provider itself, without an exchange. */
   readonly bindsTokens?: boolean;
 }
 

@@ -114,7 +114,10 @@ async function hostStep({ deployment, ceremonies }: Examined, node: NamedState):
   return isCurrent ? undefined : installStep(deployment, node.name);
 }
 
-/** After `deploy replace` at too many sites, a readmission would open the fleet with no accounts. */
+/**
+ * Gives advice for successors that lack a quorum. After `deploy replace` at too many sites, a readmission would
+ * open the fleet with no accounts.
+ */
 function adviseSuccessors(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
   const voters = nodes.filter((node) => !isDown(node) && !isQuarantined(node));
   if (voters.length >= weakQuorum(listed.fleet)) return;

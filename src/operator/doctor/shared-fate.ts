@@ -14,7 +14,10 @@ function updatersOf(held: TpmCustody | undefined, updates: readonly FirmwareChan
   ];
 }
 
-/** @param sites for each, its active token and its spare; undefined where custodians have the PIN */
+/**
+ * Lists the vendors, providers and firmwares whose update could lock out a majority of the sites.
+ * @param sites for each, its active token and its spare; undefined where custodians have the PIN
+ */
 export function sharedFates(
   sites: readonly (readonly (TpmCustody | undefined)[])[],
   updates: readonly FirmwareChange[],

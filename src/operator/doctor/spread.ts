@@ -2,7 +2,10 @@
 import { describeSpread, type Site, type Spread, sharedOrganisation, spreadViolation } from '#protocol/trust';
 import type { Level, Report } from '../report.ts';
 
-/** @param level of a violation, which only a log refuses */
+/**
+ * Reports how the sites are spread over regions and operators.
+ * @param level how to report a violation, which only a log refuses
+ */
 export function checkSpread(report: Report, sites: readonly Site[], spread: Spread, level: Level): void {
   const threshold = Math.floor(sites.length / 2) + 1;
   const violation = spreadViolation(sites, threshold, spread);

@@ -1,4 +1,7 @@
-/** Warns of the fleet that docs/operate/hsm.md rules out. Never an error, because such fleets exist, and trials use them. */
+/**
+ * Warns of a combination of fleet size and token classes that docs/operate/hsm.md rules out. It is never an error,
+ * because such fleets exist, and trials use them.
+ */
 import type { EntryFleet } from '#protocol/fleet';
 import { replacementsOf, tokensOf } from '#protocol/spares';
 import type { Site } from '../deployment/deployment.ts';
@@ -12,7 +15,10 @@ function checkClasses(report: Report, classes: readonly (string | undefined)[]):
     report.add('warning', 'token classes', THREE_HOSTS);
 }
 
-/** Only a claim in the file gives a token the class `device`. */
+/**
+ * Checks the token classes of a planned fleet. Only a claim in the deployment file gives a token the class
+ * `device`.
+ */
 export function checkPlannedClasses(report: Report, sites: readonly Site[]): void {
   checkClasses(
     report,

@@ -121,7 +121,7 @@ function evidenceOf(entry: FleetEntry, { fleets }: OperatorConfig, extraFiles: r
   for (const named of filesNamedBy(entry)) {
     const file =
       byDigest.get(named.digest) ??
-      fail('configuration', 'the entry names a file that is missing: give it with --files', {
+      fail('configuration', 'the entry names a file that is missing: pass it with --files', {
         about: named.about,
         url: named.url,
         digest: named.digest,

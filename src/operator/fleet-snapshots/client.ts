@@ -14,23 +14,29 @@ import type * as v from '#protocol/schema';
 import { REPORTED_ERA_MAX } from '#protocol/votes';
 import { bearer, clientFor, type Endpoint, errorIn, pageUrl } from '../clients/node-pages.ts';
 
-/** One call may compare a whole store with its token. */
+/** The timeout is long, because one call may compare a whole store with its token. */
 const TIMEOUT_MS = 30 * 60_000;
 
 export interface SnapshotNode {
   readonly url: string;
-  /** @throws `unreachable`, or the node's error */
+  /**
+   * Calls one of the node's snapshot routes.
+   * @throws `unreachable`, or the node's error
+   */
   call<Op extends SnapshotOperation>(op: Op, body: SnapshotRequest<Op>): Promise<SnapshotReply<Op>>;
 }
 
 export interface NodeAccess {
-  /** Each is URL or NODE=URL. */
+  /** The metrics listeners, each as URL or NODE=URL. */
   readonly metrics: readonly string[];
-  /** One for all nodes, or a folder with one for each. */
+  /** A file with one secret for all nodes, or a folder with one for each. */
   readonly secretFile: string;
 }
 
-/** @param key what errors call the file */
+/**
+ * Reads and validates a snapshot secret.
+ * @param key what errors call the file
+ */
 export function readSnapshotSecret(secretFile: string, key: string): Secret<string> {
   const secret = new Secret(readSecret(secretFile, key));
   if (!/^[!-~]{32,256}$/.test(secret.reveal()))
@@ -48,7 +54,10 @@ export function parseListener(text: string): { readonly node: string | undefined
   return { node, url: originOf(url) };
 }
 
-/** A listener is never asked which node it is: it could name another, and so get that node's secret. */
+/**
+ * Returns a client for each listener, with its node's secret. A listener is never asked which node it is: it could
+ * name another, and so get that node's secret.
+ */
 export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode[] {
   const isPerNode = statSync(secretFile, { throwIfNoEntry: false })?.isDirectory();
   return [...Map.groupBy(metrics.map(parseListener), ({ url }) => url)].map(([url, listeners]) => {

@@ -1,4 +1,4 @@
-/** For `doctor`: the ages of the last snapshot and of each spare's last drill. */
+/** Reports to `doctor` the ages of the last snapshot and of each spare's last drill. */
 
 import { jobReport, type SiteAges, siteAges } from '#node/fleet-snapshots';
 import { decodeText } from '#protocol/api';
@@ -7,7 +7,7 @@ import type * as v from '#protocol/schema';
 import { type Endpoint, readPage } from '../clients/node-pages.ts';
 import type { Duty } from '../report.ts';
 
-/** deploy/alerts.yml has the same days. */
+/** After how many days a snapshot or a drill is due. deploy/alerts.yml has the same numbers. */
 const KINDS = {
   snapshotMs: {
     days: 2,
@@ -27,7 +27,7 @@ const KINDS = {
 type Kind = keyof typeof KINDS;
 
 /**
- * Nodes of release 0.4 know no times.
+ * Lists when the next snapshot and drills are due. Nodes of release 0.4 report no times.
  * @param runsSinceMs a time at which the fleet existed, from which the first snapshot is due
  */
 export async function snapshotDuties(
@@ -56,7 +56,7 @@ export async function snapshotDuties(
   ];
 }
 
-/** The sites whose present spare opens a whole snapshot that is not overdue, and began after `afterMs`. */
+/** Returns the sites whose current spare opens a complete snapshot that is not overdue, and began after `afterMs`. */
 export async function sitesWithRecentSnapshot(
   endpoints: readonly Endpoint[],
   afterMs: number,
@@ -71,7 +71,7 @@ export async function sitesWithRecentSnapshot(
 const siteNames = (answers: readonly SiteAges[]): string[] =>
   [...new Set(answers.flat().map(({ name }) => name))].sort();
 
-/** The latest time that more than half of the answers reach. One node may have missed a report, or may lie. */
+/** Returns the latest time that more than half of the answers reach. One node may have missed a report, or may lie. */
 function majorityTime(
   answers: readonly SiteAges[],
   name: string,
@@ -96,7 +96,7 @@ async function retentionDuties(endpoints: readonly Endpoint[]): Promise<Duty[]> 
   ];
 }
 
-/** @returns the answers that fit the schema */
+/** Fetches a page from all endpoints, and returns the answers that fit the schema. */
 async function askAll<T>(endpoints: readonly Endpoint[], path: string, schema: v.Schema<T>): Promise<T[]> {
   const answers = await Promise.allSettled(
     endpoints.map(async (endpoint) => decodeText(schema, (await readPage(endpoint, path)).text, path)),

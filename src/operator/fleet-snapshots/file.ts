@@ -18,10 +18,10 @@ export async function scanSnapshot(path: string, onPage?: OnPage): Promise<Scann
   }
 }
 
-/** As `scanSnapshot`, and needs no room on a disk. */
+/** Checks a snapshot from a stream, like `scanSnapshot`, without needing room on a disk. */
 export async function scanSnapshotBytes(bytes: AsyncIterable<Uint8Array>): Promise<Scanned> {
   const input = Readable.from(copiesOf(bytes), { objectMode: false });
-  // The iterator reports errors while it is read. A later one must not end the process.
+  // Ignore error events: the iterator reports errors while it is read, and a later one must not end the process.
   const lines = createInterface({ input }).on('error', () => undefined);
   try {
     return await scanLines(lines);
@@ -30,7 +30,7 @@ export async function scanSnapshotBytes(bytes: AsyncIterable<Uint8Array>): Promi
   }
 }
 
-/** A store reuses its buffers, and a stream reads ahead. */
+/** Copies each chunk, because a store reuses its buffers, and a stream reads ahead. */
 async function* copiesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   for await (const chunk of chunks) yield Buffer.from(chunk);
 }
@@ -43,7 +43,7 @@ async function scanLines(lines: AsyncIterable<string>, onPage?: OnPage): Promise
 
 const BATCH_LENGTH = 1 << 20;
 
-/** For a drill in another process, which takes some lines at a time. */
+/** Yields a snapshot's lines in batches, for a drill in another process. */
 export async function* batchesOf(path: string): AsyncGenerator<readonly string[]> {
   const file = await open(path);
   const lines: string[] = [];

@@ -5,8 +5,8 @@ import { fetchCounts } from '../clients/shares.ts';
 import { parseListener } from './client.ts';
 
 /**
- * The snapshot says only how many keys some spare cannot open. Whether enough shares of those are left depends on
- * the sites that took part, so the nodes count.
+ * Has the nodes count the keys that a restore has left with too few shares. The snapshot says only how many keys
+ * some spare cannot open, and the rest depends on the sites that took part.
  * @param metrics the listeners of the restored nodes, as in `--metrics`
  * @returns a sentence, unless every key has enough shares
  */

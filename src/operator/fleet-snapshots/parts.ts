@@ -14,7 +14,7 @@ import { weakQuorum } from '#protocol/votes';
 import { describe } from '../report.ts';
 import type { SnapshotNode } from './client.ts';
 
-/** A deposit at the moment of the census looks like a lost record. */
+/** How often a node's part is tried, because a deposit at the moment of its count looks like a lost record. */
 const TRIES = 3;
 /** Once there are enough parts, the others get this many times as long as those took, and at least `GRACE_MIN_MS`. */
 const GRACE_FACTOR = 4;
@@ -32,8 +32,9 @@ interface Fetching extends Omit<FetchedPart, 'part'> {
 }
 
 /**
+ * Fetches the parts of all nodes.
  * @param fileOf where the pages of the node with this index go
- * @param afterPart if it fails, that node's part is left out
+ * @param afterPart runs after each part. If it fails, that node's part is left out.
  */
 export async function fetchParts(
   fleet: Fleet,
@@ -49,7 +50,7 @@ export async function fetchParts(
     nodes.map(async (node, i) => {
       const file = fileOf(i);
       const part = await fetchPart({ fleet, node, file, isLate }).catch(async (error: unknown) => {
-        // Its pages may have filled the disk.
+        // Empty the failed part's file, because its pages may have filled the disk.
         await truncate(file).catch(() => undefined);
         throw error;
       });

@@ -1,4 +1,4 @@
-/** What an operator proposes for a restore: the snapshot, and the running tokens that open it. */
+/** Builds the operator's proposal for a restore: the snapshot, and the running tokens that open it. */
 
 import type { Proposal } from '#protocol/attestation';
 import { equalBytes, fail, type Id } from '#protocol/base';
@@ -30,21 +30,24 @@ export type ReadmissionPlan = v.Output<typeof readmissionPlan>;
 export const raisedAbove = <T extends ReadmissionPlan>(plan: T, number: number): T =>
   number > (plan.above ?? 0) ? { ...plan, above: number } : plan;
 
-/** What the witness approves. */
+/** Returns the proposal that the witness must approve. */
 export const proposalOf = ({ fleet, restore }: RestorePlan): Proposal => ({
   fleet,
   change: { kind: 'restore', ...restore },
 });
 
 export interface RunningToken {
-  /** Its site or its listener, for messages. */
+  /** The token's site or listener, for messages. */
   readonly name: string;
   readonly node: Id;
   readonly sealingKey: Uint8Array;
   readonly isNewSuccessor: boolean;
 }
 
-/** @throws as `planRestoreBy`, and the errors of the nodes */
+/**
+ * Asks the running nodes for their tokens, and plans the restore.
+ * @throws as `planRestoreBy`, and the errors of the nodes
+ */
 export async function planRestore(
   snapshot: Omit<SnapshotFile, 'pages'>,
   nodes: readonly SnapshotNode[],
@@ -57,7 +60,10 @@ export async function planRestore(
   return raisedAbove(planRestoreBy(snapshot, tokens), await latestReadmission(nodes));
 }
 
-/** @throws unless a quorum runs, with at least one spare of this snapshot, and with enough shares to open a key */
+/**
+ * Plans a restore on these tokens.
+ * @throws unless a quorum runs, with at least one spare of this snapshot, and with enough shares to open a key
+ */
 export function planRestoreBy(
   {
     entryFleet: { fleet, nodes: listed },
@@ -77,7 +83,7 @@ export function planRestoreBy(
     if (isNewSuccessor && !recipients.some(({ to }) => equalBytes(to, sealingKey))) withoutShares.push(name);
   }
   if (running.size < fleet.quorum) fail('no-quorum', `a restore needs ${fleet.quorum} running nodes`);
-  // By key, because the replacement of a withdrawn spare has the same incarnation.
+  // Match tokens by key, because the replacement of a withdrawn spare has the same incarnation.
   const tokens = recipients
     .filter(({ node, to }) => equalBytes(running.get(node) ?? new Uint8Array(), to))
     .map(({ node, incarnation }) => ({ node, incarnation }));
@@ -96,7 +102,10 @@ export function planRestoreBy(
   };
 }
 
-/** The entry for the nodes of a pinned fleet. @param entry the one that they have now */
+/**
+ * Adds a restore or readmission to the entry for the nodes of a pinned fleet.
+ * @param entry the one that they have now
+ */
 export function pinnedEntryFor(
   entry: FleetEntry,
   { fleet, restore, absent, above = 0 }: ReadmissionPlan,

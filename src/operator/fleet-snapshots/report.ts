@@ -2,7 +2,7 @@
 import type { SnapshotRequest } from '#node/fleet-snapshots';
 import type { SnapshotNode } from './client.ts';
 
-/** @returns the cause at each node that did not take it */
+/** Sends a report to all nodes, and returns the cause at each node that did not accept it. */
 export async function reportToNodes<Op extends 'report' | 'reportJob'>(
   nodes: readonly SnapshotNode[],
   op: Op,

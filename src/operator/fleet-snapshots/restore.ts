@@ -6,11 +6,14 @@ import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 
 const POLL_MS = 250;
-/** The nodes first read each other's feeds. */
+/** How long to wait for the nodes to vote. They first read each other's feeds. */
 const VOTE_MS = 15 * 60_000;
 const PAGES_PER_REPORT = 100;
 
-/** @throws `not-allowed` without an approval; `timeout`; the errors of the file and of the nodes */
+/**
+ * Restores a snapshot on the nodes.
+ * @throws `not-allowed` without an approval; `timeout`; the errors of the file and of the nodes
+ */
 export async function restoreSnapshot(
   path: string,
   nodes: readonly SnapshotNode[],

@@ -19,13 +19,14 @@ export interface Taken extends FleetSnapshot {
   readonly records: number;
   /** Whether the spares together open every registration in it. */
   readonly sparesAreCurrent: boolean;
-  /** Whether, besides, it lacks none. */
+  /** Whether the spares are current, and the snapshot also lacks no record. */
   readonly isRestorable: boolean;
   readonly warnings: readonly string[];
 }
 
 /**
- * @param afterPart if it fails, that node's part is left out
+ * Takes a snapshot, and saves it as `out`.
+ * @param afterPart runs after each part. If it fails, that node's part is left out.
  * @throws `configuration` if the file exists; `no-quorum` with the cause at each node
  */
 export async function takeSnapshot(
@@ -60,7 +61,10 @@ export async function takeSnapshot(
   }
 }
 
-/** The time that the nodes sign for a snapshot, of which this keeps nothing. @throws if they give none */
+/**
+ * Returns the time that the nodes sign for a snapshot, and discards the snapshot.
+ * @throws if they give none
+ */
 export async function signedTimeMs({ fleet }: EntryFleet, nodes: readonly SnapshotNode[]): Promise<number> {
   const { fetched } = await fetchParts(fleet, nodes, () => devNull);
   const parts = fetched.map(({ part }) => part);
@@ -71,7 +75,7 @@ function assess({ fleet, nodes }: EntryFleet, snapshot: FleetSnapshot, failures:
   const { parts, recipients } = snapshot;
   const most = (count: 'records' | 'incomplete' | 'unrestorable'): number =>
     Math.max(...parts.map((part) => part[count]));
-  // Until a successor has a spare, it is the recipient itself.
+  // Leave out successors without a spare, which are their own recipients.
   const spares = recipients.filter(
     ({ node, incarnation }) =>
       !parts.some(({ signer, signed }) => signer === node && incarnationOf(signed) >= incarnation),

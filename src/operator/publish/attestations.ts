@@ -14,7 +14,10 @@ export interface AttestationFile {
   readonly bytes: Uint8Array;
 }
 
-/** @throws `configuration` naming a file that is of no token of this fleet */
+/**
+ * Adds each attestation to its token.
+ * @throws `configuration` naming a file that belongs to no token of this fleet
+ */
 export function withAttestations(fleet: PlannedFleet, files: readonly AttestationFile[]): PlannedFleet {
   const unused = new Set(files);
   const attest = <Token extends { readonly sealingKey: string }>(token: Token): Token => {
@@ -35,7 +38,10 @@ export function withAttestations(fleet: PlannedFleet, files: readonly Attestatio
   return { ...fleet, nodes, ...(successions && { successions }) };
 }
 
-/** What the witness's item `attestation` refuses without fetching anything. */
+/**
+ * Checks that every hardware token has an attestation, as the witness's item `attestation` does before it fetches
+ * anything.
+ */
 export function checkAttested({ nodes, successions = [] }: EntryFleet | PlannedFleet): RuleResult {
   const bare = nodes.filter((node) =>
     [node, ...(successions.find((succession) => succession.node === node.id)?.tokens ?? [])].some(

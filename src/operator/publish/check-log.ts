@@ -131,7 +131,10 @@ async function lastOf(
   return { note, index, proof };
 }
 
-/** @param what part of the name of the evidence folder */
+/**
+ * Saves the evidence of a refused log, and throws.
+ * @param what part of the name of the evidence folder
+ */
 function refuse(
   { state, clock, shown, seen }: LogCheck,
   what: string,

@@ -34,7 +34,7 @@ export interface OperatorContext {
   readonly sharedLog?: boolean;
   /** Whether the last entry must reach the nodes only so that a restore can follow it. */
   readonly isRepairing?: boolean;
-  /** See running-releases.ts. */
+  /** Whether releases stay permitted while a node may run them (running-releases.ts). */
   readonly keepRunningReleases?: boolean;
   readonly minCosigners: number;
   /** How long to wait for cosignatures. */

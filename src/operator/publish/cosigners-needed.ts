@@ -22,7 +22,10 @@ export function isRepair(entry: FleetEntry, delivered: FleetEntry | undefined): 
   });
 }
 
-/** Newer cosignatures for the entry of the last bundle take nothing from users. */
+/**
+ * Returns how many cosigners a bundle with this entry needs. The last bundle's entry needs no majority, because
+ * newer cosignatures for it take nothing from users.
+ */
 export function cosignersNeeded(
   entry: FleetEntry,
   {

@@ -26,7 +26,8 @@ const POLL_MS = 1_000;
 const COSIGNATURE_AGE_MAX_MS = FRESHNESS_MS / 2;
 
 /**
- * @param checked from check-log.ts just now, because nothing else may be countersigned
+ * Countersigns the log, and makes a bundle.
+ * @param checked a fresh result of check-log.ts, because nothing else may be countersigned
  * @returns the bundle, and warnings about the cosigners that it lacks
  * @throws `unreachable` naming those whose cosignatures are missing
  */

@@ -14,7 +14,10 @@ export interface DeliveryResult {
   readonly unreachable: readonly { readonly node: string; readonly why: string }[];
 }
 
-/** @throws the refusal of a node, if no node of a fleet serves the bundle */
+/**
+ * Offers the bundle to all nodes.
+ * @throws the refusal of a node, if no node of a fleet serves the bundle
+ */
 export async function deliver(
   { nodes, report }: OperatorContext,
   { entry, line }: Bundle,

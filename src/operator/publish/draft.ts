@@ -26,7 +26,10 @@ const BACKDATED_MS = HOUR_MS;
 /** A fleet from its transcript, with its published evidence. */
 export type PlannedFleet = Omit<FleetInput, 'state' | 'since'> & { readonly wantedState?: Change['to'] };
 
-/** @param urls by the names of nodes */
+/**
+ * Returns the fleet with new URLs.
+ * @param urls by node name
+ */
 export function withUrls<T extends Pick<FleetInput, 'nodes'>>(
   fleet: T,
   urls: Readonly<Record<string, string>>,
@@ -35,13 +38,14 @@ export function withUrls<T extends Pick<FleetInput, 'nodes'>>(
   return { ...fleet, nodes: fleet.nodes.map((node) => ({ ...node, url: moved.get(node.name) ?? node.url })) };
 }
 
-/** Clients of older releases ignore weights and register with the first active fleet, which is harmless. */
+/** Clients of older releases may ignore weights. They then register with the first active fleet, which is harmless. */
 const WEIGHT = 'fleets.weight';
-/** For them a replaced node is absent. */
+/** Clients of older releases may ignore successions. They then take a replaced node for absent. */
 const SUCCESSIONS = 'fleets.successions';
 
 /**
- * Each ceremony states all tokens of its node so far, and the one that it destroyed.
+ * Merges the successions of a fleet's ceremonies. Each states all tokens of its node so far, and the one that it
+ * destroyed.
  * @param retired the proofs of hosts that destroyed their tokens themselves
  */
 export function mergeSuccessions(
@@ -94,6 +98,7 @@ export interface DraftOptions {
 }
 
 /**
+ * Drafts the entry that follows `last`.
  * @param last the last entry that the log admitted
  * @throws `configuration` naming the fleet, if one is missing or the change is impossible
  */
@@ -167,7 +172,7 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
   });
 }
 
-/** A spare stays listed as replaceable once a replacement has waited for it. */
+/** Marks spares as replaceable. A spare stays so once a replacement has waited for it. */
 function withReplaceable(fleet: PlannedFleet, lastFleet: FleetInput | undefined): PlannedFleet {
   const wanted =
     fleet.proposed?.flatMap((change) => (change.kind === 'spare' && change.replaces) || []) ?? [];
@@ -181,8 +186,8 @@ function withReplaceable(fleet: PlannedFleet, lastFleet: FleetInput | undefined)
 }
 
 /**
- * An absent node stays absent until `counting` names it. The entry describes it as the last one did, because
- * it cannot agree to anything new.
+ * Decides which nodes the entry lists as absent. A node stays absent until `counting` names it. The entry describes
+ * it as the last one did, because it cannot agree to anything new.
  */
 function absence(
   { nodes, successions = [] }: PlannedFleet,
@@ -205,7 +210,7 @@ function absence(
       fail('configuration', 'every node of a new fleet must sign the first entry that names it', {
         node: lost.name,
       });
-    // These were replaced while the fleet was pinned. Their successors sign.
+    // These nodes were replaced while the fleet was pinned, so their successors sign instead.
     return { nodes, absent: absentNodes.map(({ id }) => ({ node: id, signed: NO_ID })) };
   }
   return {
@@ -219,7 +224,7 @@ function absence(
   };
 }
 
-/** As `absence`, for replaced nodes. A new successor signs again. */
+/** Decides which successors are absent, as `absence` does for nodes. A new successor signs again. */
 function absentSuccessors(
   { successions }: PlannedFleet,
   lastFleet: FleetInput | undefined,
@@ -241,7 +246,7 @@ function absentSuccessors(
     : {};
 }
 
-/** A restore stays listed. Asking for the same one again changes nothing. */
+/** Adds a restore to the fleet. A restore stays listed, and asking for the same one again changes nothing. */
 function withRestore(
   fleet: FleetInput,
   last: FleetEntry | undefined,
@@ -265,7 +270,10 @@ function withRestore(
   };
 }
 
-/** Successors are readmitted in their successions, because earlier releases take them for absent. */
+/**
+ * Adds or ends a readmission. Successors are readmitted in their successions, because earlier releases take them
+ * for absent.
+ */
 function withReadmission(
   fleet: FleetInput,
   last: FleetEntry | undefined,
@@ -303,7 +311,7 @@ function applyChange(
   since: string,
   now: string,
 ): Pick<FleetInput, 'state' | 'since'> {
-  // Neither step can be undone: the sealing keys are destroyed, or devices have begun to move.
+  // A state never goes back, because the sealing keys are destroyed, or devices have begun to move.
   if (ORDER[to] < ORDER[state])
     fail('configuration', `this fleet is ${state}: it cannot become ${to} again`, { fleet });
   return to === state ? { state, since } : { state: to, since: now };

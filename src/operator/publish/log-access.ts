@@ -6,7 +6,10 @@ import type { LogAccess } from '../appliance/wait-proof.ts';
 import { readOperatorConfig } from '../config.ts';
 import { OperatorState } from './state.ts';
 
-/** @param file the operator's configuration */
+/**
+ * Reads the witness's address, the newest root and the saved checkpoints.
+ * @param file the operator's configuration
+ */
 export function readLogAccess(file: string): LogAccess {
   const { witness, rootsDir, stateDir } = readOperatorConfig(file);
   return {

@@ -35,7 +35,10 @@ export interface ContextDependencies {
   readonly clock?: Clock;
 }
 
-/** @throws `configuration`, and errors of the tokens; nothing is left open then */
+/**
+ * Runs `work` with an open context, and then closes it.
+ * @throws `configuration`, and errors of the tokens; nothing is left open then
+ */
 export async function withContext<T>(
   config: OperatorConfig,
   { report, logger, releasePin, clock = systemClock }: ContextDependencies,

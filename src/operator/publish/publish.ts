@@ -66,13 +66,16 @@ export interface PublishOptions {
   readonly dropReleases?: boolean | undefined;
 }
 
-/** @throws errors of keys, nodes and witness; run it again to continue */
+/**
+ * Publishes a new entry if needed, and delivers a bundle.
+ * @throws errors of keys, nodes and witness; run it again to continue
+ */
 export async function publish(
   context: OperatorContext,
   options: PublishOptions = {},
 ): Promise<PublishResult> {
   const { state, report, witness, roots, clock } = context;
-  // Before the custodians come: no node would take the bundle.
+  // Check the root before the custodians come, because no node would accept a bundle under an expired one.
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
@@ -95,7 +98,7 @@ export async function publish(
     });
   const published = await distribute(context, now, true);
   state.dropCandidate();
-  // That entry was left by an earlier command, perhaps months ago, and this one may ask for something else.
+  // An entry that an earlier command left, perhaps months ago, may not have what this command asks for.
   const wasLeft = candidate.entry.digest === last?.digest;
   return wasLeft && asksForMore({ ...context, fleets }, last, options)
     ? publish(context, options)
@@ -130,25 +133,29 @@ export async function refresh(context: OperatorContext): Promise<PublishResult> 
     if (isRenewable(context, entryOf(checked))) return await publish(context);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    // A new entry needs every node. One that is down must not let the cosignatures grow old.
+    // Refresh without the renewal: a new entry needs every node, and one that is down must not let the cosignatures
+    // grow old.
     const { warnings, ...rest } = await distribute(context, await check(), false);
     return { ...rest, warnings: [`the entry was not renewed: ${error.message}`, ...warnings] };
   }
   return distribute(context, checked, false);
 }
 
-/** Publishes a restore, whatever entry before it lacks its majority of cosigners or was left unfinished. */
+/** Publishes a restore, even if the entry before it lacks its majority of cosigners or was left unfinished. */
 export async function publishRestore(
   context: OperatorContext,
   options: PublishOptions,
 ): Promise<PublishResult> {
-  // A new node signs an entry only if it has the one before.
+  // Deliver the last entry first, because a new node signs an entry only if it has the one before.
   const { entry } = await refresh({ ...context, isRepairing: true });
   if (readCandidate(context.state)?.entry.digest === entry) context.state.dropCandidate();
   return publish(context, options);
 }
 
-/** A timer only extends what people published. Changes of the configuration wait for `publish`. */
+/**
+ * Whether a timer may renew the entry. It only extends what people published: changes of the configuration wait for
+ * `publish`.
+ */
 function isRenewable(context: OperatorContext, last: FleetEntry): boolean {
   const { isReleaseUnattended, fleets, validDays, clock } = context;
   const nowMs = clock();
@@ -174,7 +181,7 @@ const entryOf = ({ last }: CheckedLog): FleetEntry => parseSignedEntry(last.note
 /** An entry is renewed when less than half of its validity is left. */
 const RENEW_BELOW = 0.5;
 
-/** @returns the unfinished entry, or a new one; undefined if the last one needs no change */
+/** Returns the unfinished entry, or drafts a new one. It returns undefined if the last one needs no change. */
 function draft(
   context: OperatorContext,
   previous: CheckedLog | undefined,
@@ -287,13 +294,16 @@ const remedyOf = (what: Renewed): string => REMEDIES[EXPIRIES[what].problem];
 const MEANWHILE = 'people can recover, but cannot register';
 const dayOf = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
-/** @throws `configuration` naming the command that renews it */
+/**
+ * Refuses an expired entry or root.
+ * @throws `configuration` naming the command that renews it
+ */
 function requireNotEnded(what: Renewed, endMs: number, nowMs: number): void {
   if (nowMs >= endMs)
     fail('configuration', `the ${what} ended on ${dayOf(endMs)}, so ${MEANWHILE}. ${remedyOf(what)}`);
 }
 
-/** Returns a sentence for each of the two that ends soon. */
+/** Returns a warning for the entry and for the root, if they expire soon. */
 function endingSoon({ validFrom, validUntil }: FleetEntry, { expires }: Root, nowMs: number): string[] {
   const warning = (what: Renewed, endMs: number, warnMs: number = warnMsOf(what)): string[] =>
     endMs - nowMs > warnMs

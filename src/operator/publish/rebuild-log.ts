@@ -4,6 +4,7 @@ import { leafHash, MemoryTree, type TreeHead, treeRoot } from '#protocol/tlog';
 import { parseSignedEntry, type SignedEntry } from '#protocol/trust';
 
 /**
+ * Finds the entries that make up a tree.
  * @param submitted in any order. The witness may have refused some, or got one entry with different signatures.
  * @returns the leaves of this tree
  * @throws `missing`

@@ -30,7 +30,7 @@ import { leafAt, tileReader } from '#transparency/tiles';
 import type { OperatorContext } from './context.ts';
 
 /**
- * It only adds to the state, and may be interrupted and repeated.
+ * Rebuilds the operator's state from the log. It only adds to the state, and may be interrupted and repeated.
  * @param accepted the digests of entries that were never countersigned, and that a person knows as their own
  * @throws `not-allowed` for any other such entry; `alarm` if the log has lost or changed one; `no-quorum`
  */
@@ -42,12 +42,14 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   const { size, root } = head;
   const read = tileReader(size, (tile) => witness.tile(tile));
 
-  // Attack: with a stolen key that was replaced, a node makes up a tree, and so stops the recovery.
+  // Ignore trees that the log did not sign. (Attack: with a stolen key that was replaced, a node makes up a tree, and
+  // so stops the recovery.)
   const texts = [shown, ...served].filter((text) =>
     roots.logs.some((log) => tryVerify(() => openCheckpoint(text, log))),
   );
   const treesUnder = (candidate: Root) => texts.flatMap((text) => countersigned(candidate, text) ?? []);
-  // The state and the publishing keys are on one machine, and so are often lost together.
+  // Check against earlier roots too, because the state and the publishing keys are on one machine, and often lost
+  // together.
   const ofLog = [roots.first, ...roots.chain].map(parseRoot).filter(({ log }) => log.name === head.origin);
   for (const { size: oldSize, root: oldRoot } of ofLog.flatMap(treesUnder)) {
     const proof = oldSize <= size && (await consistencyProof(oldSize, size, read));
@@ -134,7 +136,10 @@ function countersigned({ log, operator }: Root, text: string): Checkpoint | unde
   });
 }
 
-/** Attack: the witness uses the loss to roll its log back, to an older tree that the operator has countersigned. */
+/**
+ * Fetches the checkpoints that the nodes serve. (Attack: the witness uses the loss to roll its log back, to an
+ * older tree that the operator has countersigned.)
+ */
 async function checkpointsOfNodes({ fleets, nodes }: OperatorContext): Promise<string[]> {
   const answers = await Promise.all(
     fleets.map(async ({ quorum, nodes: listed }) => {

@@ -8,7 +8,10 @@ import { verifyLive } from '#transparency/evidence';
 import type { OperatorContext } from './context.ts';
 import type { PlannedFleet } from './draft.ts';
 
-/** @returns undefined for a node that is silent, or whose answer its token has not signed */
+/**
+ * Asks a node which release it runs.
+ * @returns undefined if it is silent, or its token has not signed the answer
+ */
 async function measurementOf(
   { nodes, verify }: OperatorContext,
   fleet: EntryFleet,
@@ -35,7 +38,7 @@ async function withRunning(
   if (old.length === 0) return planned;
   const running = await Promise.all(
     listed.nodes.map((node) => {
-      // The node may have moved since the last entry.
+      // Prefer the configured URL, because the node may have moved since the last entry.
       const { url } = planned.nodes.find(({ id }) => id === node.id) ?? node;
       return measurementOf(context, listed, node, url);
     }),
@@ -53,7 +56,7 @@ async function withRunning(
   return { ...planned, measurements: [...planned.measurements, ...kept] };
 }
 
-/** @returns the fleets of the configuration, with the measurements that must stay */
+/** Returns the configured fleets, with the measurements that nodes may still run added. */
 export function withRunningReleases(
   context: OperatorContext,
   last: FleetEntry | undefined,

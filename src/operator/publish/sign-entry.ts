@@ -21,8 +21,8 @@ import { addSignatures, type Candidate } from './candidate.ts';
 import type { OperatorContext } from './context.ts';
 
 /**
- * @throws `configuration` if there are too few entry-signing keys; `untrue-entry`, `unreachable`. The collected
- *   signatures are kept.
+ * Collects the missing signatures of an entry. Those collected are kept after an error.
+ * @throws `configuration` if there are too few entry-signing keys; `untrue-entry`, `unreachable`
  */
 export async function signEntry(context: OperatorContext, drafted: Candidate): Promise<SignedEntry> {
   const released = await withReleaseSignatures(context, drafted);

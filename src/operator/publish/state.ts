@@ -68,7 +68,7 @@ export class OperatorState {
     this.#write('bundle.json', text);
   }
 
-  /** Keeps the first one with each set of cosigners, because one of them may come late. */
+  /** Saves the first checkpoint with each set of cosigners, because one of them may come late. */
   saveCheckpoint(sequence: number, text: string): void {
     const signers = parseNote(text).signatures.map(({ name, keyId }) => `${name}+${keyId}`);
     const name = join('waiting', `${sequence}-${hash(utf8(signers.sort().join()))}.checkpoint`);
@@ -84,14 +84,14 @@ export class OperatorState {
     this.#write(name, JSON.stringify({ first: JSON.parse(this.#read(name) ?? '{}').first ?? last, last }));
   }
 
-  /** The newest entry first. */
+  /** The saved bundles of entries with a waiting change, newest first. */
   get waiting(): { readonly first: string; readonly last: string }[] {
     return globSync('*.json', { cwd: join(this.folder, 'waiting') })
       .sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))
       .map((name) => JSON.parse(this.#read(join('waiting', name)) ?? ''));
   }
 
-  /** @returns the path of the evidence folder */
+  /** Saves files that show a refusal's cause, and returns the path of their folder. */
   saveEvidence(what: string, nowMs: number, files: Readonly<Record<string, string | Uint8Array>>): string {
     const folder = join('evidence', `${what}-${new Date(nowMs).toISOString().replaceAll(':', '')}`);
     for (const [name, content] of Object.entries(files)) this.#write(join(folder, name), content);

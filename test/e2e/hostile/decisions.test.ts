@@ -290,7 +290,7 @@ describe('a cancellation', () => {
     return by.ask('cancel', { cancelled: { by: place, cancel: spell(statement) }, ...own });
   };
   refused([
-    ['by a way in of another person', 'not-allowed by 3', () => cancel(alice.raw, {}, bob)],
+    ['by a recovery method of another person', 'not-allowed by 3', () => cancel(alice.raw, {}, bob)],
     ['in another person’s slot', 'malformed by 3', () => cancel(alice.raw, { slot: bob.raw.slot }, alice)],
     [
       'of the active registration',
@@ -298,7 +298,7 @@ describe('a cancellation', () => {
       () => cancel(alice.raw, { generation: 1, digest: alice.registration.digest }, alice),
     ],
     [
-      'in the name of another way in',
+      'in the name of another recovery method',
       'malformed by 3',
       () => cancel(alice.raw, { bySlot: bob.raw.slot }, alice),
     ],

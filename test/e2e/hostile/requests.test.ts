@@ -133,7 +133,7 @@ describe('a request', () => {
     ['for another fleet', 'wrong-fleet by 3', () => status({ fleet: OTHER_FLEET })],
     ['for the slot of another person', 'pass-refused by 3', () => status({ slot: bob.registration.slot })],
     [
-      'for another way in of the same person',
+      'for another recovery method of the same person',
       'pass-refused by 3',
       () => status({ slot: slotId({ ...alice.raw.place, method: RECOVERY_CODE }) }),
     ],

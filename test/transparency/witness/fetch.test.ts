@@ -159,6 +159,4 @@ it.each([
   ['http://localhost.example.org/', false],
   ['data:text/plain,x', false],
   ['nonsense', false],
-])('an address is classified correctly as safe or unsafe to fetch: %s, %s', (text, safe) =>
-  expect(isSafeUrl(text)).toBe(safe),
-);
+])('the URL %s is safe to fetch: %s', (text, safe) => expect(isSafeUrl(text)).toBe(safe));

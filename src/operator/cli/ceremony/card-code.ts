@@ -10,7 +10,11 @@ import type { LineReader } from './line-reader.ts';
 /** More rows than any card has. */
 const ROWS_MAX = 5;
 
-/** @param first an answer that the caller has asked for. @throws `malformed` if no code begins with it */
+/**
+ * Reads a card's code row by row, or from a scanner.
+ * @param first an answer that the caller has already asked for
+ * @throws `malformed` if no code begins with it
+ */
 export async function readCardCode(reader: Pick<LineReader, 'ask'>, first?: string): Promise<Secret<string>> {
   if (first === undefined)
     say(

@@ -18,7 +18,10 @@ import { showStep } from './output.ts';
 import { requireKeyOf } from './signing-key.ts';
 import { TerminalPrompter } from './terminal-prompter.ts';
 
-/** @param keyFiles the files of signing keys, by person; the others are asked for */
+/**
+ * Holds a ceremony on this terminal.
+ * @param keyFiles the files of signing keys, by person; the others are asked for
+ */
 export async function holdCeremony(
   options: Pick<CeremonyOptions, 'kind' | 'folder' | 'parameters' | 'corrects' | 'shares' | 'socket'> & {
     readonly prompter?: Prompter | undefined;
@@ -42,7 +45,10 @@ export async function holdCeremony(
   for (const row of wordRows(head)) say(`  ${row}`);
 }
 
-/** @throws as `requireKeyOf` */
+/**
+ * Checks that each given key file belongs to its signer.
+ * @throws as `requireKeyOf`
+ */
 export function requireKeys(participants: Participants, keyFiles: ReadonlyMap<string, string>): void {
   for (const signer of signersOf(participants)) {
     const file = keyFiles.get(signer.name);
@@ -50,7 +56,10 @@ export function requireKeys(participants: Participants, keyFiles: ReadonlyMap<st
   }
 }
 
-/** @param keep the folder for the results; without it they are removed */
+/**
+ * Rehearses a ceremony.
+ * @param keep the folder for the results; without it they are removed
+ */
 export async function rehearseIn(name: string, parameters: unknown, keep?: string): Promise<void> {
   const folder = keep === undefined ? mkdtempSync(join(tmpdir(), 'holdfast-rehearsal-')) : resolve(keep);
   try {

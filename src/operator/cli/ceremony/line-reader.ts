@@ -15,7 +15,7 @@ export class LineReader {
   async ask(question: string, hidden = false): Promise<string> {
     const prompt = plain(question);
     const answer = process.stdin.isTTY ? typed(prompt, hidden) : this.#nextLine();
-    // Only now is the terminal's echo off. It would show a card that is typed at once.
+    // Prompt only now that the terminal's echo is off. Otherwise it would show a card that is typed at once.
     process.stderr.write(prompt);
     const line = await answer;
     return withoutInvisible(line ?? fail('not-confirmed', 'nobody answered: nothing more was done')).trim();
@@ -42,7 +42,7 @@ function typed(prompt: string, hidden: boolean): Promise<string | undefined> {
     output: hidden ? nowhere : process.stderr,
     terminal: true,
   });
-  // Readline redraws the line after a backspace, and would erase the question.
+  // Tell readline the prompt: it redraws the line after a backspace, and would otherwise erase the question.
   lines.setPrompt(prompt.slice(prompt.lastIndexOf('\n') + 1));
   let answer: string | undefined;
   return new Promise((resolve, reject) => {

@@ -21,7 +21,7 @@ const tokenFile = v.strictObject({
   kind: v.picklist(['p256-sign', 'ed25519']),
 });
 
-/** @param file must not exist @returns the public key */
+/** Writes a new signing key to a file that must not exist, and returns the public key. */
 export function makeSigningKey(file: string): string {
   const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
   writeFileSync(file, pem, { mode: 0o600, flag: 'wx', flush: true });
@@ -46,6 +46,7 @@ export function requireKeyOf({ name, key }: { name: string; key: string }, file:
 }
 
 /**
+ * Opens a signing key from a PEM file, or from the token that a JSON file names.
  * @throws `configuration` if the file cannot be read or is neither kind, or its module is not installed here
  */
 export async function openSigningKey(file: string, reader: LineReader): Promise<Signer> {

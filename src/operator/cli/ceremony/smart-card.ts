@@ -22,8 +22,8 @@ const locationSchema = v.strictObject({
 });
 
 /**
+ * Returns a custodian's cards, reading them from a smart card if needed.
  * @param text the cards themselves, or the JSON that names a smart card
- * @returns the cards
  * @throws errors of the smart card
  */
 export async function loadCards(text: string, reader: Pick<LineReader, 'ask'>): Promise<string> {
@@ -33,8 +33,8 @@ export async function loadCards(text: string, reader: Pick<LineReader, 'ask'>): 
 }
 
 /**
+ * Stores one custodian's cards on a smart card.
  * @param where the JSON that names the smart card
- * @param cards of one custodian
  * @returns the number of cards stored
  * @throws `malformed`, also for two cards of one PIN; errors of the smart card
  */

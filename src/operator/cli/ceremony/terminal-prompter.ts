@@ -71,7 +71,7 @@ export class TerminalPrompter implements Prompter {
 
   async signer({ name, role }: Person, what = 'the transcript so far'): Promise<Signer> {
     const signs = `\n${name} (${role}) signs ${what}.`;
-    // Whoever gives the path of their key for it has agreed.
+    // A signer who is asked for the path of their key agrees by giving it, so no further question is needed.
     const isAskedForPath = !this.#signers.has(name) && !this.#files.has(name);
     if (isAskedForPath) say(signs);
     const found = this.#signers.get(name) ?? (await this.#open(name, role));
@@ -106,7 +106,7 @@ export class TerminalPrompter implements Prompter {
             true,
           )
         : this.#reader.ask('  A custodian gives the path of their cards, or "type" to type them> '));
-      // The card for a role says by itself whose it is.
+      // No name is asked for a role's card, because the card identifies its custodian.
       if (isForRole && path !== 'type' && !existsSync(path))
         return accept((await readCardCode(this.#reader, path)).reveal());
       await accept(path === 'type' ? await this.#readTypedCards(wanted) : await this.#fromFile(path));

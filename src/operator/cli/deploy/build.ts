@@ -34,7 +34,7 @@ export function buildCommands(): Command[] {
   ];
 }
 
-/** The file still lacks the observers' keys, so only three of its keys are read. */
+/** Builds the first image. It reads only three keys of the deployment file, which still lacks the observers' keys. */
 async function build(release: string, { file, ...options }: Options & { file: string }): Promise<void> {
   if (readKey(file, 'runtime') !== 'appliance')
     fail('configuration', `${file}: runtime: only appliances need an image`);

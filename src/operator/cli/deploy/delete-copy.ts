@@ -40,7 +40,7 @@ async function deleteCopy(node: string, { file, yes }: Options): Promise<void> {
     fail('configuration', 'there is no terminal to confirm at: pass --yes');
   if (!agrees) return print('Nothing is deleted.');
   await withLineageLock(deployment, async () => {
-    // A ceremony may have been held while the question was open.
+    // Check again, because a ceremony may have been held while the question was open.
     if (deletableCopies(deployment, node).join() !== copies.join())
       fail('not-allowed', `the tokens of ${node} have changed meanwhile, so nothing is deleted`);
     for (const path of copies) rmSync(path, { recursive: true });
@@ -50,7 +50,10 @@ async function deleteCopy(node: string, { file, yes }: Options): Promise<void> {
   );
 }
 
-/** @throws `not-allowed` unless the site can do without them */
+/**
+ * Returns the copies of a node's token that may be deleted.
+ * @throws `not-allowed` unless the site can do without them
+ */
 function deletableCopies(deployment: Deployment, node: string): string[] {
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
   const { ceremonies } = folder;

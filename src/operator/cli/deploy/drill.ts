@@ -34,7 +34,7 @@ async function drill(node: string, path: string, { file }: { readonly file: stri
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
   const site = siteNamed(folder, node);
   const spare = await spareFor(folder, site, path);
-  // A spare that is dead, or that the cards do not open, ends the drill with an error.
+  // Record a failure first, because a dead spare, or one that the cards do not open, ends the drill with an error.
   saveDrill(folder.ceremonies, spare, false);
   const result = await drillToken(folder, site, spare, path);
   endDrill(result, path, {});
@@ -42,7 +42,10 @@ async function drill(node: string, path: string, { file }: { readonly file: stri
   if (result.receipt !== undefined) await report(folder, spare, result.receipt);
 }
 
-/** A wrong or damaged file must not look like a damaged spare, and must call no custodian. */
+/**
+ * Returns the site's spare, after checking the snapshot against it. A wrong or damaged file must not look like a
+ * damaged spare, and must not call the custodians.
+ */
 async function spareFor({ ceremonies }: Folder, { name }: Site, path: string): Promise<string> {
   const { fleetId } = ceremonies;
   const { spare, replaced } = ceremonies.tokensOf(name);
@@ -58,7 +61,10 @@ async function spareFor({ ceremonies }: Folder, { name }: Site, path: string): P
   return spare;
 }
 
-/** The ceremony knows which token it is. The file knows how this machine loads its module today. */
+/**
+ * Locates a spare. Its ceremony identifies the token, and the deployment file says how this machine loads its
+ * module today.
+ */
 function locationOf({ ceremonies }: Folder, site: Site, spare: string): TokenLocation {
   const made = withLabel(ceremonies.locationOf(spare));
   const named = site.spare?.token;
@@ -96,7 +102,10 @@ async function drillToken(folder: Folder, site: Site, spare: string, path: strin
   }
 }
 
-/** A spare is often drilled in a room without a network. */
+/**
+ * Sends a drill's receipt to the nodes. They may be unreachable, because a spare is often drilled in a room without
+ * a network.
+ */
 async function report({ deployment }: Folder, spare: string, receipt: string): Promise<void> {
   try {
     await recordDrill(await siteNodes(deployment), decodeText(signedStatement, receipt, 'the receipt'));

@@ -36,7 +36,7 @@ interface GenerateOptions extends AccessOptions {
 export async function generateFiles(options: GenerateOptions): Promise<void> {
   const context = await load(options);
   const hidesAccounts = options.hideAccounts;
-  // Also without --dry-run, so that a file that is refused leaves no request or root behind.
+  // Make a preview even without --dry-run, so that a refused deployment file leaves no request or root behind.
   const preview = new Generation(context, { isPreview: true, hidesAccounts });
   if (options.dryRun) return showDryRun(context, preview.plan);
   for (const site of sitesWithOutdatedRequest(context)) await getRequest(context, site, options);
@@ -44,12 +44,12 @@ export async function generateFiles(options: GenerateOptions): Promise<void> {
   try {
     await fetchSignedRoots(context.deployment, context.ceremonies);
   } finally {
-    // The other files do not wait for the witness.
+    // Write the other files even while the witness has not signed.
     await generateAll(context, { hidesAccounts });
   }
 }
 
-/** It asks neither nodes nor the witness. */
+/** Prints the plan without asking the nodes or the witness. */
 function showDryRun(context: Context, plan: Plan): void {
   const { ceremonies, release } = context;
   const moved = sitesWithOutdatedRequest(context);
@@ -65,7 +65,7 @@ function showDryRun(context: Context, plan: Plan): void {
   showNext('Nothing is written.', [first, ...nextSteps(context, foreseen)]);
 }
 
-/** The plan as it will be once each node has its own secret for snapshots. */
+/** Returns the plan as it will be once each node has its own secret for snapshots. */
 function withNewSecrets(plan: Plan, { deployment, release }: Context): Plan {
   const missing = hasSecretPerNode(deployment) && hasSnapshots(release) ? missingSecretFiles(deployment) : [];
   if (missing.length === 0) return plan;
@@ -76,7 +76,7 @@ function withNewSecrets(plan: Plan, { deployment, release }: Context): Plan {
   return { ...plan, hosts, parts: [...plan.parts, 'snapshotJob'] };
 }
 
-/** The plan as it will be once these sites have signed their requests. */
+/** Returns the plan as it will be once these sites have signed their requests. */
 function withNewRequests(plan: Plan, { tls }: Deployment, sites: readonly Site[]): Plan {
   const certificate = tls.acme ? 'none' : 'obtain';
   const hosts = plan.hosts.map(
@@ -95,7 +95,8 @@ async function getRequest(context: Context, site: Site, { metrics }: AccessOptio
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const message = `${site.name} has signed no request for its new names: ${error.message}. It must run release 0.6 or later. If it has lost its address, pass --metrics`;
-    // A spare that has just taken over lacks only the aliases, and needs its files before it can run.
+    // Only warn if just the aliases are missing: a spare that has just taken over needs its files before it can run and
+    // sign.
     if (!requestedHosts(requestOf(context, site.name)).includes(hostOf(site.url))) fail(error.code, message);
     say(`warning: ${message}`);
   }

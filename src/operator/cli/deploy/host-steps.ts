@@ -1,4 +1,4 @@
-/** The steps of a plan that bring the hosts their certificates and folders. */
+/** Describes the steps of a plan that install certificates and folders on the hosts. */
 import type { Deployment } from '../../deployment/deployment.ts';
 import { HOSTS, shownPath } from '../../deployment/layout.ts';
 import type { HostEffect, HostPlan, Plan } from '../../deployment/plan/plan.ts';
@@ -27,7 +27,7 @@ const RESTARTS: Readonly<Record<HostEffect, string>> = {
   reload: 'update it without a restart',
 };
 
-/** The plan cannot know whether the hosts have the files of the run before. */
+/** The message for a plan without host changes. A plan cannot know whether the hosts have the previous run's files. */
 const NO_HOST_CHANGES =
   'Nothing changes for hosts that have their last folder. Installing it again restarts nothing.';
 

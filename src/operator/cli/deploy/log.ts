@@ -16,7 +16,7 @@ import { rebuildLog } from '../../publish/rebuild-log.ts';
 import { OperatorState } from '../../publish/state.ts';
 import { load, writeFiles } from './steps.ts';
 
-/** The log asks each witness about five times a day, and once more for each entry. */
+/** The rate limit to request from a witness. The log asks about five times a day, and once more for each entry. */
 const REQUESTS_PER_DAY = 48;
 
 export function logCommand(): Command {
@@ -64,7 +64,10 @@ async function setUpLog({
   say('When three have agreed, name them in logged.cosigners, and run: holdfast deploy root');
 }
 
-/** Both machines keep each entry that they have submitted or taken over, and the largest tree that the log has signed for them. */
+/**
+ * Rebuilds a lost log from the state of the operator and the publisher. Both keep each entry that they have
+ * submitted or adopted, and the largest tree that the log has signed for them.
+ */
 async function rebuildHost(deployment: Deployment, { url }: OwnLog, publisherState: string): Promise<void> {
   const root =
     signedRoots(deployment).at(-1) ?? fail('missing', 'there is no root yet, and so no log to rebuild');

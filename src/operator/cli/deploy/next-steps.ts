@@ -1,4 +1,4 @@
-/** Says what was generated, and what to do with it. */
+/** Prints what was generated, and the operator's next steps. */
 
 import { print } from '#platform/output';
 import { propertiesOf } from '#protocol/base';
@@ -39,7 +39,7 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   const { deployment, ceremonies, release } = context;
   const { own } = readFleetLineage(context);
   const shown = (path: string): string => shownPath(deployment, path);
-  // An appliance also gets the operator's own files, which no plan compares.
+  // Appliances always get all steps, because they also get the operator's own files, which no plan compares.
   const showsAll = plan.isFirst || deployment.runtime === 'appliance';
   const has = (part: Plan['parts'][number]): boolean => showsAll || plan.parts.includes(part);
   const isPending = pendingRoot(deployment, ceremonies) !== undefined;
@@ -55,7 +55,7 @@ export function nextSteps(context: Context, plan: Plan): string[] {
     ...(isPending && !deployment.logged?.log ? signingSteps(context) : []),
     ...(plan.parts.includes('logHost') ? logHostSteps(deployment) : []),
   ];
-  // `deploy up` does the rest.
+  // For appliances, `deploy up` does the remaining steps.
   if (isPending && deployment.runtime === 'appliance') return preparation;
   const publishesFirst = plan.hasNewRelease && !showsAll && signedRoots(deployment).length > 0;
   return [
@@ -172,7 +172,7 @@ function standbyWitnessSteps(deployment: Deployment, { policy }: CeremonyHistory
     : [];
 }
 
-/** What is left to do after a takeover, or for a new spare. */
+/** Lists the remaining steps after a takeover, or for a new spare. */
 function custodySteps(site: Site, ceremonies: CeremonyHistory): string[] {
   const { name } = site;
   const { spare, replaced } = ceremonies.tokensOf(name);

@@ -32,7 +32,10 @@ export async function isApproved(
   }
 }
 
-/** Custodians need not come before the partners are ready. @returns what these must do first, if anything */
+/**
+ * Checks that the witness and cosigners are ready, so that custodians do not come in vain.
+ * @returns what they must do first, if anything
+ */
 export async function partnersObstacle(context: Context): Promise<string | undefined> {
   const { deployment, ceremonies, release } = context;
   for (const { change } of proposalsOf(deployment, ceremonies, release))

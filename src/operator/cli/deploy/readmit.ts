@@ -74,7 +74,7 @@ async function approve(
   const { states, failures } = await askListeners(listeners);
   for (const why of failures) say(`warning: ${why}`);
   for (const { id, name } of present) {
-    // Only the node knows of a readmission that was made by hand, and whether it has any accounts.
+    // Ask the node: only it knows of a readmission that was made by hand, and whether it has any accounts.
     const { isNewSuccessor } =
       states.find(({ node }) => node === id) ??
       fail(

@@ -39,7 +39,7 @@ async function leavesOutSpare(loaded: Context, node: string, { spare }: ReplaceO
   const { ceremonies, release } = loaded;
   if (await hasGate(ceremonies, ceremonies.tokensOf(node).spare)) return true;
   if (spare !== false && siteNamed(loaded, node).spare !== undefined) return false;
-  // Successors without a spare came in the same release as snapshots.
+  // A takeover without a next spare needs the release that introduced snapshots.
   if (!hasSnapshots(release))
     fail(
       'configuration',

@@ -1,4 +1,4 @@
-/** One run of `holdfast deploy restore`, and the files that it writes. */
+/** Holds the state of one run of `holdfast deploy restore`, and writes its files. */
 import { writeAtomically } from '#platform/system';
 import { jsonText } from '#protocol/base';
 import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
@@ -54,7 +54,10 @@ export class RestoreRun {
     else writeAtomically(deployment.at(RESTORE_FILE), jsonText([proposalOf(plan)]), { isPublic: true });
   }
 
-  /** Reads the file again, which may have changed during a wait. It certifies nothing, and so needs no key. */
+  /**
+   * Writes the generated files from a fresh read of the deployment file, which may have changed during a wait. It
+   * issues no certificates, and so needs no key.
+   */
   writeFiles(): Promise<void> {
     return withLineageLock(this.#context.deployment, async () => {
       const { deployment, ceremonies, release } = await loadForSnapshots(this.request.options);

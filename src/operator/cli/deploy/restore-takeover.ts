@@ -1,4 +1,7 @@
-/** The first half of `holdfast deploy restore --dead`: the ceremonies, the hosts' folders, and the wait for the hosts. */
+/**
+ * Runs the first half of `holdfast deploy restore --dead`: the ceremonies, the host folders, and the wait for the
+ * hosts.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
@@ -23,7 +26,10 @@ import { metricsOf, NEEDS_METRICS } from './snapshot.ts';
 import { hold, perform, writeFiles } from './steps.ts';
 import { exitWaiting } from './waiting.ts';
 
-/** @returns the nodes, once all run as planned; undefined if this run ends before */
+/**
+ * Has the spares of the dead sites take over, and waits for their hosts.
+ * @returns the nodes, once all run as planned; undefined if this run ends earlier
+ */
 export async function startSpares(
   run: RestoreRun,
   dead: readonly string[],
@@ -43,7 +49,7 @@ export async function startSpares(
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
   if (options.script || options.check) return void (await preview(run, batches));
 
-  // A repetition may find the spares restored already.
+  // A repeated command may find the spares restored already.
   const begun = unfinishedRestore(deployment);
   const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
@@ -68,7 +74,10 @@ export async function startSpares(
   return undefined;
 }
 
-/** A survivor may have been readmitted by hand since the snapshot. In a logged fleet, the log gives the numbers. */
+/**
+ * Asks the nodes of a pinned fleet for their latest readmission, because a survivor may have been readmitted by
+ * hand since the snapshot. In a logged fleet, the log assigns the numbers.
+ */
 async function readmissionAtNodes({ context: { deployment }, request }: RestoreRun): Promise<number> {
   const metrics = isPinned(deployment) ? metricsOf(deployment, request.options) : undefined;
   if (metrics === undefined) return 0;
@@ -81,12 +90,16 @@ async function preview(
   batches: readonly string[][],
 ): Promise<void> {
   if (batches.length === 0) say('No ceremony is due.');
-  // A script is one document, and an unfinished ceremony comes before all others.
+  // Take only the first ceremony for a script, which is one document, or if a ceremony is unfinished, which must end
+  // first.
   const shown = options.script || context.ceremonies.unfinished ? batches.slice(0, 1) : batches;
   for (const names of shown) await hold(context, TAKE_OVER, takeOverParameters(context, names), options);
 }
 
-/** The same line, typed again when the file holds a newer snapshot, must not restore a fleet that works. */
+/**
+ * Refuses a restore while these sites are ready. The same command, repeated with a newer snapshot in the file, must
+ * not restore a working fleet.
+ */
 async function requireDown({ deployment }: Context, names: readonly string[]): Promise<void> {
   const answers = await Promise.all(names.map((name) => isReady(deployment, name)));
   const ready = names.filter((_, i) => answers[i]);
@@ -97,7 +110,10 @@ async function requireDown({ deployment }: Context, names: readonly string[]): P
     );
 }
 
-/** Only warns, because a host may reach the token in another way than the ceremony's machine did. */
+/**
+ * Warns if a site's settings name another token than the ceremony used. It is no error, because a host may reach
+ * the token in another way than the ceremony's machine did.
+ */
 function warnOfOtherToken(context: Context, { name, token }: PlannedSite): void {
   const { ceremonies } = context;
   if (ceremonies.tpmCustodyOf(token)) return;

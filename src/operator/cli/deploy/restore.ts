@@ -26,7 +26,7 @@ import { startSpares } from './restore-takeover.ts';
 import { INSTALL, loadForSnapshots, METRICS_HELP, reachNodes, requireSites } from './snapshot.ts';
 import { withWaiting } from './waiting.ts';
 
-/** @param command one that has the options of a ceremony */
+/** Adds the restore's options and action to a command that has the options of a ceremony. */
 export function defineRestore(command: Command): void {
   command
     .option('--dead <node...>', 'all sites whose spares take the place of dead tokens')
@@ -55,7 +55,7 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
   const snapshot = await scanSnapshot(path);
   if (snapshot.entryFleet.fleet.id !== context.ceremonies.fleetId)
     fail('wrong-fleet', `${path} is of another fleet`);
-  // Two imports at once would each end the other.
+  // Take a lock, because two imports at once would abort each other.
   await withLockFile(`${context.deployment.file}.restore.lock`, () =>
     withWaiting(options.wait === true, (wait) =>
       restore(new RestoreRun(context, { path, snapshot, options, wait })),
@@ -83,7 +83,10 @@ async function abandon(run: RestoreRun): Promise<void> {
   print(`The restore is abandoned. Spares that have taken over stay active. ${INSTALL}, one at a time.`);
 }
 
-/** Nodes name only the snapshot, and the log may have approved that for other tokens before. */
+/**
+ * Whether the nodes serve an approval for other tokens. Nodes report only the snapshot, which the log may have
+ * approved before.
+ */
 async function servesOtherApproval(run: RestoreRun, plan: RestorePlan): Promise<boolean> {
   const { deployment } = run.context;
   if (!run.request.options.dead || isPinned(deployment)) return false;
@@ -115,7 +118,7 @@ async function getApproval(
       (await haveApproval()) ? undefined : `The nodes' new entry approves this restore. ${INSTALL}.`,
     );
 
-  // Custodians need not come before the witness has approved.
+  // Wait for the witness's approval first, so that custodians do not come in vain.
   await wait(async () =>
     (await isApproved(run.context, proposalOf(plan).change)) ? undefined : SEND_TO_WITNESS,
   );
@@ -125,7 +128,7 @@ async function getApproval(
     publishRestore(context, {
       restore: { fleet: plan.fleet, ...plan.restore },
       without: plan.absent.map(({ id }) => id),
-      // An earlier approval may have left one of them out.
+      // Count all restored nodes in, because an earlier approval may have left one of them out.
       counting: plan.restore.tokens.map(({ node }) => node),
     }),
   );
@@ -133,7 +136,7 @@ async function getApproval(
 
 async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly SnapshotNode[]): Promise<void> {
   const { deployment, ceremonies, release } = run.context;
-  // While a node is absent, the others need the readmission at each start.
+  // Keep the readmission while a node is absent, because the others then need it at each start.
   const endsReadmission = plan.absent.length === 0;
   if (endsReadmission && isPinned(deployment)) {
     endPinnedReadmission(deployment);
@@ -146,7 +149,7 @@ async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly Snapsh
     nodes.map(({ url }) => url),
   );
   if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(run.context));
-  // Later nodes end it by themselves.
+  // Nodes of later releases end the readmission by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);
   for (const { name } of run.sitesOf(plan))

@@ -17,7 +17,10 @@ export interface Resumption {
   readonly changes: readonly Change[];
 }
 
-/** @throws `configuration` or `not-allowed` if more has changed than can be corrected */
+/**
+ * Compares an unfinished ceremony with the wanted one, and lists the corrections.
+ * @throws `configuration` or `not-allowed` if more has changed than can be corrected
+ */
 export function planResumption(
   begun: Ceremony,
   wanted: Plan<never>,
@@ -31,7 +34,7 @@ export function planResumption(
   if (begun.plan !== wanted.name) refuse();
   const kind = kindOf(begun.plan);
   const before = kind.plan(begun.parameters);
-  // The default depends on the tokens, and on the release that began the ceremony.
+  // Keep the default that the ceremony began with, because it depends on the tokens, and on the release that began it.
   const keepsDefault =
     pages === undefined && accounts === undefined && begun.parameters['pages'] === PAGES_DEFAULT;
   const after = kind.plan({
@@ -48,12 +51,16 @@ export function planResumption(
 const DATES = ['validFrom', 'validUntil', 'expires'];
 const isFacts = (fact: Fact | undefined): fact is Facts => typeof fact === 'object' && !Array.isArray(fact);
 
-/** A ceremony keeps the dates of its first day. The path of a PIN file that is used up may move with its folder. */
+/**
+ * Carries recorded values over into the wanted parameters. A ceremony keeps the dates of its first day, and the
+ * path of a used-up PIN file may move with its folder.
+ */
 function withKeptValues(recorded: Facts, wanted: Facts): Facts {
   const entries = Object.entries(wanted).map(([key, value]) => {
     const old = recorded[key];
     const isUsedUp = key === 'pinFile' && !existsSync(String(value)) && !existsSync(String(old));
-    // Release 0.6 wanted every custodian, and a ceremony that it began goes on so.
+    // Keep the recorded attendance: release 0.6 wanted every custodian, and a ceremony that it began continues that
+    // way.
     if (key === 'attendance') return [key, old];
     if (DATES.includes(key) || isUsedUp) return [key, old ?? value];
     return [key, isFacts(old) && isFacts(value) ? withKeptValues(old, value) : value];

@@ -99,13 +99,13 @@ export async function retire(options: RetireOptions): Promise<void> {
   if (options.check) return hold(context, RETIREMENT, parametersFor(left), options);
 
   if (count === undefined) {
-    // A missing token is better found while the nodes still run.
+    // Check the tokens now, because a missing one is better found while the nodes still run.
     if (ceremonies.unfinished === undefined)
       await requireReady(context, RETIREMENT, parametersFor(left), options);
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
     count = now(await countUntilStopped(fleet, left, options.abandon));
-    // Otherwise a machine that has lost its network would take the nodes for stopped.
+    // Check the successor again. Otherwise a machine that has lost its network would take the old nodes for stopped.
     await requireWorkingSuccessor(lineage);
     // Asking the hosts can take a minute. An interruption keeps the count, with no node seen stopped.
     saveLastCount(deployment, { ...count, unreachable: namesOf(context) });
@@ -139,7 +139,10 @@ function requireRetirable({ earlier, own, later }: FleetLineage): void {
     fail('not-allowed', `finish the ceremony in ${unfinished.folder} first`);
 }
 
-/** If the new fleet has lost the keys that moved, the old one's spares and snapshots are their last copy. */
+/**
+ * Refuses a retirement unless the newest fleet works. If that has lost the moved keys, the old fleet's spares and
+ * snapshots are their last copy.
+ */
 async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
   const newest = newestInService(lineage);
   const hasQuorum = (await readySites(newest)).length >= listedFleet(newest).fleet.quorum;
@@ -150,7 +153,10 @@ async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
     );
 }
 
-/** @param count undefined while the old nodes run */
+/**
+ * Refuses a retirement that could lose keys, unless the operator accepts the risk.
+ * @param count undefined while the old nodes run
+ */
 async function requireNoRisk(
   lineage: FleetLineage,
   count: LastCount | undefined,
@@ -177,7 +183,7 @@ async function firstCount(
     if (options.abandon === 'unknown') return undefined;
     return fail('not-allowed', `${error.message}\nStart the nodes, or name dead tokens with --lost`);
   });
-  // Spares that took over without their snapshot look like this.
+  // A count of zero is suspect, because spares that took over without their snapshot report that too.
   if (counted?.total === 0 && options.abandon === undefined)
     fail(
       'not-allowed',

@@ -39,7 +39,7 @@ interface Signing {
 
 export async function signRelease(options: SignOptions): Promise<void> {
   const loaded = await load(options);
-  // Otherwise it would take the place of the first ceremony.
+  // Require an existing fleet. Otherwise this ceremony would take the place of the first one.
   requireSameFleet(loaded.deployment, loaded.ceremonies);
   if (options.without && !options.publish) fail('configuration', '--without needs --publish');
   if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
@@ -52,7 +52,7 @@ export async function signRelease(options: SignOptions): Promise<void> {
 
 function signingOf(loaded: Context, { remote, publish: isOnline }: SignOptions): Signing {
   if (remote) return { kind: REMOTE_SIGNING, parameters: remoteSignParameters(loaded, remote) };
-  // The observer must not confirm that a machine is offline which is about to publish.
+  // Declare the network, so that the observer does not confirm as offline a machine that is about to publish.
   const network = isOnline && { network: 'the network over which it publishes the release' };
   return { kind: 'release-signing', parameters: { ...signParameters(loaded, loaded.release), ...network } };
 }
@@ -112,7 +112,7 @@ function waitForPublishingCards(
     `Each custodian runs: holdfast custodian give ${sockets.map((path) => `--socket ${relative('.', path)}`).join(' ')}`,
   );
   const pin = obtainPin(token, { logger: stderrLogger(), stop });
-  // Nobody awaits it if the ceremony fails, or if the log has the entry already.
+  // Suppress an unhandled rejection: nobody awaits the PIN if the ceremony fails, or if the log has the entry already.
   pin.catch(() => undefined);
   return pin;
 }

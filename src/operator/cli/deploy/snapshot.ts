@@ -58,7 +58,7 @@ async function snapshot(path: string, options: AccessOptions): Promise<void> {
   try {
     if (taken.isRestorable) recordSnapshot(deployment, taken);
   } catch (error) {
-    // A timer may have no right to write there.
+    // Only warn, because a timer may have no right to write to the deployment's folder.
     say(`warning: not recorded: ${describe(error)}`);
   }
   await endSnapshot(taken, nodes);
@@ -79,7 +79,7 @@ export function requireSites({ sites }: Deployment, option: string, given: reado
   if (unknown !== undefined) fail('configuration', `${option}: ${unknown} is none of ${names.join(', ')}`);
 }
 
-/** @returns undefined if the nodes must first get a new secret */
+/** Returns clients for the nodes, or undefined if they must first get a new secret. */
 export function reachNodes(context: Context, options: AccessOptions): SnapshotNode[] | undefined {
   const metrics = metricsOf(context.deployment, options) ?? fail('configuration', NEEDS_METRICS);
   return waitsForSecret(context) ? undefined : listenersAt(context.deployment, metrics);
@@ -92,7 +92,7 @@ function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
   return true;
 }
 
-/** @returns undefined if sites share an address, as they do by default */
+/** Returns the URLs of the sites' metrics listeners, or undefined if sites share an address, as they do by default. */
 export function metricsOf(
   { sites }: Deployment,
   { metrics, without = [] }: AccessOptions,

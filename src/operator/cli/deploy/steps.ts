@@ -71,7 +71,10 @@ export async function load({
   return { deployment, ceremonies, softHsms, release: await readRelease(deployment) };
 }
 
-/** @returns the ceremonies as they are now, and what has changed */
+/**
+ * Writes all generated files.
+ * @returns the ceremonies as they are now, and what has changed
+ */
 export function writeFiles(
   { deployment, release }: Context,
   options: GenerationOptions = {},
@@ -109,7 +112,7 @@ export async function hold(
     );
   if (options.check) return showChecked(await requireReady(loaded, kind, wanted, options), options);
   await perform(loaded, kind, wanted, options);
-  // The same command would begin another ceremony.
+  // Name `deploy generate`, because repeating this command would begin another ceremony.
   say('\nIf the files cannot be written now, mend the cause and run "holdfast deploy generate".');
   await generateAll(loaded);
 }
@@ -129,7 +132,8 @@ function showChecked({ folder, verdict, changes }: Ready, { strict }: HoldOption
   for (const change of changes)
     print(`The observers must confirm this correction: ${describeChange(change)}`);
   print(verdicts[verdict]);
-  // Scripts that go on after exit code 0 must keep working with blank tokens.
+  // Only --strict fails an incomplete check, because scripts that continue after exit code 0 must keep working with
+  // blank tokens.
   if (strict && verdict !== 'passed') process.exitCode = EXIT.incomplete;
 }
 
@@ -142,10 +146,10 @@ export async function requireReady(
   const { ceremonies, release } = loaded;
   const plan = kindOf(kind).plan(wanted);
   if (plan.participants && key) checkKeys(plan.participants, key);
-  // Afterwards the files are generated, which needs the signature.
+  // Require a signed release now, because generating the files after the ceremony needs the signature.
   if (kind !== REMOTE_SIGNING && !('release' in wanted) && noteOf(release, ceremonies) === undefined)
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
-  // The checks of a first ceremony list all its problems at once, so they come first.
+  // Skip this for a first ceremony, whose own checks list all problems at once.
   if (ceremonies.all.length > 0) requireInputs(loaded, kind, wanted);
   const begun = ceremonies.unfinished;
   if (begun !== undefined)
@@ -174,7 +178,10 @@ function checkKeys(participants: Participants, files: ReadonlyMap<string, string
       say(`Warning: ${file} is not used: --key takes NAME=FILE, and the names are ${names.join(', ')}`);
 }
 
-/** The spare opens the copies only after the custodians have typed their cards. */
+/**
+ * Checks a file of exported copies before the ceremony, because the spare opens it only after the custodians have
+ * typed their cards.
+ */
 export async function requireCopiesOf(node: string, file: string): Promise<void> {
   const site = await readCopies(createInterface(createReadStream(file)));
   if (site !== node) fail('configuration', `--copies: ${file} was exported for ${site}, not for ${node}`);
@@ -192,10 +199,10 @@ export async function perform(
   const { folder, parameters, changes } = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
-  // Now, because a command that is interrupted after the last signature does not come here again.
+  // Make the secrets now, because a command that is interrupted after the last signature does not come here again.
   if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment, release);
   const corrects = changes.length > 0;
-  // A socket's path must be short.
+  // The path is relative, because a socket's path must be short.
   const socket = relative('.', loaded.deployment.at(SIGNING_SOCKET));
   const shares = [ceremonies.folder];
   await holdCeremony({ kind, folder, parameters, corrects, shares, socket, prompter }, key);

@@ -60,7 +60,7 @@ async function succeed({ file, without = [] }: AccessOptions): Promise<void> {
   const running = earlier.filter(({ state }) => state !== 'retired');
   requireSites(withSitesOf(own.deployment, running), '--without', without);
   if (own.state === 'planned') {
-    // Whatever can fail comes before the step that cannot be undone.
+    // Run every check before the step that cannot be undone.
     await requireAllReady(own);
     for (const { deployment } of running) await load(deployment);
     await link(predecessor, own, false);
@@ -90,14 +90,17 @@ async function requireAllReady(own: Member): Promise<void> {
 
 function link({ deployment }: Folder, own: Folder, isKnown: boolean): Promise<void> {
   return withLineageLock(deployment, async () => {
-    // This throws if another fleet was faster.
+    // Reading the lineage throws if another fleet has become the successor meanwhile.
     readFleetLineage(own);
     if (!readSuccessor(deployment)?.isKnown)
       saveSuccessor(deployment, { file: own.deployment.file, fleet: own.ceremonies.fleetId, isKnown });
   });
 }
 
-/** Until the old nodes know the new fleet, one account could begin in both, with two keys. */
+/**
+ * Returns what to do until the old nodes know the new fleet. Before that, one account could be opened in both, with
+ * two keys.
+ */
 async function obstacleTo(
   running: readonly Member[],
   own: Member,

@@ -1,4 +1,4 @@
-/** `holdfast deploy up`: all that lies between a ceremony and a fleet of appliances that takes backups. */
+/** Implements `holdfast deploy up`: all steps from a finished ceremony to a fleet of appliances that takes backups. */
 import { Command } from 'commander';
 import { say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';

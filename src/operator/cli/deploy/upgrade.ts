@@ -51,7 +51,7 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
   const { file, serial, without = [] } = options;
   const { signer, askCards, wait } = attendance;
   const { measurement } = await signImage(options, attendance);
-  // Days pass here, in which a host may be replaced, or a later upgrade begun.
+  // Reload the deployment for each step: days pass here, in which a host may be replaced, or a later upgrade begun.
   const current = async (): Promise<Context> => {
     const context = await load({ file });
     return context.release.measurement === measurement
@@ -82,7 +82,10 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
   ]);
 }
 
-/** The file names the image only once it is signed, because until then it would hold up all other commands. */
+/**
+ * Builds and signs the next image. The deployment file names it only once it is signed, because an unsigned image
+ * would block all other commands.
+ */
 async function signImage(options: Options, { signer, wait }: Attendance): Promise<Release> {
   const { file, serial, key } = options;
   const before = await load({ file });
@@ -90,7 +93,7 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
   const hosts = new Rollout(before, signer, say);
   const imagesUrl = requireUpgradable(before, hosts, options);
   let running: string[] = [];
-  // A run that was interrupted may have left a host restarting.
+  // Wait for the hosts, because an interrupted run may have left one restarting.
   await wait(async () => {
     running = await hosts.runningImages();
     return undefined;
@@ -106,9 +109,9 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
 
   if (noteOf(release, ceremonies) === undefined) {
     say(toObserve(out));
-    // A command that waits does so at the ceremony's first question.
+    // With --wait, the command waits at the ceremony's first question instead.
     if (isNew && !options.wait) await wait(async () => 'Meet the observers and the custodians.');
-    // Once the ceremony has begun, this machine may be off that network.
+    // Skip this once the ceremony has begun, because this machine may then be off that network.
     if (ceremonies.unfinished === undefined) await wait(() => servingObstacle(imagesUrl, out));
     const context = { ...(await load({ file })), release };
     const keys = new Map([[deployment.people.operator.name, key]]);
@@ -120,7 +123,7 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
   return release;
 }
 
-/** @returns where the images are served */
+/** Checks that the fleet can be upgraded to this serial number, and returns the URL at which images are served. */
 export function requireUpgradable(
   { deployment, ceremonies, release }: Context,
   { spares }: Pick<Rollout, 'spares'>,
@@ -145,7 +148,7 @@ export function requireUpgradable(
   );
 }
 
-/** The witness admits no image whose sources it cannot fetch. */
+/** Checks that the image's sources are served, because the witness admits no image whose sources it cannot fetch. */
 async function servingObstacle(imagesUrl: string, folder: string): Promise<string | undefined> {
   const url = `${imagesUrl.replace(/\/$/, '')}/${encodeURIComponent(basename(folder))}`;
   const web = new Web({ who: 'the server of logged.imagesUrl' });

@@ -1,9 +1,9 @@
-/** How `deploy up`, `upgrade` and `restore` wait for other parties. */
+/** Lets `deploy up`, `upgrade` and `restore` wait for other parties. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { EXIT, print, say } from '#platform/output';
 import { HoldfastError } from '#protocol/base';
 
-/** @returns what is still missing, as a sentence; undefined if nothing is */
+/** Returns what is still missing, as a sentence, or undefined if nothing is. */
 type Obstacle = () => Promise<string | undefined>;
 export type Wait = (obstacle: Obstacle) => Promise<void>;
 
@@ -12,7 +12,7 @@ const PAUSE_MAX_MS = 5 * 60_000;
 
 class Postponed extends Error {}
 
-/** In a week, somebody will be out of reach for a moment. */
+/** Turns an unreachable party into a reason to keep waiting. Over a week, somebody will be unreachable for a moment. */
 function unreachable(error: unknown): string {
   if (error instanceof HoldfastError && error.code === 'unreachable') return `${error.message}.`;
   throw error;
@@ -34,7 +34,10 @@ const postpone: Wait = async (obstacle) => {
   if (missing !== undefined) throw new Postponed(missing);
 };
 
-/** @param waits otherwise the command ends at the first obstacle, with the exit code for waiting */
+/**
+ * Runs work that may have to wait for others.
+ * @param waits if false, the command ends at the first obstacle, with the exit code for waiting
+ */
 export async function withWaiting(waits: boolean, work: (wait: Wait) => Promise<void>): Promise<void> {
   try {
     await work(waits ? keepWaiting : postpone);
@@ -44,7 +47,10 @@ export async function withWaiting(waits: boolean, work: (wait: Wait) => Promise<
   }
 }
 
-/** @param step what people must do first, as a sentence */
+/**
+ * Prints what people must do first, and sets the exit code for waiting.
+ * @param step a sentence
+ */
 export function exitWaiting(step: string): void {
   print(`${step} Then run this command again.`);
   process.exitCode = EXIT.waiting;

@@ -47,7 +47,10 @@ export function hostOption(): Option {
   ).argParser(parseAddress);
 }
 
-/** The address becomes part of the fleet's ceremony, so a typing error must not get that far. */
+/**
+ * Accepts only an IPv4 address of this machine. It becomes part of the fleet's ceremony, so a typing error must be
+ * caught here.
+ */
 function parseAddress(text: string): string {
   const own = Object.values(networkInterfaces()).flatMap((list) => list?.map(({ address }) => address) ?? []);
   if (isIPv4(text) && (text.startsWith('127.') || own.includes(text))) return text;

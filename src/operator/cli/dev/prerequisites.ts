@@ -12,12 +12,18 @@ import { fail } from '#protocol/base';
 
 const SOURCES = join(import.meta.dirname, '../../..');
 
-/** @throws `configuration` */
+/**
+ * Checks that SoftHSM is installed.
+ * @throws `configuration`
+ */
 export function requireSoftHsm(): void {
   refuseIfAny(missingSoftHsm());
 }
 
-/** @throws `configuration` */
+/**
+ * Checks that the tools for a software TPM are installed.
+ * @throws `configuration`
+ */
 export function requireSoftwareTpm(): void {
   refuseIfAny([
     ...missingSoftHsm(),
@@ -26,7 +32,10 @@ export function requireSoftwareTpm(): void {
   ]);
 }
 
-/** Does nothing if all addons are compiled. @throws `configuration` */
+/**
+ * Compiles the native addons, unless all are compiled.
+ * @throws `configuration`
+ */
 export function buildAddons(): void {
   const binding = bindingFolder();
   const isBindingBuilt = binding !== undefined && existsSync(join(binding, 'build/Release/pkcs11.node'));
@@ -49,7 +58,7 @@ export function buildAddons(): void {
     ...unless(binding !== undefined, NO_PKCS11JS),
   ]);
   say('Compiling the addons that nodes need. This happens once.');
-  // The script takes the headers of the first Node on the PATH.
+  // Put this Node first on the PATH, because the script takes the headers of the first one there.
   const env = { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}` };
   const { status } = spawnSync(BUILD_ADDONS, { env, stdio: ['ignore', 'ignore', 'inherit'] });
   if (status !== 0)

@@ -80,7 +80,7 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
   show(folder, listed, added);
 }
 
-/** For a refresh, which has just made a new bundle. */
+/** Publishes new evidence after a refresh, which has just made a new bundle. */
 export async function renewEvidence(folder: string, file: string): Promise<void> {
   const { listed, added } = await publishEvidence(resolve(folder), {
     config: readOperatorConfig(file),

@@ -93,7 +93,7 @@ async function run(options: Options): Promise<void> {
       'configuration',
       `there is no page at ${file}: build it with "npm run fleet-page", or run a release`,
     );
-  // On demand, because no other command of the operator needs a web server.
+  // The server is imported on demand, because no other command of the operator needs it.
   const { startStatusPage } = await import('../../status-page/serve.ts');
   const server = await startStatusPage({
     fleet: selectFleet(parseEntry(readJsonLine(entry, '--entry')), fleet),

@@ -183,7 +183,10 @@ export function publishCommands(): readonly Command[] {
   ];
 }
 
-/** @throws `configuration` unless custodians open the one entry-signing token */
+/**
+ * Returns the ceremony and token whose cards open the entry-signing key.
+ * @throws `configuration` unless there is one such token, with custodians
+ */
 function cardsFor(file: string): { ceremony: string; token: string } {
   const [first, ...more] = readOperatorConfig(file).release;
   const custodians = first?.pin?.custodians;

@@ -17,7 +17,10 @@ interface Options {
   readonly json?: true;
 }
 
-/** Alerts and ceremonies name this command without options, so an operator in production comes here too. */
+/**
+ * Returns the metrics listeners of a development fleet. An operator in production gets here too, because alerts and
+ * ceremonies name this command without options.
+ */
 function localListeners(folder: string): string[] {
   try {
     return requireLayout(folder).nodes.flatMap((node) => node.metrics ?? []);

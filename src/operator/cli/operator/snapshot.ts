@@ -1,4 +1,4 @@
-/** The commands of docs/operate/restore.md. */
+/** Implements the commands of `holdfast operator` for snapshots, drills and restores (docs/operate/restore.md). */
 import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { readJsonLine, writeAtomically } from '#platform/system';
@@ -76,7 +76,10 @@ function reportDrill(): Command {
     });
 }
 
-/** @throws `not-allowed` if no node takes the receipt */
+/**
+ * Sends a drill's receipt to the nodes.
+ * @throws `not-allowed` if none accepts it
+ */
 export async function recordDrill(nodes: readonly SnapshotNode[], receipt: Signed): Promise<void> {
   const failures = await reportToNodes(nodes, 'report', { receipt });
   if (failures.length === nodes.length)
@@ -144,13 +147,19 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
   if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
 }
 
-/** @param metrics the listeners of the restored nodes */
+/**
+ * Prints the result of a finished restore.
+ * @param metrics the listeners of the restored nodes
+ */
 export function endRestore(snapshot: FleetSnapshot, metrics: readonly string[]): Promise<void> {
   print('The fleet is restored. Take a new snapshot as soon as its new spares are current.');
   return reportLosses(snapshot, metrics);
 }
 
-/** Also sets the exit code, because 0 would say that all keys are back. */
+/**
+ * Reports the keys that a restore did not bring back. It also sets the exit code, because 0 would say that all are
+ * back.
+ */
 export async function reportLosses(snapshot: FleetSnapshot, metrics: readonly string[]): Promise<void> {
   const { lostRecords } = snapshot;
   const lacking =

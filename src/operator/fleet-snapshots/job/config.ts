@@ -1,4 +1,4 @@
-/** snapshots.json, which `holdfast deploy` writes for the snapshot job. */
+/** Defines snapshots.json, which `holdfast deploy` writes for the snapshot job. */
 import * as v from '#protocol/schema';
 
 const path = v.nonEmptyText(4096);
@@ -10,10 +10,10 @@ export const jobConfig = v.strictObject({
   entryFile: path,
   fleet: v.nonEmptyText(64),
   urls: v.list(v.httpsUrl(255), 1, 7),
-  /** One for all nodes, or one for each of `urls`. */
+  /** The file with one secret for all nodes, or one file for each of `urls`. */
   secretFile: v.union([path, v.array(path)]),
   caFile: v.optional(path),
-  /** Only for the alert before it ends. */
+  /** The login provider's CA file. It is read only to alert before it expires. */
   loginCaFile: v.optional(path),
 });
 export type JobConfig = v.Output<typeof jobConfig>;

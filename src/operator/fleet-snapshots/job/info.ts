@@ -1,13 +1,16 @@
-/** What the job stores beside each snapshot, so that the retention need not read them all. */
+/** Defines the metadata that the job stores beside each snapshot, so that the retention need not read the snapshots. */
 import { isoSeconds } from '#protocol/base';
 import * as v from '#protocol/schema';
 
 export const snapshotInfo = v.object({
-  /** Of its folder: SEQUENCE-DATE-DIGEST. So names sort in the order of the runs, whatever the clocks said. */
+  /**
+   * The name of the snapshot's folder: SEQUENCE-DATE-DIGEST. Names thus sort in the order of the runs, whatever the
+   * clocks said.
+   */
   name: v.string(),
   fleet: v.string(),
   digest: v.string(),
-  /** By the nodes' clocks, and by the job's. */
+  /** When the snapshot was made, by the nodes' clocks and by the job's. */
   takenMs: v.int(0),
   storedMs: v.int(0),
   records: v.int(0),
@@ -16,7 +19,7 @@ export const snapshotInfo = v.object({
   hasAllCopies: v.boolean(),
   /** For each site, the sealing key of the spare that opens it. */
   spares: v.record(v.string(), v.string()),
-  /** The tokens that wrote its parts. */
+  /** The tokens that wrote the snapshot's parts. */
   signers: v.array(v.string()),
   /** All events so far at which the fleet may have lost records without knowing it. */
   incidents: v.array(v.string()),
@@ -33,7 +36,10 @@ export const SNAPSHOT_NAME = /^\d{6}-\d{4}-\d\d-\d\d-[0-9a-f]{8}$/;
 
 export const sequenceOf = (info: SnapshotInfo | undefined): number => Number.parseInt(info?.name ?? '0', 10);
 
-/** @param earlier what was stored before this snapshot began, oldest first */
+/**
+ * Builds a new snapshot's metadata.
+ * @param earlier what was stored before this snapshot began, oldest first
+ */
 export function infoOf(
   { readmissions, ...facts }: SnapshotFacts,
   earlier: readonly SnapshotInfo[],
@@ -49,7 +55,8 @@ export function infoOf(
     ...earlier.flatMap((info) => info.incidents),
     ...readmissions.filter((entry) => entry > 0).map((entry) => `readmission ${entry}`),
   ]);
-  // A pinned fleet numbers its readmissions by hand, and new tokens accept a number that was used before.
+  // A change of all tokens is an incident too: a pinned fleet numbers its readmissions by hand, and new tokens accept a
+  // number that was used before.
   if (previous && !previous.signers.some((token) => facts.signers.includes(token)))
     incidents.add(`the change of tokens at number ${sequence}`);
   if (previous && facts.records <= previous.records / 2 && previous.records > 0)

@@ -32,8 +32,9 @@ export async function verifiedExemptions(
 }
 
 /**
- * @param before the listing from before `newest` began. So this deletes nothing that a concurrent run has added.
- * @param newest stored and verified
+ * Deletes the expired snapshots after a successful run.
+ * @param before the listing from before `newest` began, so that nothing is deleted that a concurrent run has added
+ * @param newest the snapshot that was just stored and verified
  */
 export async function prune(
   store: SnapshotStore,
@@ -53,10 +54,10 @@ export async function prune(
   };
   for (const info of before.all) {
     const { name } = info;
-    // The store may fail only for the moment, so it stays.
+    // Keep an unreadable snapshot, because the store may be failing only for the moment.
     if (unreadable.has(info)) pruned.overdue.push(`${name} cannot be read: ${unreadable.get(info)}`);
     else if (!exempt.has(info) && isExpired(info, newest, keepDays)) {
-      // It was unfinished when listed. If its run has ended since, the next run judges it.
+      // This snapshot was unfinished when it was listed. If its run has ended since, leave it to the next run.
       if (before.unfinished.has(info) && (await store.hasFile(name))) continue;
       await remove(store, name, pruned);
     } else if (isOverdue(info, newest, keepDays))
@@ -77,7 +78,7 @@ export async function makeRoom(
   askNodesTime: () => Promise<number>,
   storedMs = Date.now(),
 ): Promise<string[]> {
-  // The last ones carry the sequence number and the incidents.
+  // Keep the last snapshots, which carry the sequence number and the incidents.
   const kept = new Set([...lastOf(before.all), ...before.unfinished]);
   const expiredAt = (takenMs: number): SnapshotInfo[] =>
     before.all.filter((info) => !kept.has(info) && isExpired(info, { takenMs, storedMs }, keepDays));

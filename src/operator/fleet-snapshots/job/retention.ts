@@ -2,20 +2,23 @@
 import { DAY_MS } from '#protocol/base';
 import { type SnapshotInfo, sequenceOf } from './info.ts';
 
-/** A snapshot never takes the place of one of a better grade. */
+/** The grades of snapshots. The newest of each grade is kept, so a worse snapshot never displaces a better one. */
 const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
   'whole one': ({ isWhole }) => isWhole,
   'one with copies for all spares': ({ isWhole, hasAllCopies }) => isWhole && hasAllCopies,
   'one with records': () => true,
 };
 
-/** Concurrent runs get the same number, and nothing says which of them saw the later state. */
+/**
+ * Returns all snapshots with the last sequence number. Concurrent runs get the same number, and nothing says which
+ * saw the later state.
+ */
 export const lastOf = (infos: readonly SnapshotInfo[]): SnapshotInfo[] =>
   infos.filter((info) => sequenceOf(info) === sequenceOf(infos.at(-1)));
 
 /**
+ * Returns the snapshots that are kept at any age, each with the reason.
  * @param stored oldest first
- * @returns the snapshots that stay at any age, each with the reason
  */
 export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, string> {
   const reasons = new Map<SnapshotInfo, string>();
@@ -32,7 +35,7 @@ export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, s
         (info) => hasGrade(info) && !info.incidents.includes(incident),
       );
   }
-  // A site that later snapshots leave out may still have its spare.
+  // Consider all sites, because one that later snapshots leave out may still have its spare.
   for (const site of new Set(stored.flatMap(({ spares }) => Object.keys(spares))))
     for (const latest of lastOf(stored.filter(({ spares }) => Object.hasOwn(spares, site))))
       keepLast(
@@ -47,7 +50,10 @@ type Times = Pick<SnapshotInfo, 'takenMs' | 'storedMs'>;
 const agesInDays = (info: Times, newest: Times): number[] =>
   [newest.takenMs - info.takenMs, newest.storedMs - info.storedMs].map((ms) => ms / DAY_MS);
 
-/** The nodes' clocks and the job's must agree, so that one wrong clock deletes nothing. */
+/**
+ * Whether a snapshot is past its retention by both the nodes' clocks and the job's, so that one wrong clock deletes
+ * nothing.
+ */
 export const isExpired = (info: Times, newest: Times, keepDays: number): boolean =>
   agesInDays(info, newest).every((days) => days > keepDays);
 

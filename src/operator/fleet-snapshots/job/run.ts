@@ -1,4 +1,4 @@
-/** One run of the snapshot job, up to its reports: take, store, read back, prune. */
+/** Runs the snapshot job once: it takes a snapshot, stores it, reads it back, and prunes old ones. */
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { incarnationOf, keyId } from '#protocol/statements';
 import { describe } from '../../report.ts';
@@ -16,14 +16,15 @@ export interface Job {
   readonly keepDays: number;
 }
 
-/** It deletes nothing while the nodes give no snapshot. */
+/** Takes, stores and prunes snapshots. It deletes nothing while the nodes give no snapshot. */
 export async function runJob(job: Job, nodes: readonly SnapshotNode[], warn: (message: string) => void) {
   const { entryFleet, store, keepDays } = job;
   const before = await store.list();
   try {
     return await storeAndPrune(job, nodes, before);
   } catch (error) {
-    // Stores have no common error for being full, and the temporary folder may be on the same disk.
+    // Try to make room after any error: stores have no common error for being full, and the temporary folder may be on
+    // the same disk.
     const askNodesTime = () => signedTimeMs(entryFleet, nodes);
     const deleted = await makeRoom(store, before, keepDays, askNodesTime).catch(() => []);
     if (deleted.length === 0) throw error;
@@ -39,7 +40,8 @@ async function storeAndPrune(
 ) {
   const { taken, info } = await withTemporaryFile(async (file) => {
     const readmissions: number[] = [];
-    // Asked afterwards, so that no part from after a readmission passes for one from before.
+    // Ask for each node's readmission after its part, so that no part from after a readmission passes for one from
+    // before.
     const taken = await takeSnapshot(entry, entryFleet, nodes, file, async (node) => {
       readmissions.push((await node.call('readmission', {})).entry);
     });

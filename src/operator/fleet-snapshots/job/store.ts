@@ -1,4 +1,4 @@
-/** One fleet's snapshots in a folder or bucket: NAME/info.json and NAME/fleet.snapshot. */
+/** Stores one fleet's snapshots in a folder or bucket, as NAME/info.json and NAME/fleet.snapshot. */
 import { createReadStream } from 'node:fs';
 import { stat, writeFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
@@ -27,9 +27,9 @@ const SNAPSHOT_FILE = 'fleet.snapshot';
 const INFO_BYTES_MAX = 1 << 20;
 
 export interface Listing {
-  /** Oldest first, with those of `unfinished`. */
+  /** All snapshots, oldest first, including those in `unfinished`. */
   readonly all: readonly SnapshotInfo[];
-  /** Their file is still being written, or a run was interrupted. */
+  /** The snapshots whose file is still being written, or whose run was interrupted. */
   readonly unfinished: ReadonlySet<SnapshotInfo>;
   /** The names of snapshots whose info.json is missing, damaged, or that of another. */
   readonly unknown: readonly string[];
@@ -69,7 +69,7 @@ export class SnapshotStore {
     return (await this.#storage.subfolder(name).stat(SNAPSHOT_FILE)) !== undefined;
   }
 
-  /** The info comes first, so that the retention finds whatever a killed run leaves. */
+  /** Stores a snapshot. Its info is written first, so that the retention finds whatever a killed run leaves. */
   async add(info: SnapshotInfo, file: string): Promise<void> {
     const folder = this.#storage.subfolder(info.name);
     const sized = folder.sized?.((await stat(file)).size) ?? folder;
@@ -77,7 +77,7 @@ export class SnapshotStore {
       await folder.write(INFO_FILE, Readable.from([utf8(jsonText(info))]));
       await sized.write(SNAPSHOT_FILE, chunksOf(file));
     } catch (error) {
-      // A file that is there stays, because another run may count on it already.
+      // Keep a file that did arrive, because another run may count on it already.
       const isThere = await this.hasFile(info.name).catch(() => true);
       if (!isThere) await this.remove(info.name).catch(() => undefined);
       throw error;
@@ -85,18 +85,27 @@ export class SnapshotStore {
     await this.verify(info);
   }
 
-  /** @throws unless the new file `out` is the snapshot that the nodes signed */
+  /**
+   * Downloads a snapshot to the new file `out`.
+   * @throws unless it is the snapshot that the nodes signed
+   */
   async download(info: SnapshotInfo, out: string): Promise<void> {
     await writeFile(out, this.#read(info), { mode: 0o600 });
     await this.#check(info, chunksOf(out));
   }
 
-  /** It writes nothing, so it works on a full disk. @throws as `download` */
+  /**
+   * Verifies a stored snapshot. It writes nothing, so it works on a full disk.
+   * @throws as `download`
+   */
   async verify(info: SnapshotInfo): Promise<void> {
     await this.#check(info, this.#read(info));
   }
 
-  /** @returns a warning if the store keeps the data */
+  /**
+   * Deletes a snapshot.
+   * @returns a warning if the store keeps the data
+   */
   async remove(name: string): Promise<string | undefined> {
     const outcome = await this.#storage.remove(name, SNAPSHOT_FILE);
     return outcome && `the bucket keeps ${name} as an old version, until a lifecycle rule expires that`;
