@@ -33,7 +33,10 @@ export function lintPlan(plan: Plan<never>): string[] {
   ];
 }
 
-/** @throws an error that lists all problems */
+/**
+ * Asserts that a plan passes the lint.
+ * @throws an error that lists all problems
+ */
 export function assertValidPlan(plan: Plan<never>): void {
   const problems = lintPlan(plan);
   assert(problems.length === 0, `the plan ${plan.name} is not sound: ${problems.join('; ')}`);

@@ -55,7 +55,7 @@ const custodian = v.strictObject({
   recipient: v.optional(ageRecipient),
 });
 
-/** Tokens for which each of their custodians keeps one card, instead of two for each token. */
+/** A role: a group of tokens for which each custodian keeps one card, instead of two for each token. */
 const custodyRole = v.strictObject({
   name: personName,
   tokens: v.list(v.nonEmptyText(), 1),

@@ -59,7 +59,7 @@ export const digestConfirmation = ({ what, onPaper }: SpokenDigest): string =>
 
 /** @typeParam Workspace what the steps work on: folders and tokens */
 export interface Step<Workspace> {
-  /** Unique in its plan. */
+  /** The step's id, unique in its plan. */
   readonly id: string;
   readonly role: Role;
   readonly title: string;
@@ -78,7 +78,7 @@ export interface Step<Workspace> {
   readonly creates?: readonly string[];
   /** If the step needs nothing but this token. The check before the ceremony then tries it on a new token. */
   readonly worksOn?: string;
-  /** The key that it makes there. */
+  /** The key that the step makes in that token. */
   readonly makesKey?: KeySpec;
   /** Says how the step has turned out, if the plan leaves that to the token. */
   readonly outcome?: (facts: Facts) => string;
@@ -86,9 +86,9 @@ export interface Step<Workspace> {
   readonly misuseTarget?: string;
   /** If the step gives a node a spare: the names of the node and of the two tokens. */
   readonly certifies?: { readonly node: string; readonly certifier: string; readonly spare: string };
-  /** As `readBack`, for a step that needs nobody and no other step. It is checked before the ceremony too. */
+  /** Like `readBack`, for a step that needs no person and no other step. It is also checked before the ceremony. */
   readonly preview?: () => Promise<Facts>;
-  /** Absent if the step only reads. */
+  /** Performs the step. It is absent if the step only reads. */
   readonly execute?: (workspace: Workspace, recorded: RecordedFacts) => Promise<void>;
   /** Returns what really exists; undefined if the step was not done. It changes nothing. */
   readonly readBack: (workspace: Workspace, recorded: RecordedFacts) => Promise<Facts | undefined>;

@@ -43,7 +43,7 @@ interface CustodyFolder extends Folder {
 
 interface CardsFile {
   readonly key: string;
-  /** Its name without the ending. */
+  /** The file's name without its extension. */
   readonly base: string;
   readonly cards: Secret<string>;
 }
@@ -127,7 +127,7 @@ export class Custody {
     return [...new Set(brought)];
   }
 
-  /** It asks only for the user's PIN, which is all that signing needs. */
+  /** Restores PINs from cards given over a socket. It asks only for the user's PIN, which is all that signing needs. */
   async #restoreRemotely(tokens: readonly string[]): Promise<string[]> {
     const { socket = this.#folder.path('custodians') } = this.#params;
     const brought: string[] = [];
@@ -141,7 +141,10 @@ export class Custody {
     return [...new Set(brought)];
   }
 
-  /** @param tokens those of one role, or else of one ceremony */
+  /**
+   * Restores the PINs of tokens from their cards.
+   * @param tokens those of one role, or else of one ceremony
+   */
   async #restore(tokens: readonly string[]): Promise<string[]> {
     const { threshold } = this.#params.custody;
     const required = this.#pinsOf(tokens);
@@ -242,7 +245,10 @@ export class Custody {
     return { taken, ...(roles.length > 0 && { shareFiles: digests }) };
   }
 
-  /** One turn of a custodian. @returns what they took, by the key of each file */
+  /**
+   * Hands one custodian their cards.
+   * @returns what they took, by the key of each file
+   */
   async #handOver(
     { name, recipient }: Custodian,
     files: readonly CardsFile[],
@@ -320,7 +326,10 @@ interface RoleCustody {
   readonly files: readonly ShareFile[];
 }
 
-/** @param all the shares of one ceremony; those of other roles are ignored */
+/**
+ * Builds the cards and share files of one role.
+ * @param all the shares of one ceremony; those of other roles are ignored
+ */
 export async function custodyOfRole(
   { name: role, tokens, recipients = {} }: CustodyRole,
   all: readonly Share[],

@@ -5,7 +5,10 @@
 import { Decrypter, Encrypter } from 'age-encryption';
 import { fail, type Secret } from '#protocol/base';
 
-/** @param recipient "age1..." @throws `malformed` if it is not an age recipient */
+/**
+ * Encrypts cards to an age recipient ("age1...").
+ * @throws `malformed` if it is not one
+ */
 export async function sealCards(cards: Secret<string>, recipient: string): Promise<Uint8Array> {
   const encrypter = new Encrypter();
   try {
@@ -17,7 +20,8 @@ export async function sealCards(cards: Secret<string>, recipient: string): Promi
 }
 
 /**
- * @param identities the text of an age identity file: lines of "AGE-SECRET-KEY-1..."; comments begin with #
+ * Decrypts cards.
+ * @param identities the content of an age identity file: lines of "AGE-SECRET-KEY-1..."; comments begin with #
  * @throws `malformed`
  */
 export async function openCards(sealed: Uint8Array, identities: Secret<string>): Promise<string> {

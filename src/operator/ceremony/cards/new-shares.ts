@@ -18,7 +18,10 @@ import { splitPin } from './split.ts';
 
 export type Pins = Readonly<Record<PinId['pin'], Secret<string>>>;
 
-/** Every version of a share file stays here under its digest. An earlier one opens a token that was given up. */
+/**
+ * Returns the path of one version of a share file. All versions are kept, because an earlier one opens a token that
+ * was given up.
+ */
 const versionPath = (digest: string): string[] => ['share-versions', `${digest}.json`];
 
 /**
@@ -58,7 +61,10 @@ function keepVersion(folder: Folder, text: string): string {
   return digest;
 }
 
-/** You may repeat it after an interruption. @param digests those on record, by token */
+/**
+ * Activates the recorded versions of the share files. It is safe to repeat.
+ * @param digests those on record, by token
+ */
 export function useShareFiles(folder: Folder, digests: Facts): void {
   for (const [token, digest] of Object.entries(digests)) {
     const text = folder.read(...versionPath(String(digest)));
@@ -68,8 +74,8 @@ export function useShareFiles(folder: Folder, digests: Facts): void {
 }
 
 /**
- * Every custodian shows their card, because nobody has signed the share files yet. An operator who put keys of
- * their own into those would otherwise get the new PINs.
+ * Reads each custodian's recipient from their card. The share files are not signed yet, so an operator who put keys
+ * of their own into them would otherwise get the new PINs.
  */
 async function recipientsOnCards(
   role: CustodyRole,

@@ -19,7 +19,7 @@ Custodian: ${custodian}
 ${codeLines(codeOf(share))}`);
 }
 
-/** The lower part of every card. */
+/** Formats the lower part of a card, with its code. */
 export function codeLines(code: string): string {
   return `Code:      ${rowsOf(code.slice(PREFIX.length)).join('\n           ')}
 Keep it where only you can reach it. Show it to nobody. Bring it when the token is to be opened.
@@ -62,7 +62,7 @@ export function cardAmong(text: string, wanted: PinId): Secret<string> {
   );
 }
 
-/** A QR code in half blocks, dark on white paper. */
+/** Draws a QR code in half blocks, dark on white paper. */
 function drawQrCode(text: string): string {
   const modules = encodeQR(text, 'raw', { ecc: 'low', border: 2 });
   const pairs = modules.flatMap((row, y) =>

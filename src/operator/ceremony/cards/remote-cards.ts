@@ -3,6 +3,7 @@ import { openUnlockSocket, type PinId, ShareCollector, type UnlockState } from '
 import type { HoldfastError, Secret } from '#protocol/base';
 
 /**
+ * Collects shares at a socket until they give the PIN.
  * @param custodians in the order of their shares. A typed code has no name, so its number says whose it is.
  * @returns the PIN, and whose cards gave it
  */

@@ -10,7 +10,7 @@ import { hash } from '#protocol/statements';
 import { codeLines } from './print.ts';
 
 const FORMAT = 2;
-/** With format and checksum, the code fills two rows. */
+/** The size of a card's seed. With format and checksum, the code then fills two rows. */
 const SEED_BYTES = 20;
 const DOMAIN = utf8('holdfast/v1/custody/role');
 
@@ -31,8 +31,9 @@ ${codeLines(bech32m.encode(PREFIX.slice(0, -1), bech32m.toWords(bytes)))}`);
 }
 
 /**
+ * Derives the age identity from a role's card.
  * @param text one card, or the code on it
- * @returns its age identity; undefined if it is not for a role
+ * @returns undefined if the card is not for a role
  * @throws `malformed` naming the row that is mistyped
  */
 export function identityOn(text: string): Secret<string> | undefined {

@@ -59,7 +59,7 @@ export async function splitPin(
   });
 }
 
-/** The code on the card of a share, with its prefix. */
+/** Encodes a share as the code on its card, with its prefix. */
 export function codeOf(share: Share): string {
   const { threshold, count, index } = share;
   const value = share.value.reveal();

@@ -62,8 +62,8 @@ async function exchange(
 }
 
 /**
- * Attack: somebody else puts a socket there, and gets the share.
- * @throws `not-allowed` if others could have done that
+ * Refuses a socket that somebody else could have put there to get the share.
+ * @throws `not-allowed`
  */
 function requireSafeSocket(path: string): void {
   const socket = lstatSync(path, { throwIfNoEntry: false });

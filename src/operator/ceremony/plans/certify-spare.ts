@@ -32,7 +32,7 @@ const parse = parametersParser(
       spare: existingToken,
       change: spareChange,
       log: logAccess,
-      /** If the change replaces a spare. */
+      /** Present if the change replaces a spare. */
       withdrawal: v.optional(withdrawalParameters),
     }),
     v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),

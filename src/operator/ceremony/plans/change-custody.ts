@@ -41,7 +41,7 @@ const shape = v.strictObject({
       ...existingToken.entries,
       /** It has no default, because some HSMs erase themselves after a few wrong PINs of theirs. */
       securityOfficer: v.picklist(['cards', 'elsewhere']),
-      /** As in release-signing. */
+      /** The age recipient of a machine that gets the PIN, as in release-signing. */
       machine: v.optional(ageRecipient),
     }),
     1,
@@ -72,7 +72,7 @@ const parse = parametersParser(
   ),
 );
 
-/** Everybody who takes or brings cards, each with the tokens of both. */
+/** Lists everybody who takes new cards or brings old ones, each with the tokens of both. */
 function custodiansIn({ custody, former }: ChangeCustody): Custodian[] {
   const byName = Map.groupBy([...custody.custodians, ...former.custodians], ({ name }) => name);
   return [...byName].map(([name, both]) => ({
@@ -81,7 +81,10 @@ function custodiansIn({ custody, former }: ChangeCustody): Custodian[] {
   }));
 }
 
-/** No machine alone may sign code, entries or roots, or open shares. */
+/**
+ * Builds the steps that give a machine a token's PIN. No machine alone may sign code, entries or roots, or open
+ * shares.
+ */
 function machineSteps(name: string, recipient: string): Step<CeremonyWorkspace>[] {
   const id = `${name}/countersigns`;
   return [

@@ -70,7 +70,7 @@ const parse = parametersParser(
   ),
 );
 
-/** The node's keys are known only when its steps are on record. */
+/** Builds a spare's plan from the recorded steps, because the node's keys are known only from those. */
 function sparePlanOf(
   params: DeploymentParameters,
   { node, name }: DeploymentParameters['spares'][number],
@@ -85,7 +85,10 @@ const bindingOf = (params: DeploymentParameters, recorded: RecordedFacts): Bindi
   releaseKey: vkeyOf(signerIn(params), recorded).text,
 });
 
-/** The root demands TPM custody if the hosts attest it for every token and spare. */
+/**
+ * Returns the fleets for which the root demands TPM custody. It does so if the hosts attest that for every token
+ * and spare.
+ */
 function demandedCustody(params: DeploymentParameters, recorded: RecordedFacts): string[] | undefined {
   const tokens = [...params.nodes, ...params.spares];
   const binding = bindingOf(params, recorded);

@@ -22,7 +22,10 @@ import type { CeremonyKind } from './kind.ts';
 
 export const DEVELOPMENT_FLEET = 'development-fleet';
 
-/** @throws `malformed` */
+/**
+ * Builds the plan of a development fleet.
+ * @throws `malformed`
+ */
 export function developmentFleet(value: unknown): Plan<DevelopmentFolder & TokenWorkspace> {
   const params = parseDevelopmentParameters(value);
   const tokens = params.nodes.some(({ module }) => module !== undefined)
@@ -45,8 +48,8 @@ export function developmentFleet(value: unknown): Plan<DevelopmentFolder & Token
 }
 
 /**
- * Other modules allow more misuse than SoftHSM. Nobody is here to record an exception, and the entry claims
- * nothing.
+ * Builds the steps for a node's token. Other modules allow more misuse than SoftHSM, but nobody is here to record
+ * an exception, and the entry claims nothing.
  */
 function tokenSteps({ name, module }: DevelopmentNode, pages: number): Step<TokenWorkspace>[] {
   const steps = [developmentTokenStep(name), ...nodeTokenSteps(name, { pages })];

@@ -16,7 +16,7 @@ const node = v.strictObject({
   metricsPort: port,
   /** The node's PKCS#11 module (local/modules.ts), if it is not SoftHSM. */
   module: v.exactOptional(word),
-  /** If it is an appliance. */
+  /** Present if the node is an appliance. */
   host: v.exactOptional(hostParameters),
 });
 
@@ -45,7 +45,10 @@ export const developmentParameters = v.strictObject({
 export type DevelopmentParameters = v.Output<typeof developmentParameters>;
 export type DevelopmentNode = v.Output<typeof node>;
 
-/** @throws `malformed` */
+/**
+ * Parses the parameters of a development fleet.
+ * @throws `malformed`
+ */
 export function parseDevelopmentParameters(value: unknown): DevelopmentParameters {
   return v.decodeJson(developmentParameters, value, 'the parameters of the ceremony');
 }

@@ -26,7 +26,7 @@ const parse = parametersParser(
   ),
 );
 
-/** The same entry, with this node's new host. */
+/** Derives the same entry as before, with this node's new host. */
 function deriveEntry(value: Facts, recorded: RecordedFacts): FleetEntry {
   const { entry, node } = parse(value);
   const host = enrolledHost(node, recorded);

@@ -45,7 +45,7 @@ const node = v.strictObject({
   /** The address for clients. */
   url: v.httpsUrl(),
   token: location,
-  /** If the node is an appliance. */
+  /** Present if the node is an appliance. */
   host: v.exactOptional(hostParameters),
 });
 
@@ -86,10 +86,16 @@ const parameters = v.pipe(
   ),
 );
 
-/** @throws `malformed` */
+/**
+ * Parses the parameters of a first fleet.
+ * @throws `malformed`
+ */
 const parseFirstFleet = parametersParser(parameters);
 
-/** @throws `malformed` */
+/**
+ * Builds the plan of a first fleet.
+ * @throws `malformed`
+ */
 function firstFleet(value: unknown): Plan<CeremonyWorkspace> {
   const params = parseFirstFleet(value);
   const names = namesIn(params.nodes);

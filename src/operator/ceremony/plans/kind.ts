@@ -15,7 +15,7 @@ export interface Outcome {
   /** Texts by their file name in the ceremony's folder. */
   readonly files: Readonly<Record<string, string>>;
   readonly entry?: FleetEntry;
-  /** For the next entry, if a node got a spare. */
+  /** The succession for the next entry, if a node got a spare. */
   readonly succession?: PublishedSuccession;
   /** The same, if the nodes of a new fleet got their spares with it, or several spares took over. */
   readonly successions?: readonly PublishedSuccession[];
@@ -23,7 +23,7 @@ export interface Outcome {
   readonly proposedSpare?: ProposedSpare;
 }
 
-/** What a ceremony on an existing fleet has made of its nodes' tokens. */
+/** Returns the successions that a ceremony on an existing fleet has changed. */
 export function changedSuccessions({
   entry,
   succession,
@@ -39,11 +39,11 @@ export type RunPrerequisite = (kind: string, folder: string, parameters: unknown
 /** The additional parts of a ceremony that people attend. */
 interface AttendedKind {
   readonly parse: (parameters: unknown) => AttendedParameters;
-  /** Where its tokens are, by label. */
+  /** Returns the locations of the ceremony's tokens, by label. */
   readonly locations: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
   /** For existing tokens whose cards name a ceremony of their own: that ceremony, by label. */
   readonly cards?: (parameters: unknown) => Readonly<Record<string, string>>;
-  /** What its parameters rule out for later. */
+  /** Returns warnings about what the parameters rule out for later. */
   readonly warnings?: (parameters: unknown) => string[];
   /** If it replaces PINs: who has the old cards, and which ceremony those name, by label. */
   readonly former?: (
@@ -65,9 +65,12 @@ interface AttendedKind {
 
 export interface CeremonyKind {
   readonly name: string;
-  /** One line for a list. */
+  /** A one-line description, for the list of plans. */
   readonly description: string;
-  /** @throws `malformed` */
+  /**
+   * Builds the plan from its parameters.
+   * @throws `malformed`
+   */
   readonly plan: (parameters: unknown) => Plan<never>;
   readonly derive: (parameters: Facts, recorded: RecordedFacts) => Outcome;
   readonly attended?: AttendedKind;
@@ -99,7 +102,7 @@ export function locationsOf(tokens: readonly NamedToken[]): Readonly<Record<stri
   return Object.fromEntries(tokens.map(({ name, token }) => [name, token]));
 }
 
-/** See `AttendedKind.cards`. */
+/** Returns the ceremony that each token's cards name, for `AttendedKind.cards`. */
 export function cardsOf(
   tokens: readonly { readonly name: string; readonly ceremony?: string | undefined }[],
 ): Readonly<Record<string, string>> {

@@ -37,7 +37,10 @@ export const CEREMONY_KINDS: readonly CeremonyKind[] = [
   changeCustodyKind,
 ];
 
-/** @throws `malformed` if this version does not know the plan */
+/**
+ * Looks a kind of ceremony up by its name.
+ * @throws `malformed` if this version does not know the plan
+ */
 export function kindOf(name: unknown): CeremonyKind {
   // Only `holdfast deploy` and `holdfast dev` perform these.
   const unlisted = [

@@ -39,7 +39,7 @@ export interface RootPlan {
 }
 
 /**
- * @returns the bytes that the root keys sign
+ * Builds the bytes that the root keys sign.
  * @throws `malformed` if clients would refuse the root
  */
 export function makeRoot(plan: RootPlan): Uint8Array {
@@ -88,7 +88,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
   return root.signedBytes;
 }
 
-/** For parameters that people write by hand. */
+/** Warns of a root for which one of several cosigners is enough, in parameters that people write by hand. */
 export const thresholdWarnings = (cosigners: readonly unknown[], cosignerMajority = false): string[] =>
   cosigners.length > 1 && !cosignerMajority
     ? [
@@ -103,8 +103,9 @@ export interface RootSignature {
 }
 
 /**
+ * Adds the signatures to a root, and verifies it.
  * @param before the previous root, if there is one
- * @returns the text of `root.json`
+ * @returns the content of `root.json`
  * @throws `malformed`; `not-signed` unless enough of its own keys and of the previous root's keys signed
  */
 export function assembleRoot(
@@ -121,7 +122,7 @@ export function assembleRoot(
   return text;
 }
 
-/** @returns the text with these signatures, which may be too few */
+/** Serialises a root with these signatures, which may be too few. */
 export function serialiseRoot(signedBytes: Uint8Array, signatures: Root['signatures']): string {
   return canonicalize({
     signatures: signatures.map(({ keyId, signature }) => ({ keyid: keyId, sig: toHex(signature) })),

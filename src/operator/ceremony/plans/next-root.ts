@@ -89,7 +89,10 @@ const parameters = v.pipe(
 type NextRoot = v.Output<typeof parameters>;
 const parse = parametersParser(parameters);
 
-/** The next root with the signatures that it has so far. @throws `malformed` if clients would refuse it */
+/**
+ * Drafts the next root, with the signatures that it has so far.
+ * @throws `malformed` if clients would refuse it
+ */
 function draftNextRoot({ before: text, changes: changed, signed }: NextRoot): Root {
   if (signed !== undefined) return parseRoot(signed);
   const before = parseRoot(text);

@@ -73,7 +73,7 @@ export const rootTokensIn = ({ tokens }: FirstRoot): NamedToken[] => [
   tokens.operator,
 ];
 
-/** As the partners' offers spell them, so that an observer can compare. */
+/** Lists the partners' keys as their offers spell them, so that an observer can compare. */
 export const partnerKeyLines = ({
   witness,
   log,

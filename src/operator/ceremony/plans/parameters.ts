@@ -12,7 +12,7 @@ export const shortText = v.nonEmptyText(255);
 /** The vkey of a cosigner, which may have a long ML-DSA-44 key. */
 export const longVkey = v.nonEmptyText(VKEY_LENGTH_MAX);
 
-/** @throws `malformed` naming the member */
+/** Makes a parser for a ceremony's parameters, which throws `malformed` naming the invalid field. */
 export function parametersParser<T>(schema: v.Schema<T>): (value: unknown) => T {
   return (value) => {
     const open = findPlaceholder(value);

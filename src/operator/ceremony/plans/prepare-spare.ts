@@ -43,7 +43,7 @@ import { spareTemplate } from './templates.ts';
 
 export const PREPARE_SPARE = 'prepare-spare';
 
-/** What every ceremony has that makes a spare. */
+/** The parameters that every ceremony which makes a spare has. */
 export const spareParameters = {
   ...attendedParameters,
   entry: entryLine,

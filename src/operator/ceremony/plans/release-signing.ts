@@ -103,7 +103,7 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
   const keyed = keyedTokens(params);
   const signers = releaseSigners(params);
   const last = [...namesIn(keyed).map(signingKeyStepId), ...signers.map(signatureStepId)];
-  // In so short a ceremony, the signatures at its end are enough.
+  // The opening is not signed, because in so short a ceremony the signatures at its end are enough.
   const { sign: _, ...unsigned } = openingStep(params, params.tokens);
   return {
     steps: [
@@ -120,7 +120,7 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
 const NOTE_NEXT_STEP =
   'Put manifest.note beside the archive as ARCHIVE.note, and into the folder where the release is installed.';
 
-/** Where a key, or a witness's token, belongs afterwards. */
+/** Says where a key, or a witness's token, belongs after the ceremony. */
 function nextStepFor(token: AnyToken, ceremony: string): string {
   const withCards = `with the cards of "${ceremony}" (pin.custodians)`;
   if (!isKeyed(token))
@@ -150,7 +150,10 @@ function createKeysSteps(params: SigningParameters): Step<CeremonyWorkspace>[] {
   ];
 }
 
-/** The public key has 32 bytes like a digest, so people compare it as 24 words. */
+/**
+ * Builds the steps that make a signing key. Its public key has 32 bytes like a digest, so people compare it as 24
+ * words.
+ */
 export function createKeySteps(token: KeyedToken): Step<CeremonyWorkspace>[] {
   const { spec, description } = purposeOf(token);
   return [

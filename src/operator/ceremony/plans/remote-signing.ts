@@ -18,14 +18,17 @@ export const REMOTE_SIGNING = 'remote-signing';
 
 const parseOuter = parametersParser(
   v.strictObject({
-    /** As for `release-signing`. */
+    /** The parameters of `release-signing`. */
     signing: v.unknown(),
     /** By observer, the signature of their build attestation. */
     attestations: v.dictionary(v.string(), v.string()),
   }),
 );
 
-/** The observers are checked here and not by a step's condition, so nobody is asked for a card before that. */
+/**
+ * Parses the parameters, and checks the observers' attestations. That happens here and not in a step, so that
+ * nobody is asked for a card before.
+ */
 function parse(value: unknown) {
   const { signing: given, attestations } = parseOuter(value);
   const signing = parseSigningParameters(given);

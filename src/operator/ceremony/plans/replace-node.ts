@@ -46,7 +46,7 @@ const shape = v.strictObject({
   /** The text of the node's newest succession file. */
   succession: v.string(),
   successor: existingToken,
-  /** Only if the old token still works. */
+  /** The old token, if it still works. */
   old: v.optional(existingToken),
 });
 type ReplaceNode = v.Output<typeof shape>;

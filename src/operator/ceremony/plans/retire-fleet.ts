@@ -159,7 +159,10 @@ function retireFleet(value: unknown): Plan<CeremonyWorkspace> {
   };
 }
 
-/** A pinned entry names no spares, so only the token knows of one that the parameters leave out. */
+/**
+ * Makes a step refuse a token that has a spare. A pinned entry names no spares, so only the token knows of one that
+ * the parameters leave out.
+ */
 function refusingSpare(name: string, step: Step<TokenFolder>): Step<TokenFolder> {
   return {
     ...step,
@@ -174,7 +177,7 @@ function refusingSpare(name: string, step: Step<TokenFolder>): Step<TokenFolder>
   };
 }
 
-/** All tokens to destroy, each with the keys that it must have. */
+/** Lists all tokens to destroy, each with the keys that it must have. */
 function tokensOf({ entry, nodes }: RetireFleet) {
   return nodes.flatMap(({ spare, ...token }) => {
     const keys = tokensIn(parseEntry(entry), token);

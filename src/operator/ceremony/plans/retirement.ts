@@ -88,7 +88,7 @@ export const retirementKind: CeremonyKind = {
     const params = parse(value);
     const tokens = tokensOf(params);
     const names = namesIn(tokens);
-    // For each token, because the ceremony may be continued on another day.
+    // The operator confirms this for each token, because the ceremony may be continued on another day.
     const confirm = [{ by: 'operator', statement: `no node has run since ${params.stopped}` }] as const;
     return {
       name: RETIREMENT,

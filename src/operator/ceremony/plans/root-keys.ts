@@ -105,7 +105,7 @@ function bytesOf(params: RootKeys, recorded: RecordedFacts): Uint8Array {
     side.map(({ name }) => signingKeyOf(recorded, name));
   return makeRoot({
     ...params,
-    // That of the parameters is about cards.
+    // Drop `custody`: in the parameters it describes cards, and not the root's TPM custody.
     custody: undefined,
     version: 1,
     operatorRootKeys: keys(params.sides.operator),

@@ -115,7 +115,10 @@ export function existingFleetTemplate(
   };
 }
 
-/** @param replaces whether the spare of an earlier ceremony takes over */
+/**
+ * Builds the template of a ceremony that makes a spare.
+ * @param replaces whether the spare of an earlier ceremony takes over
+ */
 export function spareTemplate({ softhsm }: TemplateOptions, replaces: boolean): unknown {
   const existing = (name: string, note = '') => ({
     name,
@@ -213,7 +216,7 @@ export function nextRootTemplate(options: TemplateOptions): unknown {
   };
 }
 
-/** A root whose keys nobody has. */
+/** Builds an example root, whose keys nobody has. */
 function exampleRoot(): string {
   const key = (name: string): Uint8Array => idToBytes(hash(utf8(name)));
   const vkey = (name: string): string => VKEYS[name] ?? '';
@@ -233,7 +236,7 @@ function exampleRoot(): string {
   return serialiseRoot(bytes, []);
 }
 
-/** A spare for the first node of `exampleEntry`, whose identity key is 2. */
+/** Builds an example succession: a spare for the first node of `exampleEntry`, whose identity key is 2. */
 function exampleSuccession({ fleets }: FleetEntry): string {
   const { fleet, nodes } = fleets[0] as EntryFleet;
   const { id: node, sealingKey, token } = nodes[0] as EntryNode;
@@ -259,7 +262,7 @@ function exampleSuccession({ fleets }: FleetEntry): string {
 
 const exampleKey = (k: number): Uint8Array => publicKeyOf(new Secret(encodeScalar(BigInt(k))));
 
-/** An entry whose keys anybody can compute: k times the base point. */
+/** Builds an example entry, whose keys anybody can compute: k times the base point. */
 function exampleEntry(nodes: number, state: 'active' | 'retiring'): FleetEntry {
   const keys = Array.from({ length: nodes }, (_, i) => ({
     identityKey: exampleKey(2 * i + 2),

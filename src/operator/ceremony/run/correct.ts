@@ -27,7 +27,7 @@ import { CeremonySession } from './session.ts';
 import type { CeremonyWorkspace } from './workspace.ts';
 
 interface Sitting {
-  /** With the new settings, as is the workspace. */
+  /** The plan with the new settings, which the workspace has too. */
   readonly plan: Plan<never>;
   readonly params: AttendedParameters;
   readonly workspace: CeremonyWorkspace;
@@ -49,7 +49,7 @@ export async function correctCeremony(sitting: Sitting): Promise<void> {
   const before = kind.plan(headerIn(transcript.lines)?.['parameters']);
   const recorded = recordedIn(transcript.lines);
   const changes = requireCorrectable(before, plan, recorded);
-  // This comes first, because looking at a token runs its module.
+  // The observers confirm first, because inspecting a token runs its module.
   prompter.print(['The settings of tokens have changed:', ...changes.map(describeChange)].join('\n  '));
   const who = await session.confirm('observer', STATEMENT, CORRECTION);
 
@@ -75,7 +75,7 @@ export async function correctCeremony(sitting: Sitting): Promise<void> {
   });
 }
 
-/** For each token that is replaced, and for each that has yet to get PINs whose form has changed. */
+/** Makes new PINs for each token that is replaced, and for each that has yet to get PINs whose form has changed. */
 async function makePins(
   { plan, params, workspace, session }: Sitting,
   changes: readonly Change[],
@@ -99,7 +99,7 @@ async function makePins(
   for (const token of tokens) {
     const format = kept.has(token) ? undefined : await workspace.pinFormat(token);
     const generate = (): Secret<string> => new Secret(generatePin(systemRandom, format));
-    // It took the security officer's PIN, and then refused the user's.
+    // A token that awaits a PIN has accepted the security officer's, and then refused the user's.
     const hasOfficer = !adopted.includes(token) && inspected[token]?.['awaitsPin'] === true;
     const officer = hasOfficer ? await workspace.custody.pin(token, 'security officer') : generate();
     pins.set(token, { user: kept.get(token) ?? generate(), 'security officer': officer });

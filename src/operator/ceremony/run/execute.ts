@@ -160,7 +160,10 @@ async function executeStep<Workspace>(
   }
 }
 
-/** @throws `alarm` naming a condition that does not hold and for which nobody records an exception */
+/**
+ * Checks a step's conditions, and asks for exceptions.
+ * @throws `alarm` naming a condition that does not hold and for which nobody records an exception
+ */
 async function requirePostconditions<Workspace>(
   step: Step<Workspace>,
   facts: Facts,
@@ -182,6 +185,7 @@ export const failedConditions = <Workspace>(
 ) => postconditions.filter(({ holds }) => !holds(facts, recorded));
 
 /**
+ * Checks a step's conditions against its facts.
  * @param excused conditions for which an exception is recorded
  * @throws `alarm` naming the condition that does not hold
  */

@@ -53,7 +53,10 @@ export class Findings {
     };
   }
 
-  /** @throws the first error, with the number of the others */
+  /**
+   * Returns the verdict of the check.
+   * @throws the first error, with the number of the others
+   */
   conclude(): 'passed' | 'incomplete' {
     const [first, ...others] = this.#errors;
     if (first === undefined)
@@ -64,7 +67,7 @@ export class Findings {
     return fail(error.code, message, error.evidence, error);
   }
 
-  /** @returns whether it is new */
+  /** Adds a finding, and returns whether it is new. */
   #add(finding: Finding): boolean {
     if (this.#all.some((other) => describeFinding(other) === describeFinding(finding))) return false;
     this.#all.push(finding);

@@ -12,7 +12,7 @@ import { locationsIn } from '../transcript/correction.ts';
 import { isForNode, judge, runTrial, stepsOn, type Trial } from './trial.ts';
 
 export interface NewToken extends Trial {
-  /** The ceremony's. */
+  /** The ceremony's folder. */
   readonly folder: string;
   readonly triesWrongPin: boolean;
 }
@@ -35,16 +35,16 @@ export async function checkNewToken(subject: NewToken): Promise<void> {
   if (!isFound) return;
   const pinFile = resolve(folder, adopt.pinFile);
   checkPinFile(subject, pinFile);
-  // Two checks at once would remove each other's objects.
+  // Take a lock, because two checks at once would remove each other's objects.
   await withLockFile(`${pinFile}.lock`, () => checkWithLogin(subject, impossible));
 }
 
-/** @returns the steps that cannot work */
+/** Runs the checks that need no PIN, and returns the steps that cannot work. */
 export async function checkWithoutLogin(subject: NewToken): Promise<Step<never>[]> {
   const { token, findings, configured } = subject;
   const { ignoresPin, unfitForNode, lacksEd25519, labels } = await token.findProblems();
   if (ignoresPin) findings.refuse(ignoresPin);
-  // After a login, the probe says the same.
+  // An adopted token is skipped here, because the probe reports the same after the login.
   if (unfitForNode && isForNode(subject) && configured.adopt === undefined) findings.refuse(unfitForNode);
   checkOwnFiles(subject, labels);
   const impossible = stepsOn(subject).filter(({ makesKey }) => lacksEd25519 && makesKey?.kind === 'ed25519');
@@ -55,7 +55,7 @@ export async function checkWithoutLogin(subject: NewToken): Promise<Step<never>[
   return impossible;
 }
 
-/** A token's whole folder goes to its host. */
+/** Checks that a token's folder holds no other token, because the whole folder goes to its host. */
 function checkOwnFiles(
   { plan, configured: { tokenFiles }, findings }: NewToken,
   labels: readonly string[],

@@ -36,7 +36,11 @@ interface Check extends CheckOptions {
   readonly folder: string;
 }
 
-/** @param folder the ceremony's @throws an error that names the first problem, after all are reported */
+/**
+ * Checks all tokens before a ceremony begins.
+ * @param folder the ceremony's folder
+ * @throws an error that names the first problem, after all are reported
+ */
 export async function requireTokens(
   kind: CeremonyKind,
   parameters: unknown,
@@ -174,14 +178,17 @@ async function requireAppliance(
   return host;
 }
 
-/** @returns undefined if this ceremony makes the fleet */
+/** Whether the entry lists a node's token as hardware. It is undefined if this ceremony makes the fleet. */
 function isListedAsHardware({ parameters: { entry } }: Plan<never>, node: string): boolean | undefined {
   if (typeof entry !== 'string') return undefined;
   const named = parseEntry(entry).fleets.flatMap(({ nodes }) => nodes.filter(({ name }) => name === node));
   return named.every(({ token }) => !token.simulated);
 }
 
-/** What would otherwise be refused in one of the last steps, when the spare has been made. */
+/**
+ * Refuses an unsuitable spare early. Otherwise one of the last steps would refuse it, when it has already been
+ * made.
+ */
 function requireFitSpare(
   { node, certifier, spare }: NonNullable<Step<never>['certifies']>,
   found: ReadonlyMap<string, FoundToken>,

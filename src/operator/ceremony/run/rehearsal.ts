@@ -24,7 +24,7 @@ export class RehearsalPrompter implements Prompter {
   readonly #kept: { readonly name: string; readonly cards: string }[] = [];
 
   print(): void {
-    // Nobody reads it.
+    // Nobody reads a rehearsal's output.
   }
 
   async confirm(): Promise<Reply> {
@@ -70,7 +70,7 @@ export class RehearsalPrompter implements Prompter {
       try {
         return await accept(cards);
       } catch {
-        // It is the card for another role.
+        // This card is for another role.
       }
     }
     const others = [...this.cardsOf].filter(([one]) => !collected.includes(one));

@@ -106,7 +106,7 @@ function writeOutcome(workspace: CeremonyWorkspace): void {
   const { files } = verifyTranscript(workspace.read(TRANSCRIPT_FILE) ?? '');
   for (const [file, text] of Object.entries(files))
     if (workspace.read(file) === undefined) workspace.write(file.split('/'), text);
-  // A copy keeps the mode, and the launcher reads the note as the node's user.
+  // Make the note readable for all: a copy keeps the mode, and the launcher reads it as the node's user.
   if (NOTE_FILE in files) chmodSync(workspace.path(NOTE_FILE), 0o644);
 }
 

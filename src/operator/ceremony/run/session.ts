@@ -89,7 +89,10 @@ export class CeremonySession {
     return this.confirm('observer', digestConfirmation(spoken), stepId);
   }
 
-  /** @returns whether an exception was recorded; if not, the caller reports the problem */
+  /**
+   * Asks for an exception.
+   * @returns whether one was recorded; if not, the caller reports the problem
+   */
   async requestException(problem: string, stepId: string, must: string): Promise<boolean> {
     const exception = await this.prompter.requestException(problem, this.participants);
     if (exception === undefined) return false;

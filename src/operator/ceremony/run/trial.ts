@@ -17,14 +17,14 @@ export interface Trial {
   readonly plan: Plan<never>;
   readonly name: string;
   readonly configured: Extract<TokenLocation, { module: string }>;
-  /** It makes only temporary objects. */
+  /** The token, opened so that it makes only temporary objects. */
   readonly token: RemoteToken;
-  /** What it says without a login. */
+  /** What the token reports without a login. */
   readonly slot: Facts;
   readonly findings: Subject;
 }
 
-/** Two compressed points. */
+/** The size of a spare's mark: two compressed points. */
 const SPARE_MARK_BYTES = 66;
 
 export const stepsOn = ({ plan, name }: Trial): Step<TokenWorkspace>[] =>
@@ -43,7 +43,11 @@ export function judge({ plan, findings }: Trial, id: string, facts: Facts, recor
   if (step.outcome) findings.add('ok', step.outcome(facts));
 }
 
-/** @param skipped steps that are known to fail @throws if the token cannot be opened or cleaned up */
+/**
+ * Tries a token's steps with temporary objects.
+ * @param skipped steps that are known to fail
+ * @throws if the token cannot be opened or cleaned up
+ */
 export async function runTrial(trial: Trial, skipped: readonly Step<never>[]): Promise<void> {
   const { name, configured, token, slot, findings } = trial;
   const recorded = new Map<string, Facts>([
@@ -70,7 +74,7 @@ export async function runTrial(trial: Trial, skipped: readonly Step<never>[]): P
       recorded.set(step.id, facts);
     });
   }
-  // A spare writes one too, on the day when it takes over.
+  // Try the mark on spares too, which write one on the day when they take over.
   if (steps.some(({ id }) => id === copiesStepId(name))) await findings.attempt(() => trySpareMark(token));
   await token.clear();
 }

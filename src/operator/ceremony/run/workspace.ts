@@ -64,7 +64,10 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     return this.#custody ?? fail('alarm', 'the ceremony has no custody');
   }
 
-  /** @throws `alarm` if the parameters do not name this token */
+  /**
+   * Returns a token by its label.
+   * @throws `alarm` if the parameters do not name it
+   */
   token(token: string): CeremonyToken {
     return this.#tokens.get(token) ?? fail('alarm', 'the ceremony has no such token', { token });
   }
@@ -85,7 +88,10 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     return [soPin, { pin: (await this.custody.pin(token, 'user')).reveal() }];
   }
 
-  /** @returns undefined for the usual one @throws `configuration` if the token takes no such PINs */
+  /**
+   * Returns the format of a token's PINs, or undefined for the usual one.
+   * @throws `configuration` if the token takes no such PINs
+   */
   async pinFormat(token: string): Promise<PinFormat | undefined> {
     const configured = this.#locations[token];
     if (configured === undefined || 'softhsm' in configured) return undefined;

@@ -40,7 +40,10 @@ function textOf(part: Block): string {
     .join('\n');
 }
 
-/** @param indent of all lines but the first */
+/**
+ * Wraps a paragraph.
+ * @param indent that of all lines but the first
+ */
 function wrap(text: string, indent = ''): string {
   const lines: string[] = [];
   for (const word of text.split(/(?<=\S) /)) {

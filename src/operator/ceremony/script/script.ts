@@ -12,7 +12,10 @@ import { DELIVERY_NOTE, UNLOCKED } from '../steps/common.ts';
 import type { Block, Page } from './markdown.ts';
 import { stepPages } from './step-pages.ts';
 
-/** @param warnings about the parameters, in sentences */
+/**
+ * Builds the pages of a ceremony's printed script.
+ * @param warnings about the parameters, in sentences
+ */
 export function buildScript(plan: Plan<never>, warnings: readonly string[] = []): Page[] {
   const { participants } = plan;
   assert(participants !== undefined, 'only a plan with people has a script');

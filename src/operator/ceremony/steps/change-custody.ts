@@ -22,7 +22,10 @@ export interface TokenInCustody extends NamedToken {
 type CustodyStep = Step<CeremonyWorkspace>;
 export const changedStepId = (token: string): string => `${token}/pins`;
 
-/** The user's PIN comes last: if the old cards still open a token, another ceremony can begin with them. */
+/**
+ * Lists the PINs to change. The user's comes last: if the old cards still open a token, another ceremony can begin
+ * with them.
+ */
 const pinsOf = ({ securityOfficer }: TokenInCustody): PinId['pin'][] =>
   securityOfficer === 'cards' ? ['security officer', 'user'] : ['user'];
 
@@ -31,7 +34,7 @@ function pinFileOf({ folder }: CeremonyWorkspace, { token }: NamedToken): string
   return file && resolve(folder, file);
 }
 
-/** The PIN from the old cards, or the one that the vendor's tool has set since. */
+/** Returns the PIN from the old cards, or the one that the vendor's tool has set since. */
 async function oldPin(workspace: CeremonyWorkspace, token: TokenInCustody, whose: PinId['pin']) {
   const file = whose === 'user' ? pinFileOf(workspace, token) : undefined;
   return file === undefined

@@ -10,7 +10,7 @@ export interface Checklist {
   readonly title: string;
   /** The ids of the steps whose confirmations it takes. */
   readonly of: readonly string[];
-  /** The id of the step that it precedes. */
+  /** The id of the step that the checklist precedes. */
   readonly before: string;
   /** Parameters that its statements speak of. People see these lines before they answer. */
   readonly shows?: readonly string[] | undefined;
@@ -18,7 +18,10 @@ export interface Checklist {
 
 type Item = Confirmation & { readonly step: Step<never> };
 
-/** Every statement is still shown, and the transcript has each. No later step can be recorded without the list. */
+/**
+ * Gathers the confirmations of several steps into one checklist. Every statement is still shown, and the transcript
+ * has each. No later step can be recorded without the list.
+ */
 export function withChecklist<Workspace>(
   steps: readonly Step<Workspace>[],
   list: Checklist,
@@ -49,7 +52,7 @@ function checklistStep({ id, title, shows: lines = [] }: Checklist, items: reado
     ),
   ];
   const statements = items.map(({ step, by, statement }) => ({ step: step.id, by, statement }));
-  // Without their texts, which a later version may change.
+  // Identify the statements by step and role, without their wording, which a later version may change.
   const subjectsOf = (all: typeof statements): string[] => all.map(({ step, by }) => `${step} ${by}`);
   return {
     id,
@@ -74,7 +77,10 @@ function checklistStep({ id, title, shows: lines = [] }: Checklist, items: reado
   };
 }
 
-/** The titles of the steps say which host or machine a statement means. */
+/**
+ * Formats the statements as a numbered list, with the titles of their steps, which say which host or machine is
+ * meant.
+ */
 function numbered(items: readonly Item[]): string {
   const lines = [...Map.groupBy(items, ({ statement }) => statement)].flatMap(([statement, same], i) => [
     `  ${i + 1}. ${statement}.`,

@@ -80,7 +80,10 @@ const HAVE_CARDS: Confirmation = {
   statement: 'I have my cards, and nobody else has seen them',
 };
 
-/** @param last the steps that must be done before */
+/**
+ * Builds the step that closes a ceremony.
+ * @param last the steps that must be done before
+ */
 export function closingStep(
   last: readonly string[],
   { attendance }: Pick<AttendedParameters, 'attendance'> = {},
@@ -240,8 +243,9 @@ export function describeHsm({ manufacturer, model, serial, unknown }: Facts): st
 }
 
 /**
- * The serial number identifies a token, because an update can change its model and its vendor's name. A simulated
- * token has none before it is initialised, and then only those names are left.
+ * Builds the condition that a token is in the inspected HSM. It compares the serial number, because an update can
+ * change the model and the vendor's name. A simulated token has none before it is initialised, and then only those
+ * names are left.
  */
 export function sameHsm(token: string): Condition {
   return {

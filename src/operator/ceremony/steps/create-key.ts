@@ -16,7 +16,7 @@ import type { Folder } from '../run/folder.ts';
 export interface TokenWorkspace {
   /** Makes an empty token that accepts its PIN. @throws `configuration` if there is a token already */
   initialise(token: string): Promise<void>;
-  /** @returns undefined if there is no token yet */
+  /** Returns a token, or undefined if it does not exist yet. */
   token(token: string): CeremonyToken | undefined;
 }
 
@@ -41,8 +41,8 @@ const attributes = v.object({
 const attributesOf = (facts: Facts) => v.parse(attributes, facts['attributes']);
 
 /**
- * Attack: somebody who knew the PIN before the ceremony plants their own key. These attributes cannot be set
- * by hand, so they expose such a key.
+ * The conditions that a key was generated in its token. These attributes cannot be set by hand. (Attack: somebody
+ * who knew the PIN before the ceremony plants their own key.)
  */
 const GENERATED_IN_TOKEN: readonly Condition[] = [
   // Reading a key back fails without it, unless the token sets it on no key at all.
@@ -74,7 +74,7 @@ const MECHANISM: Readonly<Record<KeyKind, string>> = {
   mac: '0x251',
 };
 
-/** The attribute has the wanted value, or the HSM is known to lack it. */
+/** Builds the condition that an attribute has the wanted value, or that the HSM is known to lack it. */
 function attributeCondition(
   token: string,
   name: 'MODIFIABLE' | 'COPYABLE' | 'DESTROYABLE',
@@ -95,7 +95,8 @@ function isKnownToLack(recorded: RecordedFacts, token: string, attribute: string
 }
 
 /**
- * Some HSMs refuse these attributes, and vendors' tools do not set them. The key stays inside all the same.
+ * Builds the conditions that restrict a key's use. Some HSMs refuse these attributes, and vendors' tools do not set
+ * them. The key stays inside all the same.
  */
 function restrictionConditions(token: string, kind: KeyKind): Condition[] {
   const conditions: Condition[] = [
@@ -138,6 +139,7 @@ const KIND: Readonly<Record<KeyKind, string>> = {
 };
 
 /**
+ * Builds the step that makes a key.
  * @param purpose such as "that signs the statements of the node"
  * @param dependsOn at least the step that makes the token
  */
@@ -172,7 +174,10 @@ export function keyConditions(token: string, kind: KeyKind): Condition[] {
  */
 const ATTEMPTS: Readonly<Record<KeyKind, number>> = { 'p256-sign': 9, 'p256-derive': 9, ed25519: 8, mac: 8 };
 
-/** @param targets the token's keys by name; by default those of a node, whose HSM was probed */
+/**
+ * Builds the step that tries to misuse a token's keys.
+ * @param targets the token's keys by name; by default those of a node, whose HSM was probed
+ */
 export function misuseStep(
   id: string,
   token: string,
@@ -256,7 +261,10 @@ const KNOWN: Readonly<Record<string, Weaknesses>> = {
   'entrust-nshield': { allowedMisuse: [DERIVE], missingAttributes: ['COPYABLE', 'DESTROYABLE'] },
 };
 
-/** An unknown HSM should have no weaknesses. If it has some, they become exceptions in the ceremony. */
+/**
+ * Returns the known weaknesses of a kind of HSM. An unknown HSM should have none. If it has some, they become
+ * exceptions in the ceremony.
+ */
 function knownWeaknesses(profile: unknown): Weaknesses {
   return KNOWN[String(profile)] ?? { allowedMisuse: [], missingAttributes: [] };
 }

@@ -25,7 +25,7 @@ export const FLEET_FILES = {
 
 /** The folder of a development fleet, which knows what its files must say. */
 export interface DevelopmentFolder extends Folder {
-  /** @returns the JSON files, by their paths in the folder */
+  /** Returns the JSON configuration files, by their paths in the folder. */
   configurations(params: DevelopmentParameters): ReadonlyMap<string, unknown>;
   /** Writes each one's tls.pem, and last the certificate of their new authority. */
   certify(

@@ -13,7 +13,7 @@ import * as v from '#protocol/schema';
 import type { RecordedFacts, Step } from '../plan.ts';
 
 export const hostParameters = v.strictObject({
-  /** Of its agent. */
+  /** The URL of the host's agent. */
   url: v.httpsUrl(255),
   /** The measurement of the image that it has booted. */
   image: v.nonEmptyText(64),
@@ -33,14 +33,14 @@ interface Hosted {
 
 const stepId = (node: string): string => `${node}/host`;
 
-/** One statement for each program. */
+/** Builds one confirmation for each program that the firmware runs before the image. */
 export const confirmPrograms = (digests: readonly string[] = []): NonNullable<Step<unknown>['confirm']> =>
   digests.map((digest) => ({
     by: 'observer',
     statement: `I know that the program ${digest}, which may run before the image, is the firmware vendor's own`,
   }));
 
-/** What the entry depends on. */
+/** Returns the ids of the enrolment steps, on which the entry depends. */
 export const enrolStepIds = (nodes: readonly Hosted[]): string[] => enrolSteps(nodes).map(({ id }) => id);
 
 export function enrolSteps(nodes: readonly Hosted[], dependsOn: readonly string[] = []): Step<unknown>[] {
@@ -86,7 +86,7 @@ export function enrolSteps(nodes: readonly Hosted[], dependsOn: readonly string[
   });
 }
 
-/** @returns the node's `host` in the entry */
+/** Returns the node's `host` for the entry, from its recorded enrolment. */
 export function enrolledHost({ name, host }: Hosted, recorded: RecordedFacts) {
   return host && entryHost(host.url, v.decodeJson(enrolment, recorded.get(stepId(name)), stepId(name)));
 }

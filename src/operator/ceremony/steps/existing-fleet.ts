@@ -17,7 +17,7 @@ import type { RehearsalPrompter } from '../run/rehearsal.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
 import { verifySignature } from './verify-signature.ts';
 
-/** Only the form is checked. The operator must know that this entry is in use. */
+/** A fleet entry's line. Only its form is checked: the operator must know that this entry is in use. */
 export const entryLine = v.pipe(
   v.string(),
   v.check((line) => {
@@ -57,7 +57,10 @@ export function successionIn(
   return { node: node ?? fail('alarm', 'a succession without its node'), succession };
 }
 
-/** The succession of a node that has no spare. @throws as `nodeIn` */
+/**
+ * Builds the succession of a node that has no spare.
+ * @throws as `nodeIn`
+ */
 export function firstSuccessionIn(
   entry: FleetEntry,
   name: string,

@@ -13,7 +13,7 @@ import { publicKeyOf } from './node-token.ts';
 
 export const ENTRY_FILE = 'fleet-entry.json';
 
-/** A client that ignores it relies on the node as on one without an enrolled host. */
+/** The ignorable field for an enrolled host. A client that ignores it treats the node as one without. */
 export const HOST_MEMBER = 'fleets.nodes.host';
 
 export interface EntryParameters {
@@ -32,7 +32,10 @@ export interface EntryParameters {
   }[];
 }
 
-/** @param token what was read back when the token was initialised */
+/**
+ * Describes a token for the entry.
+ * @param token what was read back when the token was initialised
+ */
 export function tokenKindOf(token: Facts | undefined): EntryNode['token'] {
   return {
     model: String(token?.['model']),
@@ -41,7 +44,10 @@ export function tokenKindOf(token: Facts | undefined): EntryNode['token'] {
   };
 }
 
-/** @throws `malformed` if the keys or numbers make no valid fleet */
+/**
+ * Derives the fleet entry from what was read back.
+ * @throws `malformed` if the keys or numbers make no valid fleet
+ */
 export function deriveEntry(
   { namespace, quorum, validFrom, validUntil, measurements = [], nodes }: EntryParameters,
   recorded: RecordedFacts,

@@ -24,7 +24,7 @@ const DESTROYED = 'old/destroyed';
 
 const predecessorIn = ({ incarnations }: Succession) => incarnations.at(-2) as Incarnation;
 
-/** The successor was offline for years, so its keys are tried again. */
+/** Builds the steps that prepare a successor. It may have been offline for years, so its keys are tried again. */
 export function successorSteps({
   node,
   certifier,
@@ -37,7 +37,8 @@ export function successorSteps({
       title: `read the TLS key of ${certifier} back`,
       dependsOn: [identifyStepId(certifier)],
       readBack: (workspace) => requireToken(workspace, certifier).readKey(NODE_KEYS.tls),
-      // Its own ceremony has recorded the attributes, with any exceptions.
+      // Skip the excusable conditions, because the successor's own ceremony has recorded its attributes, with any
+      // exceptions.
       postconditions: keyConditions(certifier, NODE_KEYS.tls.kind).filter(({ excusable }) => !excusable),
     },
     nodeMisuseStep(certifier, [tls]),
@@ -124,7 +125,7 @@ export function destroyOldSteps(plan: SparePlan, old: string): Step<TokenFolder>
   );
 }
 
-/** A succession as an entry lists it. */
+/** Converts a succession to the form in which an entry lists it. */
 export function publishedSuccession(succession: Succession): PublishedSuccession {
   const { node, steps, incarnations } = succession;
   const tokens = steps.map(({ link, token }, i) => {
@@ -145,7 +146,7 @@ export function publishedSuccession(succession: Succession): PublishedSuccession
   return { node, tokens, ...(withdrawn.length > 0 && { withdrawn }) };
 }
 
-/** The results of a ceremony that certified a spare. */
+/** Derives the results of a ceremony that certified a spare. */
 export function certifiedOutcome(
   { node, succession }: Pick<SparePlan, 'node' | 'succession'>,
   recorded: RecordedFacts,
@@ -162,7 +163,7 @@ export function certifiedOutcome(
   };
 }
 
-/** The same, with the certificate request of a successor that took over in this ceremony. */
+/** Derives the same results, and the certificate request of a successor that took over in this ceremony. */
 export function spareOutcome(plan: SparePlan, recorded: RecordedFacts): Outcome {
   const outcome = certifiedOutcome(plan, recorded);
   const requests = requestsOf(plan.succession.steps.length > 0 ? [plan.certifier] : [], recorded);

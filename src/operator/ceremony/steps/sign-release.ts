@@ -17,7 +17,10 @@ export const COMPARE_STEP = 'release/heard';
 export const signatureStepId = ({ name }: KeyedToken): string => `${name}/signature`;
 const textOf = (release: Release): string => noteText(release, release.measurement);
 
-/** @param signers the tokens whose keys sign, each with its key read back before */
+/**
+ * Builds the steps that sign a release.
+ * @param signers the tokens whose keys sign, each with its key read back before
+ */
 export function signReleaseSteps(
   release: Release,
   signers: readonly KeyedToken[],

@@ -13,7 +13,7 @@ export const ROOT_FILE = 'root.json';
 
 const COMPARE_STEP = 'root/heard';
 const signatureStepId = (name: string): string => `${name}/signature`;
-/** Call it only for recorded steps. */
+/** Returns a token's signature of the root. Call it only for recorded steps. */
 export const signatureOf = (recorded: RecordedFacts, name: string): Uint8Array =>
   fromBase64url(String(recorded.get(signatureStepId(name))?.['signature']));
 
@@ -88,7 +88,11 @@ export function signRootStep(name: string, bytes: Bytes): Step<CeremonyWorkspace
   };
 }
 
-/** @param names the tokens that sign here @param text the root with its signatures */
+/**
+ * Builds the step that writes the root.
+ * @param names the tokens that sign here
+ * @param text returns the root with its signatures
+ */
 export function writeRootStep(
   names: readonly string[],
   title: string,

@@ -14,7 +14,10 @@ import { misuseStepId } from './node-token.ts';
 
 export const signingKeyStepId = (token: string): string => `${token}/key`;
 
-/** @param purpose such as "that signs releases" */
+/**
+ * Builds the steps for a token's signing key.
+ * @param purpose such as "that signs releases"
+ */
 export function signingKeySteps(token: string, spec: KeySpec, purpose: string): Step<CeremonyWorkspace>[] {
   return [
     createKeyStep(signingKeyStepId(token), token, spec, purpose, [CUSTODY_PROOF]),

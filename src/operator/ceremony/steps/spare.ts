@@ -81,7 +81,7 @@ export function spareSteps(plan: SparePlan, binding: readonly Step<TokenFolder>[
 
 export const certifiedStepId = (node: string): string => `${node}/certified`;
 
-/** The same for a node whose token is made in this ceremony, and so has no spare yet. */
+/** Builds the steps of a spare for a node whose token is made in this ceremony, and so has no spare yet. */
 export function firstSpareSteps(
   { certifier, spare, room }: Pick<SparePlan, 'certifier' | 'spare' | 'room'>,
   planOf: Certification['planOf'],
@@ -99,7 +99,7 @@ export function firstSpareSteps(
 }
 
 /**
- * The same for a spare in TPM custody that an earlier ceremony made.
+ * Builds the steps of a spare in TPM custody that an earlier ceremony made.
  * @param identifying the steps that find it again
  */
 export function waitedSpareSteps(
@@ -121,15 +121,15 @@ export function waitedSpareSteps(
 }
 
 export interface Certification extends Pick<SparePlan, 'certifier' | 'spare'> {
-  /** Of the step that certifies. */
+  /** The id of the step that certifies. */
   readonly id: string;
-  /** The node's. */
+  /** The node's name. */
   readonly name: string;
   readonly planOf: (recorded: RecordedFacts) => Pick<SparePlan, 'node' | 'succession'>;
-  /** By default those that this ceremony made. */
+  /** The spare's keys. By default those that this ceremony made. */
   readonly keys?: Pick<SpareToken, 'identityKey' | 'sealingKey'>;
   readonly wait?: Wait;
-  /** If the spare replaces the last token of the succession (withdrawal.ts). */
+  /** Returns the votes for a withdrawal, if the spare replaces the last token of the succession (withdrawal.ts). */
   readonly withdrawalIn?: (recorded: RecordedFacts) => WithdrawalVotes;
 }
 
@@ -176,7 +176,10 @@ export const confirmSpare = (spare: string, node: string): Confirmation => ({
   statement: `${spare} will be able to open every share of ${node}. It will be kept offline, and in another place than the node`,
 });
 
-/** The token remembers before it signs. So an interrupted ceremony cannot lead to two certified spares. */
+/**
+ * Builds the step in which a token records its spare before it signs, so that an interrupted ceremony cannot lead
+ * to two certified spares.
+ */
 function markStep(
   { name, certifier, spare, planOf, keys: known, wait }: Certification,
   dependsOn: readonly string[],
@@ -216,7 +219,10 @@ function markStep(
   };
 }
 
-/** The succession after the ceremony. @throws `not-signed`, `malformed` */
+/**
+ * Returns the succession after the ceremony.
+ * @throws `not-signed`, `malformed`
+ */
 export function certifiedIn(recorded: RecordedFacts, { fleet }: Succession): Succession {
   return parseSuccession(String(recorded.get(CERTIFIED)?.['succession']), [fleet], verifySignature);
 }

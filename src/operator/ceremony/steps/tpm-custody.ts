@@ -19,11 +19,11 @@ import { publicKeyOf } from './node-token.ts';
 /** A token that a ceremony gave into the custody of a TPM. */
 export interface TpmCustody {
   readonly token: string;
-  /** For later ceremonies. */
+  /** The appliance's location, for later ceremonies. */
   readonly appliance: ApplianceLocation;
-  /** For the next entry. */
+  /** The custody as the next entry lists it. */
   readonly published: PublishedCustody;
-  /** Of its host. */
+  /** The vendor of the host's TPM. */
   readonly vendor?: string | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface BindingInputs {
   readonly releaseKey?: string;
   /** For a site's first token, if the same ceremony makes its spare. */
   readonly awaitsFirstSpare?: boolean;
-  /** By default those that this ceremony made. */
+  /** The token's keys. By default those that this ceremony made. */
   readonly keys?: Pick<EntryNode, 'identityKey' | 'sealingKey'>;
 }
 interface Located {
@@ -56,7 +56,7 @@ const recordedSchema = v.object({ host: enrolment, held: heldToken });
 export const recordedCustody = (recorded: RecordedFacts, token: string): v.Output<typeof recordedSchema> =>
   v.decodeJson(recordedSchema, recorded.get(custodyStepId(token)), custodyStepId(token));
 
-/** The sealed policy to which the agent binds this token. */
+/** Builds the sealed policy to which the agent binds this token. */
 export function bindingFor(
   { terms: fixedPolicy, policy }: ApplianceLocation,
   inputs: BindingInputs,
@@ -72,13 +72,19 @@ export function bindingFor(
   };
 }
 
-/** @throws `configuration` if the token is on no appliance */
+/**
+ * Returns a token that is on an appliance.
+ * @throws `configuration` if it is not
+ */
 export function applianceToken(workspace: TokenWorkspace, name: string): ApplianceToken {
   const token = requireToken(workspace, name);
   return token instanceof ApplianceToken ? token : fail('configuration', `${name} must be on an appliance`);
 }
 
-/** @param tokenIn finds the token's appliance */
+/**
+ * Builds the step that binds a token to its TPM custody.
+ * @param tokenIn finds the token's appliance
+ */
 export function custodyStep<Workspace extends TokenWorkspace>(
   name: string,
   appliance: ApplianceLocation,
@@ -150,13 +156,16 @@ export function custodyStep<Workspace extends TokenWorkspace>(
   };
 }
 
-/** One for each of these tokens that is on an appliance. */
+/** Builds a custody step for each of these tokens that is on an appliance. */
 export const custodySteps = (tokens: readonly Located[], inputsOf: InputsOf): Step<TokenWorkspace>[] =>
   tokens.flatMap(({ name, token: { appliance } }) =>
     appliance ? custodyStep(name, appliance, inputsOf) : [],
   );
 
-/** No call of PKCS#11 tells whether an HSM's administrators can clone a token, so people must say it. */
+/**
+ * Whether a token may have copies. No call of PKCS#11 tells whether an HSM's administrators can clone it, so people
+ * must declare that they cannot.
+ */
 export function mayBeCopied(
   isInHsm: boolean,
   { uncloneable }: Pick<ApplianceLocation, 'uncloneable'>,

@@ -75,7 +75,10 @@ export function withdrawalPlanOf(
   return { ...plan, withdrawn, voters: { fleet, nodes, authority } };
 }
 
-/** @param preparing the steps that make the new spare, or find it again */
+/**
+ * Builds the steps that replace a spare.
+ * @param preparing the steps that make the new spare, or find it again
+ */
 export function withdrawalSteps<Workspace extends TokenFolder>(
   plan: WithdrawalPlan,
   preparing: readonly Step<Workspace>[],

@@ -20,9 +20,9 @@ export interface Change {
 }
 
 const ROOM = ['pages', 'accounts'];
-/** These say how to work with a token. All others say which token it is, or how it is prepared. */
+/** The settings that say how to access a token. All others say which token it is, or how it is prepared. */
 const ACCESS = ['module', 'profile', 'initString', 'environment', 'pins'];
-/** These variables would run other code beside the module, which then gets the PINs. */
+/** Matches the environment variables that would run other code beside the module, which then gets the PINs. */
 const LOADS_CODE = /^(LD_|NODE_|OPENSSL_|GCONV_)/;
 
 export const locationsIn = ({ name, parameters }: Plan<never>): Readonly<Record<string, TokenLocation>> =>
@@ -43,7 +43,10 @@ const withoutTokenSettings = ({ parameters }: Plan<never>): string =>
     return isSetting ? undefined : value;
   });
 
-/** @returns undefined if the plans differ in more than the settings of new tokens on this machine */
+/**
+ * Lists the changed token settings.
+ * @returns undefined if the plans differ in more than the settings of new tokens on this machine
+ */
 export function listChanges(before: Plan<never>, after: Plan<never>): Change[] | undefined {
   if (before.name !== after.name || withoutTokenSettings(before) !== withoutTokenSettings(after))
     return undefined;
@@ -73,7 +76,7 @@ export const tokensIn = (changes: readonly Change[]): string[] => [
   ...new Set(changes.flatMap(({ token }) => token ?? [])),
 ];
 
-/** The tokens whose preparation must begin again, as far as the settings alone show that. */
+/** Returns the tokens whose preparation must begin again, as far as the settings alone show that. */
 export const replacedBy = (changes: readonly Change[]): string[] =>
   tokensIn(changes.filter(({ setting }) => !ACCESS.includes(setting)));
 
@@ -87,8 +90,9 @@ const refuse = (why: string): never =>
   fail('not-allowed', `the ceremony cannot be corrected like this: ${why}`);
 
 /**
- * The rules that need no look at a token.
- * @param replaced by default those that the settings show @throws `not-allowed`
+ * Validates a correction without opening an HSM.
+ * @param replaced the tokens that are prepared again; by default those that the settings show
+ * @throws `not-allowed`
  */
 export function requireCorrectable(
   before: Plan<never>,
@@ -128,7 +132,10 @@ function requireSecretPins({ setting, from, to }: Change): void {
 const describeStep = (plan: Plan<never>, wanted: string): string =>
   describePlan({ ...plan, parameters: {}, steps: plan.steps.filter(({ id }) => id === wanted) });
 
-/** All rules. @throws `not-allowed` */
+/**
+ * Validates a correction by all rules, including those about the inspected tokens.
+ * @throws `not-allowed`
+ */
 export function checkCorrection(
   before: Plan<never>,
   after: Plan<never>,

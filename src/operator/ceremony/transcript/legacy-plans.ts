@@ -20,7 +20,10 @@ type Steps = readonly Step<never>[];
 
 const ENTRY = 'fleet/entry';
 
-/** @param plan today's, from the parameters of the transcript */
+/**
+ * Adapts a plan to the release that recorded the transcript.
+ * @param plan today's, from the parameters of the transcript
+ */
 export function planAsRecorded(plan: Plan<never>, lines: readonly Line[]): Plan<never> {
   const { participants } = plan;
   if (participants === undefined) return plan;

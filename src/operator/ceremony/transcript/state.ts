@@ -24,10 +24,13 @@ const correction = v.strictObject({
 });
 export type Correction = v.Output<typeof correction>;
 
-/** @throws `malformed` */
+/**
+ * Parses the correction in a transcript's line.
+ * @throws `malformed`
+ */
 export const correctionIn = (line: Line): Correction => v.decodeJson(correction, line.facts, 'a correction');
 
-/** The steps that run again for other tokens. */
+/** Lists the steps that run again when these tokens are replaced. */
 export function repeatedSteps(replaced: readonly string[]): string[] {
   const own = replaced.flatMap((token) => [inspectStepId(token), tokenStepId(token), copiesStepId(token)]);
   return own.length === 0 ? [] : [...own, TOKENS_CHECKLIST, CUSTODY_PROOF];

@@ -185,7 +185,7 @@ const DEPTH_MAX = 32;
 function parseLine(text: string, number: number): Line {
   const value = v.parseJson(text, 'a line of the transcript', { line: number });
   if (number === 1) requireFormat(value);
-  // Deeper values overflow the stack of functions that walk through them.
+  // Limit the depth, because deeper values would overflow the stack of functions that walk through them.
   if (!isShallow(value, DEPTH_MAX))
     return fail('malformed', `a line of the transcript is more than ${DEPTH_MAX} levels deep`, {
       line: number,

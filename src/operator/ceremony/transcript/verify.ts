@@ -25,7 +25,7 @@ import { BEGIN, CORRECTION, END, EXCEPTION, type Line, parseTranscript, SIGNATUR
 export interface RecordedException {
   readonly line: number;
   readonly by: Person;
-  /** Usually a step. */
+  /** What the exception is about, usually a step. */
   readonly about: string;
   readonly text: string;
   /** The condition that did not hold, if there was one. */
@@ -70,9 +70,10 @@ export interface VerifiedTranscript
 }
 
 /**
+ * Verifies a transcript against its plan, and derives the ceremony's results.
  * @param published files in use, by name, to compare with the derived ones
- * @throws `malformed` naming the line; `not-signed` naming line and signer; `alarm` if what was read back
- *   does not fulfil the plan, or differs from what is published
+ * @throws `malformed` naming the line; `not-signed` naming line and signer; `alarm` if what was read back does not
+ * fulfil the plan, or differs from what is published
  */
 export function verifyTranscript(
   text: string,
