@@ -142,7 +142,7 @@ test('the commands refuse a missing disk, an existing file, and to delete the ne
   await expect(snapshots(['run'], { to: 'missing' })).rejects.toThrow('with its disk mounted');
   await snapshots(['get', at('monday')]);
   await expect(snapshots(['get', at('monday')])).rejects.toThrow('name a new file');
-  await expect(snapshots(['delete', stored()[1]!])).rejects.toThrow('give --force');
+  await expect(snapshots(['delete', stored()[1]!])).rejects.toThrow('pass --force');
 });
 
 test('a snapshot verifies from a store that reuses its buffer', async () => {

@@ -21,7 +21,11 @@ export const inspectStepId = (token: string): string => `${token}/fresh`;
 
 type AttendedStep = Step<CeremonyWorkspace>;
 
-/** @param tokens those of the ceremony. SoftHSM's stay on the operator's machine between ceremonies, so somebody is alone with it. */
+/**
+ * Builds the step that opens a ceremony.
+ * @param tokens those of the ceremony. SoftHSM tokens stay on the operator's machine between ceremonies, so
+ * somebody is alone with them.
+ */
 export function openingStep(
   { ceremony, network, attendance, custody }: AttendedParameters,
   tokens: readonly NamedToken[] = [],
