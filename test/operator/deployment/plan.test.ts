@@ -197,7 +197,7 @@ test.for([
   checkChanges(report, context, context.release);
   expect(report.errors).toBe(1);
   expect(() => requireInputs(context, TAKE_OVER, {})).toThrow(/nothing was done.*hides every account/);
-  expect(() => new Generation(context)).toThrow(/"Change the provider".*--hide-accounts/);
+  expect(() => new Generation(context)).toThrow(/change-provider\.md.*--hide-accounts/);
   // A folder of release 0.6 has no record, and must be protected too.
   rmSync(paper.at('ceremonies/generated.json'));
   expect(() => new Generation(context)).toThrow('--hide-accounts');
