@@ -1,14 +1,23 @@
-/** Encrypted copies of what a night would otherwise download again. Whatever goes wrong with them costs only time. */
+/**
+ * Caches encrypted copies of objects that each scheduled backup would otherwise download again. A cache
+ * failure costs only time.
+ */
 import { memoryStorage } from './storage/memory.ts';
 import type { ByteRange, HistoryStorage } from './storage/storage.ts';
 
 const PREFIX = 'cache/';
-/** A week of manifests of 50,000 items in format 1 fits, or of 500,000 in format 2. */
+/**
+ * The size of the default cache. It holds a week of manifests with 50,000 items in format 1, or 500,000 in
+ * format 2.
+ */
 const MEMORY_BYTES_MAX = 48 << 20;
 
 export const cacheNameOf = (kind: string, id: string): string => `${PREFIX}${kind}.${id}`;
 
-/** Takes nothing more when it is full. To evict would miss each time, because a night reads everything once. */
+/**
+ * Returns an in-memory storage that accepts nothing more once it is full. Eviction would miss every time,
+ * because a backup reads each object once.
+ */
 function boundedMemory(): HistoryStorage {
   const objects = new Map<string, Uint8Array>();
   const storage = memoryStorage(objects);
@@ -38,13 +47,16 @@ export class Cache {
     this.#storage = storage;
   }
 
-  /** The result belongs to the caller. */
+  /** Reads a cached range. The caller owns the returned bytes. */
   async get(kind: string, id: string, range: ByteRange): Promise<Uint8Array | undefined> {
     const bytes = await quietly(() => this.#storage.get(cacheNameOf(kind, id), range, {}));
     return bytes && this.#unshared(bytes);
   }
 
-  /** @returns whether it was taken */
+  /**
+   * Caches an object.
+   * @returns whether the put succeeded
+   */
   async put(kind: string, id: string, bytes: Uint8Array): Promise<boolean> {
     return (
       (await quietly(() =>

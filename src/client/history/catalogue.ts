@@ -1,4 +1,7 @@
-/** Reads which snapshots a storage has, which of them to trust, and which it hides. Every call begins so. */
+/**
+ * Reads the catalogue: which snapshots a storage has, which of them to trust, and which it hides. Every call
+ * of a history begins with this.
+ */
 import { fail, idToBytes, Secret } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
 import { union } from './device-state.ts';
@@ -12,7 +15,7 @@ import { type Pin, parsePins } from './prune/pins.ts';
 import { type Listing, type Session, subjectOf, unlessDamaged } from './session.ts';
 import type { SnapshotInfo } from './types.ts';
 
-/** A backup that was cut can resume until other devices have made this many snapshots. */
+/** An interrupted backup can resume until other devices have made this many snapshots. */
 const RESUMABLE_SNAPSHOTS = 8;
 const READINGS_MAX = 5;
 
@@ -25,25 +28,28 @@ export interface Entry {
 export interface Catalogue {
   readonly keys: Keyring;
   readonly mayBeReplaced: boolean;
-  /** That may be only because the vault did not answer. */
+  /** True if the vault was unavailable, which may be the only reason for `mayBeReplaced`. */
   readonly isVaultAway: boolean;
-  /** The newest first. */
+  /** The snapshots, newest first. */
   readonly entries: readonly Entry[];
   readonly records: Listing;
   readonly manifests: Listing;
-  /** The names of the authentic floors. */
+  /** The names of the authentic floors. A floor is a marker which says that older snapshots were pruned. */
   readonly floors: readonly string[];
   /** The names of the authentic tombstones, by the id of their snapshot. */
   readonly tombstones: ReadonlyMap<string, string>;
   readonly pins: readonly Pin[];
   readonly inventory: Inventory;
   readonly ancestry: Ancestry;
-  /** No floor explains the absence of these. */
+  /** The conflicting snapshots that must be present even if they are below the floor. */
   readonly expectedRivals: readonly string[];
-  /** The highest of a snapshot under the current key, also of a deleted one. */
+  /** The highest sequence number of any snapshot under the current key, including deleted ones. */
   readonly sequence: number;
   isBelowFloor(id: string): boolean;
-  /** Whether this call takes a snapshot's record and manifest from the cache. No other gives way to such a snapshot. */
+  /**
+   * Tells whether this call takes a snapshot's record and manifest from the cache. No other snapshot is
+   * pruned in favour of such a one.
+   */
   isCached(id: string): boolean;
 }
 
@@ -56,19 +62,25 @@ export const nextSequence = ({ sequence }: Catalogue): number => sequence + 1;
 export const isRecent = (catalogue: Catalogue, id: string): boolean =>
   catalogue.keys.isCurrent(id) && sequenceOf(id) + RESUMABLE_SNAPSHOTS > nextSequence(catalogue);
 
-/** @param known saves the longest listing, for a caller that relies on no pack */
+/**
+ * Reads the catalogue, and repeats while snapshots seem newly missing.
+ * @param known an earlier inventory, which saves the longest listing for a caller that relies on no pack
+ */
 export async function readCatalogue(session: Session, known?: Inventory): Promise<Catalogue> {
   let suspected: readonly string[] = [];
   for (let readings = 1; ; readings += 1) {
     const catalogue = await readOnce(session, known);
-    // Beside a prune, one reading can miss a snapshot although the storage is honest.
+    // During a concurrent prune, one reading can miss a snapshot although the storage is honest.
     const missing = missingIn(catalogue);
     if (readings === READINGS_MAX || missing.every((id) => suspected.includes(id))) return catalogue;
     suspected = missing;
   }
 }
 
-/** @throws `superseded` if the storage shows signs of a rotation */
+/**
+ * Reads the catalogue for a call that needs the current key.
+ * @throws `superseded` if the storage shows signs of a rotation
+ */
 export async function readCurrentCatalogue(session: Session, known?: Inventory): Promise<Catalogue> {
   const catalogue = await readCatalogue(session, known);
   return catalogue.mayBeReplaced ? refuseUnknownKey(catalogue) : catalogue;
@@ -96,13 +108,15 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   const isCached = (id: string): boolean => trustsCache && isBelowFloor(id) && !expectedRivals.includes(id);
   const isTombstone = (name: string): boolean => {
     const id = subjectOf(name);
-    // Attack: with an earlier key, a thief has the owner's prune delete a rival.
+    // Only the current key may delete a conflicting snapshot. (Attack: with an earlier key, a thief makes the
+    // owner's prune delete one.)
     const signers = expectedRivals.includes(id) ? 1 : keys.epochs.indexOf(keys.epochOf(id) as Epoch) + 1;
     return keys.epochs.slice(0, signers).some((epoch) => epoch.tombstoneOf(id) === name);
   };
   const tombstones = new Map(floorNames.filter(isTombstone).map((name) => [subjectOf(name), name]));
 
-  // A prune under a later key leaves a floor that this device cannot verify.
+  // Expect no snapshot if the key may be replaced: a prune under a later key leaves a floor that this device
+  // cannot verify.
   const expected = mayBeReplaced ? [] : [...seen, ...floors.map(subjectOf), ...expectedRivals];
   const ids = keys.newestFirst([...listed, ...expected].filter((id) => keys.isAuthentic(id)));
   const ownById = new Map(own.map((entry) => [entry.id, entry]));
@@ -148,7 +162,10 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   };
 }
 
-/** Reads those above the floor first, because they name the rivals below it. */
+/**
+ * Reads the records under the current key. Those above the floor come first, because they name the
+ * conflicting snapshots below it.
+ */
 async function readOwnEntries(
   session: Session,
   records: Listing,
@@ -169,7 +186,10 @@ async function readOwnEntries(
   return [...older, ...newer];
 }
 
-/** @param own the entries under the current key */
+/**
+ * Returns the conflicting snapshots that the newest record names, unless another snapshot descends from them.
+ * @param own the entries under the current key
+ */
 function rivalsOfNewest(own: readonly Entry[]): string[] {
   const lineages = [...own]
     .sort((first, second) => (first.id < second.id ? 1 : -1))
@@ -193,7 +213,9 @@ async function readEntry(
   }
 }
 
-/** Takes earlier keys from the app, from the records under the current key, and if need be from the vault. */
+/**
+ * Collects earlier keys from the app, from the records under the current key, and if need be from the vault.
+ */
 async function collectKeys(session: Session, own: readonly Entry[], keyIds: ReadonlySet<string>) {
   const { current, epochs } = session.setup.keys;
   const secrets = new Set(own.flatMap(({ record }) => record?.content.earlier ?? []));
@@ -204,7 +226,10 @@ async function collectKeys(session: Session, own: readonly Entry[], keyIds: Read
   return { keys: new Keyring(current, [...earlier, ...known]), mayBeReplaced };
 }
 
-/** Only the snapshots of the newest epoch, and those that they accept, are trusted. */
+/**
+ * Marks snapshots as untrusted unless they have the newest key, or a snapshot with that key has accepted
+ * them.
+ */
 function markUntrusted(entries: readonly Entry[]): Entry[] {
   const isOfNewestEpoch = ({ id }: Entry): boolean => keyIdOf(id) === keyIdOf(entries[0]?.id ?? '');
   const accepted = new Set(
@@ -217,11 +242,17 @@ function markUntrusted(entries: readonly Entry[]): Entry[] {
   );
 }
 
-/** A record that does not open may be that of the default. The result is never untrusted. */
+/**
+ * Returns the snapshot that a restore takes by default. A newer record that does not open wins, because it
+ * may be the default. The result is never untrusted.
+ */
 const defaultEntry = ({ entries, ancestry }: Catalogue): Entry | undefined =>
   entries.find(({ id, record }) => id === ancestry.defaultId || record === undefined) ?? entries[0];
 
-/** @throws `missing`, `superseded` */
+/**
+ * Returns the snapshot with this id, or the default snapshot.
+ * @throws `missing`, `superseded`
+ */
 export function chooseEntry(catalogue: Catalogue, id: string | undefined): Entry {
   const { entries, mayBeReplaced } = catalogue;
   if (id !== undefined)
@@ -253,7 +284,7 @@ export function describeEntry(catalogue: Catalogue, { id, status, record }: Entr
   };
 }
 
-/** Drops the copies of what the storage no longer has. */
+/** Evicts the cached copies of objects that the storage no longer has. */
 export function sweepCache(
   { setup }: Session,
   catalogue: Catalogue,

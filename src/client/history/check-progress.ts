@@ -1,4 +1,7 @@
-/** How far the checks under the current key have come. It is in the storage, so that any device can go on. */
+/**
+ * Stores how far the checks under the current key have come. The progress is in the storage, so that any
+ * device can continue.
+ */
 import { decodeText } from '#protocol/api';
 import { fromUtf8, utf8 } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -23,7 +26,10 @@ const PROGRESS = {
   decode: (plain: Uint8Array) => decodeText(schema, fromUtf8(plain), 'the progress of checks'),
 } as const;
 
-/** @returns it, and a function that replaces it */
+/**
+ * Reads the progress of the checks.
+ * @returns the progress, and a function that replaces it
+ */
 export async function openCheckProgress(session: Session, { keys }: Catalogue) {
   const listing = await session.list('checks');
   const ids = keys.newestFirst([...listing.keys()].filter((id) => keys.isAuthentic(id)));
@@ -44,7 +50,10 @@ export async function openCheckProgress(session: Session, { keys }: Catalogue) {
   return { ...(found?.content ?? { last: '', hasCoveredAll: false }), save };
 }
 
-/** Whoever stole an earlier key may have overwritten its packs, and a backup reads none back. */
+/**
+ * Tells whether a snapshot relies on packs of an earlier key that no check has read yet. Whoever stole that
+ * key may have overwritten them, and a backup reads none back.
+ */
 export async function isCheckDue(
   session: Session,
   catalogue: Catalogue,

@@ -23,12 +23,14 @@ import type { Checked, CheckOptions, Damage, FailedItem } from './types.ts';
 const placeOf = ({ pack, offset, length }: Chunk): string => `${pack} ${offset} ${length}`;
 const claimOf = (chunk: ItemChunk): string => `${placeOf(chunk)} ${chunk.plainBytes} ${chunk.hash}`;
 
-/** Downloads a chunk once, however many snapshots have it. */
+/** Verifies snapshots. It downloads each chunk once, however many snapshots share it. */
 class Verifier {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
   readonly #intact = new ChunkIndex();
-  /** By row of `#intact`. Another manifest may claim another size for the same chunk. */
+  /**
+   * The plaintext size of each row of `#intact`. Another manifest may claim another size for the same chunk.
+   */
   readonly #plainBytes: number[] = [];
   readonly #faults = new Map<string, string>();
   readonly #noted: Set<string>;
@@ -59,7 +61,10 @@ class Verifier {
     return damage;
   }
 
-  /** @param isTrusted a thief's manifest must not get intact packs noted as damaged */
+  /**
+   * Verifies a manifest's chunks, and returns the items that cannot be restored.
+   * @param isTrusted if false, no pack is marked as damaged: a thief's manifest could blame intact ones
+   */
   async #failedItems(manifest: Manifest, isTrusted: boolean): Promise<FailedItem[]> {
     const faults = this.#faults;
     const chunks = this.#unverified(manifest);
@@ -82,8 +87,10 @@ class Verifier {
   }
 
   /**
-   * The next backup also reuses chunks that no snapshot names, such as those of a backup that was cut.
-   * @param hasBase whether it finds a manifest to build on. It then looks only into recent packs.
+   * Verifies the packs that no snapshot names, such as those of an interrupted backup. The next backup may
+   * reuse their chunks.
+   * @param hasBase whether that backup will find a manifest to build on. It then looks only into recent
+   * packs.
    */
   async checkLoosePacks(hasBase: boolean): Promise<void> {
     const catalogue = this.#catalogue;
@@ -116,7 +123,10 @@ class Verifier {
   }
 }
 
-/** A round goes from the newest object to the oldest, so that new ones cannot keep it from ending. */
+/**
+ * Chooses the objects that fit this call's budget. A round goes from the newest object to the oldest, so that
+ * new ones cannot keep it from ending.
+ */
 function nextInRound({ keys, inventory, manifests }: Catalogue, last: string, budgetBytes: number) {
   const sizes = new Map([...inventory.packs, ...manifests].filter(([id]) => keys.epochOf(id)));
   const left = keys.newestFirst(sizes.keys()).filter((id) => last === '' || keys.isBefore(id, last));
@@ -126,7 +136,7 @@ function nextInRound({ keys, inventory, manifests }: Catalogue, last: string, bu
     return at > 0 && bytes > budgetBytes;
   });
   const chosen = new Set(end < 0 ? left : left.slice(0, end));
-  // It costs nothing to find that a pack is missing.
+  // Always include objects that are not listed: finding that a pack is missing costs nothing.
   return {
     isChosen: (id: string) => chosen.has(id) || !sizes.has(id),
     isAll: chosen.size === sizes.size,
@@ -140,7 +150,7 @@ export async function check(session: Session, { id, budgetBytes }: CheckOptions 
   const catalogue = await (id === undefined ? readCurrentCatalogue : readCatalogue)(session);
   if (budgetBytes === undefined) {
     const checked = await verify(session, catalogue, id, () => true);
-    // A device that may only read can still check.
+    // Ignore a failure to save the progress, so that a device with read-only access can still check.
     if (id === undefined && catalogue.keys.epochs.length > 1)
       await openCheckProgress(session, catalogue)
         .then(({ save }) => save({ last: '', hasCoveredAll: true }))
@@ -150,12 +160,15 @@ export async function check(session: Session, { id, budgetBytes }: CheckOptions 
   const progress = await openCheckProgress(session, catalogue);
   const { isChosen, isAll, last } = nextInRound(catalogue, progress.last, budgetBytes);
   const { intact, damage } = await verify(session, catalogue, undefined, isChosen);
-  // A full quota must not hide what was found.
+  // Ignore a failure to save the progress: a full quota must not hide what was found.
   await progress.save({ last, hasCoveredAll: progress.hasCoveredAll || last === '' }).catch(unlessFailed);
   return { intact: isAll ? intact : [], damage, roundEnded: last === '' };
 }
 
-/** @param id by default all snapshots but the untrusted ones */
+/**
+ * Verifies one snapshot, or all of them.
+ * @param id by default all snapshots but the untrusted ones
+ */
 async function verify(
   session: Session,
   catalogue: Catalogue,
@@ -179,7 +192,7 @@ async function verify(
   const allOpen = damage.every(({ item }) => item !== undefined);
   if (id === undefined || !allOpen) await verifier.checkLoosePacks(allOpen);
   if (damage.length === 0) return { intact, damage };
-  // What another device has pruned meanwhile is not damaged.
+  // Drop the findings about snapshots that another device has pruned meanwhile: they are not damaged.
   const remaining = new Set((await readCatalogue(session)).entries.map((entry) => entry.id));
   return { intact, damage: damage.filter(({ snapshot }) => remaining.has(snapshot)) };
 }

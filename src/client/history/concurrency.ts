@@ -2,7 +2,10 @@
 
 const REQUESTS_AT_ONCE = 6;
 
-/** Starts nothing after a failure, and throws only when all that it started has ended. */
+/**
+ * Maps values with bounded concurrency. After a failure it starts nothing new, and throws once all started
+ * work has ended.
+ */
 export async function mapConcurrently<T, R>(
   values: readonly T[],
   work: (value: T) => Promise<R>,

@@ -1,4 +1,7 @@
-/** What a device remembers of a history, so that the storage cannot take it back. None of it is secret. */
+/**
+ * Stores what a device remembers about a history, so that the storage cannot roll it back unnoticed. None of
+ * it is secret.
+ */
 import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { inStorage } from '../device-state/checked-stores.ts';
@@ -6,50 +9,71 @@ import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/
 import { inTurn } from '../vault/call-queue.ts';
 
 export interface Remembered {
-  /** The snapshots that it has seen, and that no prune has removed. */
+  /** The snapshots that the device has seen, and that no prune has removed. */
   readonly seen: readonly string[];
-  /** The digest of the last record that it wrote, or empty. */
+  /** The digest of the last record that the device wrote, or an empty string. */
   readonly own: string;
-  /** The ids of keys that it takes as replaced. */
+  /** The ids of the keys that the device believes to be replaced. */
   readonly replaced: readonly string[];
-  /** Pairs of key ids, `OWN/OTHER`: the other key was in the storage while its own was still current. */
+  /**
+   * Pairs of key ids, `OWN/OTHER`: the other key was in the storage while the device's own key was still
+   * current.
+   */
   readonly foreign: readonly string[];
 }
 
-/** Positions in a manifest: pairs of a first one and an end, in ascending order. */
+/** Positions in a manifest, as pairs of a start and an exclusive end, in ascending order. */
 export type Ranges = readonly number[];
 
-/** A snapshot whose data this device has had, for the rules without marks. */
+/** A snapshot whose data this device has had. Only the rules for backups without marks use it. */
 export interface Source {
   readonly id: string;
-  /** The items that it has restored. Absent for a snapshot of its own. */
+  /** The items that the device has restored. Absent for a snapshot that the device made. */
   readonly ranges?: Ranges;
-  /** No backup has shown yet whether the app uses what it restored. */
+  /** True until a backup has shown whether the app uses what it restored. */
   readonly isNew: boolean;
-  /** Until it has finished, the device lacks the items that have not come, even if it had them once. */
+  /**
+   * The state of a restore of the whole snapshot. Until that has finished, the device lacks the items that
+   * have not arrived, even if it had them once.
+   */
   readonly wholeRestore?: 'begun' | 'finished';
-  /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
+  /**
+   * The items that a restore has selected and not yet delivered. They may be missing, even if they were
+   * restored before.
+   */
   readonly pending?: Ranges;
-  /** Rises when a restore of it begins, or a mutable item has come. By this a running backup notices a repeat. */
+  /**
+   * A counter that rises when a restore of this snapshot begins, or a mutable item arrives. It lets a running
+   * backup notice a repeated restore.
+   */
   readonly restores?: number;
-  /** How many calls of `open` have begun since, and not returned. */
+  /** How many calls of `open` have begun since this source was recorded, and have not returned. */
   readonly unfinishedOpens?: number;
-  /** Of a snapshot of its own: the newest that it continues without `replaces`. They are sources if its record is damaged. */
+  /**
+   * For the device's own snapshot: its newest ancestors, apart from those in `replaces`. They become sources
+   * if its record is damaged.
+   */
   readonly standIns?: readonly string[];
-  /** Of a snapshot of its own: the last copies of unreadable items, where the device may have other content or none. */
+  /**
+   * For the device's own snapshot: the last copies of unreadable items. The device may have other content for
+   * these, or none.
+   */
   readonly doubtfulCopies?: Ranges;
-  /** Of a snapshot of its own: no source's `restores` has risen since its backup began. */
+  /** For the device's own snapshot: true if no source's `restores` has risen since its backup began. */
   readonly isAfterRestores?: boolean;
 }
 
-/** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
+/**
+ * Further device state. It is stored as a separate string, because release 0.5 would refuse new members in
+ * `Remembered`.
+ */
 export interface Activity {
-  /** Its random name, or empty before its first backup. */
+  /** The device's random name, or an empty string before its first backup. */
   readonly device: string;
   readonly sources: readonly Source[];
-  /** The parents of the backups that found items gone, and were cut before they could say so. */
+  /** The parents of backups that found items gone, and were interrupted before they could report it. */
   readonly unreported?: readonly string[];
-  /** Packs of unfinished backups that its last, failed backup did not need. */
+  /** Packs of unfinished backups that the device's last, failed backup did not need. */
   readonly abandoned: readonly string[];
   /** Whether a backup that compacts packs has begun, and none has finished since. */
   readonly isCompacting: boolean;
@@ -98,7 +122,7 @@ function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, not
     try {
       return text ? parseRecord(schema, text, `${name} in this device's state`) : nothing;
     } catch (error) {
-      // A damaged text does not come back, so the device goes on as a new one.
+      // Damaged state cannot be repaired, so the device continues as a new one.
       if (error instanceof HoldfastError && error.code === 'malformed') return nothing;
       throw error;
     }
@@ -114,7 +138,11 @@ function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, not
   };
 }
 
-/** @param isOptional for calls that only read a history: a full or locked device must still restore */
+/**
+ * Opens the device's state for one history.
+ * @param isOptional ignores storage errors, for calls that only read a history: a full or locked device must
+ * still restore
+ */
 export function openState(storage: TextStorage, stateName: string, isOptional: boolean) {
   if (!/^[a-z0-9]+$/i.test(stateName)) fail('malformed', '"stateName" must consist of letters and digits');
   function open<T>(suffix: string, schema: v.Schema<T>, nothing: T): DeviceState<T> {

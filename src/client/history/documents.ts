@@ -11,7 +11,7 @@ interface Kind<T> {
   readonly folder: Folder;
   readonly bytesMax: number;
   readonly decode: (plain: Uint8Array) => T;
-  /** From this size on, the cache keeps it. */
+  /** Objects of at least this size are cached. */
   readonly cachedFromBytes?: number;
 }
 
@@ -20,10 +20,13 @@ export const MANIFEST = {
   folder: 'manifests',
   bytesMax: MANIFEST_BYTES_MAX,
   decode: decodeRoot,
-  // A smaller one costs little to download, which also shows that it is intact.
+  // A smaller manifest costs little to download, which also shows that it is intact.
   cachedFromBytes: 32 << 10,
 } as const;
-/** Of a snapshot with marks that another continues. A night would otherwise download `keep` of them. */
+/**
+ * The manifest of a snapshot with marks that has a descendant. It is cached from a smaller size on, because
+ * each scheduled backup would otherwise download `keep` of them.
+ */
 export const CONTINUED_MANIFEST = { ...MANIFEST, cachedFromBytes: 8 << 10 } as const;
 export const CHECKPOINT = {
   ...MANIFEST,
@@ -32,16 +35,25 @@ export const CHECKPOINT = {
   cachedFromBytes: 0,
 } as const;
 
-/** For the many snapshots that only `keepDays` keeps. A night would otherwise download them all. */
+/**
+ * Caches a kind of object whatever its size. Each scheduled backup would otherwise download all the snapshots
+ * that only `keepDays` keeps.
+ */
 export const alwaysCached = <T>(kind: Kind<T>): Kind<T> => ({ ...kind, cachedFromBytes: 0 });
 
 export interface Opened<T> {
   readonly content: T;
-  /** The keyed hash of the stored bytes. Unlike their tag, it also binds somebody who has the key. */
+  /**
+   * The keyed hash of the stored bytes. Unlike their tag, it also detects a change by somebody who has the
+   * key.
+   */
   readonly digest: Id;
 }
 
-/** Frees `plain`. @returns the digest */
+/**
+ * Encrypts and stores an object, and frees `plain`.
+ * @returns the digest of the stored bytes
+ */
 export async function writeDocument(
   session: Session,
   { folder, cachedFromBytes = Number.POSITIVE_INFINITY }: Kind<unknown>,
@@ -59,6 +71,7 @@ export async function writeDocument(
 }
 
 /**
+ * Downloads, decrypts and decodes an object.
  * @returns undefined if it is not there
  * @throws `storage-unfaithful`; `unrecognised` if a later release wrote it under the current key
  */
@@ -93,7 +106,8 @@ export async function readDocument<T>(
   try {
     return { content: decode(plain), digest };
   } catch (error) {
-    // Under an earlier key, a thief could claim a later release, and so stop every call.
+    // Believe "a later release wrote this" only under the current key. With an earlier key, a thief could use
+    // it to stop every call.
     if (!(error instanceof HoldfastError) || (error.code === 'unrecognised' && keys.isCurrent(id)))
       throw error;
     return refuse(`is invalid: ${error.message}`);

@@ -1,4 +1,4 @@
-/** The calls of a history. */
+/** Provides `History` and `openHistory`: the low-level interface for incremental backups. */
 import { fail, systemClock } from '#protocol/base';
 import { memoryTexts } from '../device-state/versioned-json.ts';
 import { secretOf } from '../vault/account/account.ts';
@@ -38,8 +38,8 @@ import { whileOpening } from './unmarked/index.ts';
  */
 export interface History {
   /**
-   * Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut, and waits for one
-   * that this process is running.
+   * Makes a snapshot, and uploads only what the storage lacks. It resumes an interrupted backup, and waits
+   * for one that this process is running.
    * @param items all that the snapshot is to hold, also what has not changed
    * @param options the marks, what to skip and to replace; a signal, and progress
    * @returns the snapshot's id, and what the person should be warned of
@@ -81,8 +81,8 @@ export interface History {
   check(options?: CheckOptions): Promise<Checked>;
 
   /**
-   * Removes each snapshot that a later one continues, if there are `keep` undamaged ones after it under the current key,
-   * and `keepDays` does not keep it.
+   * Removes each snapshot that a later one descends from, if there are `keep` undamaged ones after it under
+   * the current key, and `keepDays` does not keep it.
    * @param options how many to keep; a signal, and progress
    * @returns what it removed
    * @throws `superseded` and `not-found` as `backup`; `malformed` unless `keep` is at least 1
@@ -125,7 +125,7 @@ export interface History {
   ): Promise<Pruned>;
 }
 
-/** One for the calls that change the history, one for those that only read it, and one for restores. */
+/** A history's three setups: for calls that change it, for calls that only read it, and for restores. */
 export type Setups = Record<'writing' | 'reading' | 'restoring', Setup>;
 
 export function setupsOf(options: HistoryOptions): Setups {
@@ -199,7 +199,7 @@ async function openSnapshot(
  * Opens a history, which may still be empty. It makes no request.
  * @param options the storage, the key and the vault
  * @returns the history
- * @throws `malformed` for a key or a storage that is none
+ * @throws `malformed` for an invalid key or storage
  * @example
  * const history = openHistory({ vault, key, storage: memoryStorage(), state: localStorage });
  */
@@ -223,13 +223,13 @@ export function historyOver({ writing, reading, restoring }: Setups): History {
 
     async list(call) {
       const catalogue = await readCatalogue(await begin(reading, call));
-      // An app would conclude that there is no backup.
+      // Throw instead of returning an empty list, from which an app would conclude that there is no backup.
       if (catalogue.entries.length === 0 && catalogue.mayBeReplaced) refuseUnknownKey(catalogue);
       return catalogue.entries.map((entry) => describeEntry(catalogue, entry));
     },
 
     async open(call) {
-      // No fault of the device's cache may hold up a restore.
+      // Use a fresh in-memory cache, so that no fault of the device's cache can block a restore.
       const session = await begin({ ...restoring, cache: new Cache() }, call);
       return whileOpening(restoring, () => openSnapshot(restoring, session, call));
     },

@@ -15,18 +15,21 @@ export class Inventory {
     this.#condemned = new Set([...intents.keys()].map(subjectOf));
   }
 
-  /** Lists the packs last. A prune deletes a pack before its intent, so one of the two listings shows it. */
+  /**
+   * Reads the inventory. It lists the packs last: a prune deletes a pack before its intent, so one of the two
+   * listings shows the deletion.
+   */
   static async read(session: Session): Promise<Inventory> {
     const [intents, damaged] = await Promise.all([session.list('intents'), session.list('damaged')]);
     return new Inventory(await session.list('packs'), intents, damaged);
   }
 
-  /** Whether the chunk is there, as far as listings tell. */
+  /** Tells whether the listings show the chunk as present and undamaged. */
   holds({ pack, offset, length }: Omit<Chunk, 'hash'>): boolean {
     return offset + length <= (this.packs.get(pack) ?? 0) && !this.damaged.has(pack);
   }
 
-  /** Whether a delete of this pack may be under way. */
+  /** Tells whether a prune may be deleting this pack. */
   isCondemned(pack: string): boolean {
     return this.#condemned.has(pack);
   }

@@ -11,12 +11,18 @@ import { Epoch } from './format/epoch.ts';
 import type { Session, Setup } from './session.ts';
 import type { BackedUp } from './types.ts';
 
-/** A prune goes on without any answer too, so one of this age costs it no safety. */
+/**
+ * How long a prune reuses the vault's confirmation of the key. That costs no safety, because a prune also
+ * runs without any answer.
+ */
 const CONFIRMATION_LIFETIME_MS = 5 * 60_000;
 
 type Question<T> = (vault: NonNullable<Setup['vault']>, key: Uint8Array) => Promise<T>;
 
-/** @returns undefined without an answer, for whatever reason: an outage must not stop backups */
+/**
+ * Asks the vault a question, and tolerates failures, because an outage must not stop backups.
+ * @returns undefined if there is no answer, for whatever reason
+ */
 async function ask<T>(session: Session, question: Question<T>): Promise<T | undefined> {
   const { setup, signal } = session;
   const { vault, backupKey } = setup;
@@ -33,7 +39,10 @@ async function ask<T>(session: Session, question: Question<T>): Promise<T | unde
 const isKnownAsReplaced = async ({ setup }: Session): Promise<boolean> =>
   (await setup.state.read()).replaced.includes(setup.keys.current.keyId);
 
-/** Remembers the answer. A late "current" does not undo what another call has learnt since the question. */
+/**
+ * Asks the vault whether the key is current, and remembers the answer. A late "current" does not undo what
+ * another call has learnt meanwhile.
+ */
 async function askState(session: Session, options: CheckKeyOptions = {}) {
   const askedMs = Date.now();
   const wasReplaced = await isKnownAsReplaced(session);
@@ -53,7 +62,10 @@ function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void
   }));
 }
 
-/** @returns whether a fleet answered @throws `superseded`, `not-found`, `cooling-off` */
+/**
+ * Checks that the key is not replaced. Throws `superseded`, `not-found` or `cooling-off` otherwise.
+ * @returns whether a fleet answered
+ */
 async function requireCurrentKey(session: Session, options?: CheckKeyOptions): Promise<boolean> {
   const answer = await askState(session, options);
   if (answer === 'nothing')
@@ -63,7 +75,11 @@ async function requireCurrentKey(session: Session, options?: CheckKeyOptions): P
   return answer !== undefined;
 }
 
-/** Asks, unless the caller has. Only a passcode without guesses takes further requests. @throws as `requireCurrentKey` */
+/**
+ * Checks the key before a backup, unless the caller already has. Only a passcode without guesses takes
+ * further requests.
+ * @throws as `requireCurrentKey`
+ */
 export async function checkKeyForBackup(
   session: Session,
 ): Promise<Pick<BackedUp, 'keyChecked' | 'lockedOut'>> {
@@ -78,7 +94,10 @@ export async function checkKeyForBackup(
   return { keyChecked, lockedOut: keyChecked && !hasGuesses && (await isLockedOut(session)) };
 }
 
-/** Shares the answer that the backup before it has just got. @throws as `requireCurrentKey` */
+/**
+ * Checks the key before a prune. It reuses the answer if a backup has just got one.
+ * @throws as `requireCurrentKey`
+ */
 export async function checkKeyForPrune(session: Session): Promise<void> {
   const ageMs = Date.now() - (session.setup.confirmation.askedMs ?? Number.NEGATIVE_INFINITY);
   const isRecent = ageMs >= 0 && ageMs < CONFIRMATION_LIFETIME_MS;
@@ -86,7 +105,10 @@ export async function checkKeyForPrune(session: Session): Promise<void> {
   else await requireCurrentKey(session);
 }
 
-/** Somebody who starts over has forgotten the passcode, so the advice to recover the key would be of no use. */
+/**
+ * Throws `cooling-off` if this is the new key of a reset that still waits. That person has forgotten the
+ * passcode, so advice to recover the key would be useless.
+ */
 async function refuseWaitingKey(session: Session): Promise<void> {
   const access = await askAccess(session);
   if (access?.kind !== 'replaced' || access.untilMs === undefined) return;
@@ -98,7 +120,11 @@ async function refuseWaitingKey(session: Session): Promise<void> {
   );
 }
 
-/** For deletions, which no outage excuses. Call it after the listing. @throws as `requireCurrentKey`; `unreachable` */
+/**
+ * Requires a fleet to confirm the key. Deletions call it after the listing, and never go ahead during an
+ * outage.
+ * @throws as `requireCurrentKey`; `unreachable`
+ */
 export async function requireConfirmedKey(session: Session): Promise<void> {
   if (session.setup.vault === undefined) fail('configuration', 'a deletion needs the option "vault"');
   if (!(await requireCurrentKey(session)))
@@ -119,17 +145,21 @@ async function askAccess(session: Session): Promise<KeyAccess | undefined> {
   return health?.access;
 }
 
-/** @throws `superseded` if any call on this device has heard of a rotation */
+/**
+ * Refuses a key that this device knows to be replaced.
+ * @throws `superseded` if any call on this device has heard of a rotation
+ */
 export async function refuseReplacedKey(session: Session): Promise<void> {
   if (await isKnownAsReplaced(session))
     fail('superseded', 'this backup key was replaced: recover the current one with the passcode');
 }
 
 /**
- * Finds out what other keys in the storage are. Call it after the listing: only a key that was there before the
+ * Identifies the unknown keys in the storage. Call it after the listing: only a key that was there before the
  * vault said "current" cannot be a later one.
- * @param keyIds of keys that this device lacks
- * @param hasWritten whether there are snapshots under its own key. They would have brought all earlier keys.
+ * @param keyIds the ids of keys that this device lacks
+ * @param hasWritten whether there are snapshots under the device's own key. They would have brought all
+ * earlier keys.
  * @returns the earlier epochs, and whether one of the others may be a later one
  */
 export async function identifyKeys(
@@ -141,7 +171,8 @@ export async function identifyKeys(
   const pairOf = (keyId: string): string => `${keys.current.keyId}/${keyId}`;
   const { foreign } = await state.read();
   const areForeign = keyIds.every((keyId) => foreign.includes(pairOf(keyId)));
-  // Attack if only the listing counted: the thief deletes what has the new key, and adds a snapshot.
+  // Check the device's memory as well as the listing. (Attack: the thief deletes everything under the new
+  // key, and adds a snapshot.)
   if (areForeign && !(await isKnownAsReplaced(session))) return { earlier: [], mayBeReplaced: false };
 
   const answer = await askState(session);

@@ -1,4 +1,6 @@
-/** Reads packs without a manifest: those of a backup that was cut, or of a snapshot whose manifest is damaged. */
+/**
+ * Reads packs without a manifest: those of an interrupted backup, or of a snapshot whose manifest is damaged.
+ */
 
 import { concatBytes } from '#protocol/base';
 import { cacheNameOf } from './cache.ts';
@@ -11,14 +13,21 @@ import { alignDown } from './read-chunks.ts';
 import type { Session } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
-/** Never gives packs of an earlier key: a thief can have written them. @param named the packs of some manifests */
+/**
+ * Lists the packs that no known manifest names. It omits packs of earlier keys, because a thief may have
+ * written them.
+ * @param named the packs that the known manifests name
+ */
 export const loosePacks = ({ keys, inventory }: Catalogue, named: ReadonlySet<string>): string[] =>
   [...inventory.packs.keys()].filter((pack) => keys.isCurrent(pack) && !named.has(pack));
 
 const chunksIn = (index = new ChunkTable()): Chunk[] =>
   Array.from({ length: index.length }, (_, row) => index.get(row));
 
-/** Uses the cache: a backup in short turns would otherwise spend them on ever more indexes. @returns none if it is damaged */
+/**
+ * Lists the chunks in a pack's index, or none if that is damaged. Indexes are cached, because a backup in
+ * short background runs would otherwise spend them on downloading ever more indexes.
+ */
 export async function chunksInPack(session: Session, catalogue: Catalogue, id: string): Promise<Chunk[]> {
   const { cache, primitives } = session.setup;
   // A pack has only one index, so this key and nonce never meet another plaintext.
@@ -27,7 +36,7 @@ export async function chunksInPack(session: Session, catalogue: Catalogue, id: s
   const sealed = await cache.get('indexes', id, { offset: 0, length });
   const rows = sealed && (await cipher.open(0, sealed));
   if (rows !== undefined) return chunksIn(ChunkTable.over(rows, [id]));
-  // The cache has the parts of this device's earlier manifests.
+  // Try the cache first: it has the packs with this device's earlier manifest parts.
   const index =
     (await readIndex(session, catalogue, id, (range) => cache.get('packs', id, range))) ??
     (await readIndex(session, catalogue, id));
@@ -59,7 +68,7 @@ export async function offersDamage(
   isVerified: (chunk: Chunk) => boolean,
 ): Promise<boolean> {
   const chunks = chunksIn(await readIndex(session, catalogue, id));
-  // Even without an index, a checkpoint may name its chunks.
+  // Count an unreadable index as damage, because a checkpoint may still name the pack's chunks.
   if (chunks.length === 0) return true;
   if (chunks.every(isVerified)) return false;
   const cipher = session.cipher(catalogue.keys.current, 'packs', id);

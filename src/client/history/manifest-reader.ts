@@ -20,11 +20,11 @@ import { type Listing, type Session, unlessDamaged } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
 export interface WholeManifest extends Manifest {
-  /** In format 2, the chunks of its parts. */
+  /** In format 2, the chunks of the manifest's own parts. */
   readonly parts?: ChunkTable;
 }
 
-/** The packs that a manifest names, each with the length that it needs of it. */
+/** The packs that a manifest names, each with the number of bytes that the manifest needs from it. */
 export type Extents = Map<string, number>;
 
 function extend(extents: Extents, pack: string, end: number): void {
@@ -41,7 +41,7 @@ function extentsOf(chunks: ChunkTable): Extents {
 }
 
 export class ManifestReader {
-  /** Those in which the storage has a part that does not open. */
+  /** The packs in which a manifest part does not open. */
   readonly damagedPacks = new Set<string>();
   readonly #session: Session;
   readonly #catalogue: Catalogue;
@@ -49,14 +49,17 @@ export class ManifestReader {
   readonly #partExtents = new Map<string, Extents>();
   readonly #downloads = new Map<string, Promise<boolean>>();
 
-  /** @param mayUseCache is asked for each manifest and pack */
+  /** @param mayUseCache tells for each manifest and pack whether to use the cache */
   constructor(session: Session, catalogue: Catalogue, mayUseCache: (id: string) => boolean) {
     this.#session = session;
     this.#catalogue = catalogue;
     this.#mayUseCache = mayUseCache;
   }
 
-  /** @param partial leaves out the items of damaged parts @throws `storage-unfaithful` */
+  /**
+   * Reads a snapshot's manifest. Throws `storage-unfaithful` if it is damaged.
+   * @param partial leaves out the items of damaged parts
+   */
   async read(entry: Entry, partial = false): Promise<WholeManifest> {
     const root = await this.#rootOf(entry);
     if (!root.hasParts) return root;
@@ -67,12 +70,19 @@ export class ManifestReader {
     return { items: joined.items, chunks: joined.chunks, parts: root.chunks };
   }
 
-  /** @throws `storage-unfaithful` */
+  /**
+   * Returns the packs that a snapshot needs.
+   * @throws `storage-unfaithful`
+   */
   async extents(entry: Entry): Promise<Extents> {
     return this.#extentsBelow(await this.#rootOf(entry));
   }
 
-  /** For a manifest that may have no record. @returns undefined if it is gone @throws `storage-unfaithful` */
+  /**
+   * Returns the packs that a listed manifest needs, even if it has no record.
+   * @returns undefined if the manifest is gone
+   * @throws `storage-unfaithful`
+   */
   async extentsOfListed(listing: Listing, id: string): Promise<Extents | undefined> {
     const found = await this.#open(listing, id);
     return found && this.#extentsBelow(found.content);
@@ -101,7 +111,10 @@ export class ManifestReader {
     );
   }
 
-  /** Snapshots share most of their parts, and each is read once. */
+  /**
+   * Collects the packs that a root and its parts name. Snapshots share most of their parts, so each is read
+   * once.
+   */
   async #extentsBelow(root: Root): Promise<Extents> {
     const extents = extentsOf(root.chunks);
     if (!root.hasParts) return extents;
@@ -117,7 +130,10 @@ export class ManifestReader {
     return extents;
   }
 
-  /** @throws `storage-unfaithful`, after it has given all intact parts to `take` */
+  /**
+   * Downloads manifest parts, and passes each to `take`.
+   * @throws `storage-unfaithful`, after it has given all intact parts to `take`
+   */
   async #readParts(
     root: Root,
     parts: readonly StoredItem[],
@@ -144,7 +160,10 @@ export class ManifestReader {
       fail('storage-unfaithful', `a part of the manifest cannot be read: ${damage}`, { partial: true });
   }
 
-  /** Only the storage's own bytes count as damage. */
+  /**
+   * Reads chunks, and retries from the storage if a cached copy fails. Only the storage's own bytes count as
+   * damage.
+   */
   async *#readChunks(chunks: readonly ItemChunk[]): AsyncGenerator<ReadChunk> {
     const session = this.#session;
     const { keys } = this.#catalogue;
@@ -164,7 +183,7 @@ export class ManifestReader {
     const { cache } = this.#session.setup;
     const cached = this.#mayUseCache(pack) ? await cache.get('packs', pack, range) : undefined;
     if (cached !== undefined) return cached;
-    // Snapshots share their parts, so even a check downloads such a pack only once.
+    // Download the pack into the cache. Snapshots share their parts, so even a check fetches it only once.
     const fresh = (await this.#download(pack)) ? await cache.get('packs', pack, range) : undefined;
     return fresh ?? this.#session.get('packs', pack, range);
   }
@@ -175,7 +194,10 @@ export class ManifestReader {
     return download;
   }
 
-  /** @returns whether the cache now has what the storage has */
+  /**
+   * Downloads a pack into the cache.
+   * @returns whether the cache now has what the storage has
+   */
   async #refresh(pack: string): Promise<boolean> {
     const length = Math.min(this.#catalogue.inventory.packs.get(pack) || PACK_BYTES, PACK_BYTES);
     const whole = await this.#session.get('packs', pack, { offset: 0, length });

@@ -9,6 +9,6 @@ export function free(bytes: Uint8Array): void {
   try {
     (bytes.buffer as ArrayBuffer).transfer(0);
   } catch {
-    // Older engines and native buffers leave it to the collector.
+    // Older engines and native buffers cannot transfer, so the garbage collector frees the buffer.
   }
 }

@@ -1,10 +1,13 @@
 /** The cryptography and compression that all data of a history passes through, and their web versions. */
 import { equalBytes, fail, readAtMost, toHex } from '#protocol/base';
 
-/** Bytes, at once or later. */
+/** Bytes, returned directly or as a promise. */
 type Result = Uint8Array | Promise<Uint8Array>;
 
-/** What an engine without WebCrypto passes in. Each function returns new bytes, and keeps none. */
+/**
+ * The functions that an app must pass on an engine without WebCrypto. Each returns new bytes, and keeps no
+ * reference to its input.
+ */
 export interface Primitives {
   /** HMAC-SHA-256. */
   readonly hmac: (key: Uint8Array, data: Uint8Array) => Result;
@@ -23,7 +26,10 @@ export const NONCE_BYTES = 12;
 
 const source = (bytes: Uint8Array): BufferSource => bytes as Uint8Array<ArrayBuffer>;
 
-/** Imports each key once, because that takes longer than to process a small chunk. */
+/**
+ * Returns a function that imports each key once, because an import takes longer than processing a small
+ * chunk.
+ */
 function importer(algorithm: string | HmacImportParams, usages: KeyUsage[]) {
   const imported = new WeakMap<Uint8Array, Promise<CryptoKey>>();
   return (key: Uint8Array): Promise<CryptoKey> => {
@@ -35,7 +41,7 @@ function importer(algorithm: string | HmacImportParams, usages: KeyUsage[]) {
 
 function transform(stream: CompressionStream, data: Uint8Array, bytesMax: number): Promise<Uint8Array> {
   const writer = stream.writable.getWriter();
-  // The reader gets the same error.
+  // Ignore write errors here: the reader gets the same error.
   Promise.all([writer.write(source(data)), writer.close()]).catch(() => undefined);
   return readAtMost({ body: stream.readable }, bytesMax);
 }
@@ -59,7 +65,10 @@ export function webPrimitives(): Primitives {
   };
 }
 
-/** @returns undefined if the primitive refuses its input */
+/**
+ * Runs a primitive, and catches its error.
+ * @returns undefined if the primitive refuses its input
+ */
 export async function unlessRefused(work: () => Result): Promise<Uint8Array | undefined> {
   try {
     return await work();
@@ -68,14 +77,17 @@ export async function unlessRefused(work: () => Result): Promise<Uint8Array | un
   }
 }
 
-/** For 16 zero bytes, with a key and a nonce of zeros. */
+/** The expected results for 16 zero bytes, with a key and a nonce of zeros. */
 const KNOWN = {
   hmac: '853c7403937d8b6239569b184eb7993fc5f751aefcea28f2c863858e2d29c50b',
   encrypted: 'cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919',
   deflated: [0x63, 0x60, 0x40, 0x05, 0x00],
 };
 
-/** For `pattern` as key, nonce and data. Zeros would not show a key that is ignored, nor short data a fixed buffer. */
+/**
+ * The expected results with `pattern` as key, nonce and data. Zeros would not reveal an ignored key, and
+ * short data would not reveal a fixed-size buffer.
+ */
 const LONG = {
   bytes: 70_000,
   hmac: '0fb26d39ad8a41b3fb2a5a6eda7812358f5bb313850816052dfedd4933d8d9e7',
@@ -102,7 +114,7 @@ function longTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Te
 function shortTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Tests {
   const key = new Uint8Array(32);
   const nonce = new Uint8Array(NONCE_BYTES);
-  // A part of a buffer, as chunks are. Some native bridges take the whole buffer.
+  // Test with a view into a larger buffer, as chunks are. Some native bridges wrongly take the whole buffer.
   const data = new Uint8Array(18).fill(1).fill(0, 1, 17).subarray(1, 17);
   return {
     hmac: async () => toHex(await hmac(key, data)) === KNOWN.hmac,
@@ -125,7 +137,10 @@ const NEEDS: Record<keyof Primitives, string> = {
 
 const checked = new WeakSet<Primitives>();
 
-/** A wrong primitive would write backups that no other device opens. @throws `configuration` */
+/**
+ * Tests the primitives against known answers. A wrong one would write backups that no other device opens.
+ * @throws `configuration`
+ */
 export async function checkPrimitives(primitives: Primitives): Promise<void> {
   if (checked.has(primitives)) return;
   for (const [name, test] of [shortTests, longTests].flatMap((tests) => Object.entries(tests(primitives)))) {

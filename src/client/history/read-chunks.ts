@@ -11,9 +11,12 @@ import type { ByteRange } from './storage/storage.ts';
 
 /** Ranges begin and end at multiples of this. (Attack: the range of one photo tells its exact size.) */
 const ALIGNMENT = 16 << 10;
-/** So much is downloaded together, while the window before is used. */
+/** How many bytes are downloaded together, while the previous window is processed. */
 export const WINDOW_BYTES = 2 << 20;
-/** Each has some objects, which live as long as its window and so burden the garbage collector. */
+/**
+ * The most chunks in a window. Each chunk has objects that live as long as its window, and so burden the
+ * garbage collector.
+ */
 const WINDOW_CHUNKS = 256;
 
 export const alignDown = (offset: number): number => offset - (offset % ALIGNMENT);
@@ -27,7 +30,7 @@ interface Span {
   readonly pack: string;
   readonly start: number;
   end: number;
-  /** How many of its chunks are yet to be opened. */
+  /** How many of the span's chunks are yet to be decrypted. */
   unread: number;
   bytes?: Uint8Array | undefined;
   cipher?: ObjectCipher;
@@ -39,8 +42,9 @@ interface Window {
 }
 
 /**
- * Gives one result for each chunk, in their order. The content belongs to the caller.
- * @param hashesAll also where the tag authenticates a chunk. That finds faults of the device that wrote it.
+ * Downloads and verifies chunks. It yields one result for each, in order, and the caller owns the content.
+ * @param hashesAll checks the hash even where the tag authenticates a chunk. That finds faults of the device
+ * that wrote it.
  */
 export async function* readChunks(
   session: Session,
@@ -83,7 +87,7 @@ async function download(
     const { pack, offset, length } = chunk;
     const start = alignDown(offset);
     const last = lastInPack.get(pack);
-    // A small gap costs less than another request.
+    // Merge ranges across a small gap, which costs less than another request.
     const span =
       last !== undefined && start <= last.end + ALIGNMENT ? last : { pack, start, end: start, unread: 0 };
     span.end = Math.max(span.end, roundUp(offset + length, ALIGNMENT));
@@ -111,7 +115,8 @@ async function open(
   span.cipher ??= session.cipher(epoch, 'packs', pack);
   const at = offset - span.start;
   const stored = await span.cipher.open(offset, span.bytes.subarray(at, at + length));
-  // Whoever can forge this tag has the current key, and could forge the manifest with its hashes too.
+  // Under the current key the tag is enough: whoever can forge it could also forge the manifest with its
+  // hashes.
   const isAuthenticated = keys.isCurrent(pack) && stored?.length === chunk.plainBytes;
   if (isAuthenticated && !hashesAll) return { chunk, content: stored };
   const content = stored && (await decompress(session, stored, chunk.plainBytes));
@@ -130,7 +135,10 @@ async function decompress(
   return content;
 }
 
-/** Attack without this: a thief with an earlier key makes valid tags for the packs of that key. */
+/**
+ * Checks content against its chunk's size and hash. (Attack: a thief with an earlier key makes valid tags for
+ * the packs of that key.)
+ */
 export async function isContentOf(
   session: Session,
   epoch: Epoch,

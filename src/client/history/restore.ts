@@ -1,4 +1,7 @@
-/** Hands the items of a snapshot to the app. Neighbours share their requests, and damage stops only its item. */
+/**
+ * Hands the items of a snapshot to the app. Adjacent items share requests, and damage fails only the item
+ * that it affects.
+ */
 import { assert, fail } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
 import type { Keyring } from './format/epoch.ts';
@@ -9,7 +12,10 @@ import type { FailedItem, ItemInfo } from './types.ts';
 
 const BATCHES_AT_ONCE = 4;
 
-/** Takes the content of an item. The pieces throw where it is damaged, so keep it only once they have ended. */
+/**
+ * Receives the content of an item. Iterating the pieces throws if the item is damaged, so keep the content
+ * only after the last piece.
+ */
 export type ItemWriter = (item: ItemInfo, pieces: AsyncIterable<Uint8Array>) => Promise<unknown>;
 
 /** An item from an offset on. */
@@ -20,11 +26,11 @@ export interface Wanted {
 
 export const describeItem = ({ name, version, bytes }: StoredItem): ItemInfo => ({ name, version, bytes });
 
-/** Takes the chunks of one item from a stream that may go on with others. */
+/** Reads the chunks of one item from a stream that may continue with other items. */
 export class ItemReader {
   /** Whether the stream now stands at the next item. */
   isComplete = false;
-  /** How many bytes it has given. */
+  /** How many bytes the reader has yielded. */
   bytes = 0;
   damage: string | undefined;
   /** Why the stream broke, if it did. */
@@ -57,7 +63,10 @@ export class ItemReader {
   }
 }
 
-/** The app then need not read any piece. An offset of 0 says nothing, because it is the default. */
+/**
+ * Tells whether the app has the complete item, and so need not read any piece. An offset of 0 proves nothing,
+ * because it is the default.
+ */
 const isThereAlready = ({ item, offset }: Wanted): boolean => offset > 0 && offset === item.bytes;
 
 function batchesOf(all: readonly Wanted[]): Wanted[][] {
@@ -97,7 +106,7 @@ export async function restoreItems(
       } catch (error) {
         if (reader.error === undefined) throw error;
       }
-      // The reader is asked, because the app may have wrapped or swallowed its error.
+      // Take the outcome from the reader, because the app may have wrapped or swallowed its error.
       if (reader.damage !== undefined) failed.push({ name: wanted.item.name, why: reader.damage });
       else if (reader.error !== undefined) throw reader.error;
       else if (reader.isComplete || isThereAlready(wanted)) onRestored(wanted.item.name);

@@ -1,13 +1,19 @@
-/** Repeats work after a passing fault. */
+/** Retries work after a transient failure. */
 import { fail, type HoldfastError } from '#protocol/base';
 import { sleep } from '../transport/abort.ts';
 import { isRemoteFault } from '../transport/retryable.ts';
 
 export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
-/** A person waits for a restore, and no scheduler begins it again. So it outlasts a tunnel. */
+/**
+ * The retry delays of a restore. They outlast a tunnel, because a person is waiting and no scheduler starts
+ * it again.
+ */
 export const RESTORE_DELAYS_MS: readonly number[] = [...RETRY_DELAYS_MS, ...Array(15).fill(10_000)];
 
-/** The last error has the evidence `tries`. So an outer loop knows that it need not multiply them. */
+/**
+ * Retries work after transient failures. The last error has the evidence `tries`, which tells an outer retry
+ * loop not to repeat it.
+ */
 export async function withRetries<T>(
   work: (isRetry: boolean) => Promise<T>,
   delaysMs: readonly number[],

@@ -1,4 +1,7 @@
-/** One call of a history: its requests to the storage, under its signal and with its progress. */
+/**
+ * Provides `Session`, which sends the storage requests of one history call, with its abort signal and its
+ * progress.
+ */
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 import { abortable } from '../transport/abort.ts';
 import type { Cache } from './cache.ts';
@@ -27,17 +30,20 @@ export interface Setup {
   readonly storage: HistoryStorage;
   readonly vault: HistoryOptions['vault'];
   readonly backupKey: Secret<Uint8Array>;
-  /** The keys that the app gave. */
+  /** The keys that the app passed. */
   readonly keys: Keyring;
   readonly primitives: Primitives;
   readonly state: DeviceState<Remembered>;
   readonly activity: DeviceState<Activity>;
-  /** Whether those two outlast the process. */
+  /** Whether `state` and `activity` outlast the process. */
   readonly hasState: boolean;
   readonly device: string | undefined;
   readonly format: 1 | 2;
   readonly cache: Cache;
-  /** Whether the snapshots of earlier days may be read from it. A listing or a check must see their damage. */
+  /**
+   * Whether the snapshots of earlier days may be read from the cache. A listing or a check must not, because
+   * it has to see their damage.
+   */
   readonly trustsCache: boolean;
   readonly retryDelaysMs: readonly number[];
   readonly clock: () => number;
@@ -47,18 +53,21 @@ export interface Setup {
   readonly confirmation: { askedMs: number | undefined };
 }
 
-/** The id with which the name of a marker begins. */
+/** Returns the id of the object that a marker is about. The marker's name begins with it. */
 export const subjectOf = (name: string): string => name.slice(0, ID_LENGTH);
 
 export const isDamage = (error: unknown): error is HoldfastError =>
   error instanceof HoldfastError && error.code === 'storage-unfaithful';
 
-/** For `catch`: turns damage into undefined. */
+/** Turns a damage error into undefined, and rethrows all others. Pass it to `catch`. */
 export function unlessDamaged(error: unknown): undefined {
   if (!isDamage(error)) throw error;
 }
 
-/** For `catch`, where a call goes on without this request: lets only an abort and the app's own errors pass. */
+/**
+ * Ignores the failure of an optional request, and rethrows only an abort or the app's own errors. Pass it to
+ * `catch`.
+ */
 export function unlessFailed(error: unknown): undefined {
   if (!(error instanceof HoldfastError) || error.code === 'aborted') throw error;
 }
@@ -67,9 +76,9 @@ export class Session {
   readonly setup: Setup;
   readonly signal: AbortSignal | undefined;
   readonly progress = { done: 0, total: 0, bytes: 0, totalBytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
-  /** What a prune can free once this backup has finished. */
+  /** The bytes that a prune can free once this backup has finished. */
   droppedBytes = 0;
-  /** Whether the last question to the vault met a passing fault. */
+  /** Whether the last question to the vault met a transient failure. */
   isVaultAway = false;
   readonly #onProgress: HistoryCallOptions['onProgress'];
 
@@ -79,7 +88,10 @@ export class Session {
     this.#onProgress = onProgress;
   }
 
-  /** @throws `aborted` */
+  /**
+   * Adds to a progress counter, and reports the progress.
+   * @throws `aborted`
+   */
   advance(what: keyof HistoryProgress, by: number): void {
     if (this.signal?.aborted) fail('aborted', 'the call was aborted', {}, this.signal.reason);
     this.progress[what] += by;
@@ -87,7 +99,7 @@ export class Session {
     this.#onProgress?.({ ...this.progress });
   }
 
-  /** Says how many bytes of items are still to come. The next `advance` reports it. */
+  /** Sets how many bytes of items are still to come. The next `advance` reports it. */
   expectBytes(left: number): void {
     this.progress.totalBytes = this.progress.bytes + left;
   }
@@ -108,12 +120,12 @@ export class Session {
     return withRetries(work, this.setup.retryDelaysMs, this.signal);
   }
 
-  /** Puts an empty object. It does no harm if one arrives twice, or late. */
+  /** Stores a marker, which is an empty object. It does no harm if one arrives twice, or late. */
   mark(folder: Folder, name: string): Promise<void> {
     return this.withRetries(() => this.put(folder, name, new Uint8Array()));
   }
 
-  /** Tries once. The caller may reuse the bytes after a success. */
+  /** Stores an object, without retries. The caller may reuse the bytes after a success. */
   async put(folder: Folder, name: string, bytes: Uint8Array): Promise<void> {
     const freesSpace = this.progress.uploadedBytes + bytes.length < this.droppedBytes;
     const given = this.setup.storage.copies ? bytes : new Uint8Array(bytes);
@@ -123,7 +135,10 @@ export class Session {
     this.advance('uploadedBytes', bytes.length);
   }
 
-  /** @returns nothing, rather than undefined, of an object that the adapter reports as damaged */
+  /**
+   * Downloads a range of an object.
+   * @returns undefined if the object is missing; empty bytes if the adapter reports it as damaged
+   */
   async get(folder: Folder, name: string, range: ByteRange): Promise<Uint8Array | undefined> {
     const bytes = await this.#request('get', `${folder}/${name}`, (path, call) =>
       this.setup.storage.get(path, range, call),
@@ -137,7 +152,7 @@ export class Session {
     if (bytes !== undefined && this.setup.storage.copies) free(bytes);
   }
 
-  /** Leaves out what no history wrote, such as the files of a file manager. */
+  /** Lists a folder. It omits files that no history wrote, such as those of a file manager. */
   async list(folder: Folder): Promise<Listing> {
     const prefix = `${folder}/`;
     const hasSuffix = folder === 'intents' || folder === 'floors';
@@ -157,7 +172,10 @@ export class Session {
     );
   }
 
-  /** Deletes what a later prune would delete too. So a backup needs no right to delete. */
+  /**
+   * Tries to delete an object, and ignores failures. A later prune deletes it anyway, so a backup needs no
+   * permission to delete.
+   */
   discard(folder: Folder, name: string): Promise<void> {
     return this.#request('discard', `${folder}/${name}`, (path, call) =>
       this.setup.storage.delete(path, call),

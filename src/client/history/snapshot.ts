@@ -24,20 +24,29 @@ export interface RestoreOptions extends HistoryCallOptions {
   /** Says how many bytes of an item the app has already. Its pieces begin there. */
   readonly offset?: (item: ItemInfo) => number;
   /**
-   * Takes the place of `offset` for an app that needs time to look at what it has. It gets the chosen items, and returns
-   * those to download, each with its offset. If the restore is cut short meanwhile, no chosen item counts as deleted.
+   * Replaces `offset` for an app that needs time to look at what it has. It gets the chosen items, and
+   * returns those to download, each with its offset. If the restore is interrupted meanwhile, no chosen item
+   * counts as deleted.
    */
   readonly plan?: (chosen: readonly ItemInfo[]) => Promise<ReadonlyMap<string, number>>;
-  /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
+  /**
+   * Returns the names of the saved items, for an app that saves them after `write` has returned. Called last,
+   * even after an error.
+   */
   readonly confirm?: () => Promise<ReadonlySet<string>>;
 }
 
 /** The items of one backup. Every byte is verified before the app gets it. */
 export interface Snapshot {
   readonly info: SnapshotInfo;
-  /** The other snapshots that nothing continues. They may have what this one lacks. */
+  /**
+   * The conflicting snapshots: the others that have no descendant. They may have data that this one lacks.
+   */
   readonly rivals: readonly SnapshotInfo[];
-  /** In the order in which they were backed up. In format 2, an item keeps its place from the snapshot before. */
+  /**
+   * The items, in the order in which they were backed up. In format 2, an item keeps its place from the
+   * snapshot before.
+   */
   readonly items: readonly ItemInfo[];
 
   /**
@@ -95,7 +104,8 @@ export function snapshotOf(
   rivals: readonly SnapshotInfo[],
 ): Snapshot {
   const items = [...manifest.items.values()].map(describeItem);
-  // Attack: a thief's manifest names chunks of the current key, whose tags are valid, as its own items.
+  // Check all hashes of a snapshot under an earlier key. (Attack: a thief's manifest names chunks of the
+  // current key, whose tags are valid, as its own items.)
   const hashesAll = info.earlierKey;
   const restored = new RestoredItems(setup, info.id, manifest, info.items ?? items.length);
   /** How many bytes of an item `compare` has found on the device. */
@@ -120,7 +130,10 @@ export function snapshotOf(
     session.advance('done', 1);
   };
 
-  /** The items that `compare` has found whole. Of a wanted item, it may have seen a partial file that is not in its place yet. */
+  /**
+   * Lists the items that `compare` has found complete. Items to download are left out: for those it may have
+   * seen a partial file that is not in place yet.
+   */
   function foundBeside(wanted: readonly Wanted[]): string[] {
     const downloaded = new Set(wanted.map(({ item }) => item.name));
     return items
@@ -128,12 +141,15 @@ export function snapshotOf(
       .map(({ name }) => name);
   }
 
-  /** A file may be gone by the next restore, which must therefore find it again. */
+  /**
+   * Forgets what `compare` found. A file may be gone by the next restore, which must therefore compare it
+   * again.
+   */
   function forgetComparisons(names: readonly string[]): void {
     for (const name of names) compared.delete(name);
   }
 
-  /** Records what the device has got, also after an error. */
+  /** Downloads the items, and records which of them the device has got, even after an error. */
   async function download(
     wanted: readonly Wanted[],
     write: ItemWriter,

@@ -1,4 +1,4 @@
-/** Cuts what an app gives into chunks of a fixed size. */
+/** Splits an item's data into chunks of a fixed size. */
 import { fail, isBytes } from '#protocol/base';
 import { abortable } from '../transport/abort.ts';
 import { inBackground } from './concurrency.ts';
@@ -10,10 +10,10 @@ const refuse = (): never =>
 async function* piecesOf(source: ByteSource): AsyncGenerator<Uint8Array> {
   if (isBytes(source)) return yield source;
   if (typeof source !== 'object' || source === null) refuse();
-  // A Blob or an ArrayBuffer is the likely mistake.
+  // Refuse a Blob or an ArrayBuffer, which is the likely mistake.
   if ('arrayBuffer' in source || 'byteLength' in source) refuse();
   if (!('getReader' in source)) return yield* source;
-  // Safari cannot iterate over a stream.
+  // Use a reader, because Safari cannot iterate over a stream.
   const reader = source.getReader();
   try {
     for (let step = await reader.read(); !step.done; step = await reader.read()) yield step.value;
@@ -23,7 +23,8 @@ async function* piecesOf(source: ByteSource): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Each chunk is a copy, so the app cannot change it between hashing and encrypting.
+ * Splits a source into chunks. Each chunk is a copy, so the app cannot change it between hashing and
+ * encrypting.
  * @param buffer has the size of a chunk, and holds each one until the next is requested
  */
 export async function* splitInto(
@@ -47,7 +48,7 @@ export async function* splitInto(
     }
     if (filled > 0) yield buffer.subarray(0, filled);
   } finally {
-    // A source that hangs must not hold up an abort.
+    // Do not await this: a source that hangs must not delay an abort.
     void inBackground(pieces.return(undefined));
   }
 }

@@ -1,4 +1,4 @@
-/** What an app gives to a history, and what it gets back. */
+/** Defines the options and results of a history's calls. */
 
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import type { Key } from '../vault/account/account.ts';
@@ -14,7 +14,10 @@ export interface HistoryOptions {
   readonly storage: HistoryStorage;
   /** The backup key. */
   readonly key: Key;
-  /** Says whether the key is current, and has the earlier keys. Without it, calls go as if no fleet answered. */
+  /**
+   * The vault, which tells whether the key is current and has the earlier keys. Without it, calls behave as
+   * if no fleet answered.
+   */
   readonly vault?:
     | (Pick<Vault, 'checkKey' | 'earlierKeys'> & { readonly account?: Pick<Vault['account'], 'health'> })
     | undefined;
@@ -26,11 +29,17 @@ export interface HistoryOptions {
   readonly stateName?: string;
   /** Names this device in its snapshots, in up to 100 characters. By default it has a random name. */
   readonly device?: string | undefined;
-  /** With 2, a backup uploads only what changed in the list of items, but release 0.5 cannot restore it. By default 1. */
+  /**
+   * The format of new manifests. With 2, a backup uploads only what changed in the list of items, but release
+   * 0.5 cannot restore it. By default 1.
+   */
   readonly format?: 1 | 2;
   /** Keeps encrypted lists of items on the device, for this history alone. By default in memory, up to 48 MiB. */
   readonly cache?: HistoryStorage | undefined;
-  /** The pause before each retry after a passing fault: by default 250, 1000 and 4000, and for a restore 155 seconds in all. */
+  /**
+   * The pause before each retry after a transient failure: by default 250, 1000 and 4000, and for a restore
+   * 155 seconds in all.
+   */
   readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
@@ -40,7 +49,7 @@ export interface HistoryOptions {
   readonly isKeyChecked?: boolean;
 }
 
-/** Bytes, whole or in pieces. A piece may be overwritten once the next one is requested. */
+/** Bytes, all at once or in pieces. A piece may be overwritten once the next one is requested. */
 export type ByteSource =
   | Uint8Array
   | Iterable<Uint8Array>
@@ -53,22 +62,34 @@ export interface Item {
   readonly name: string;
   /** The content, or a function that opens it. A backup may call the function again, or not at all. */
   readonly data: Uint8Array | (() => ByteSource | Promise<ByteSource>);
-  /** If the last snapshot has this name and version, the item is not read. It must mean the same on all devices. */
+  /**
+   * The version of the content. If the last snapshot has this name and version, the item is not read. A
+   * version must mean the same on all devices.
+   */
   readonly version?: string | undefined;
   /**
-   * Gives a text that changes with the content on this device, such as a file's size and time. The item is read again
-   * if it differs from that of the last snapshot, or changes during the reading.
+   * Returns a string that changes with the content on this device, such as a file's size and time. The item
+   * is read again if it differs from that of the last snapshot, or changes during the reading.
    */
   readonly fingerprint?: (() => string | Promise<string>) | undefined;
-  /** Its length in bytes, or a function that gives it, which only `totalBytes` of the progress depends on. */
+  /**
+   * The item's length in bytes, or a function that returns it. It is used only for `totalBytes` of the
+   * progress.
+   */
   readonly size?: number | (() => number | Promise<number>) | undefined;
   /** Set it for an item that changes in place, as a database does. It is then compared in small chunks. */
   readonly inPlace?: boolean;
   /** `false` switches compression off, so that sizes say less about the content. */
   readonly compress?: boolean;
-  /** @internal It cannot be read, and may be a folder. So it stands for the items that were below its name. */
+  /**
+   * @internal The item cannot be read, and may be a folder. So it stands for the items that were below its
+   * name.
+   */
   readonly mayBeFolder?: boolean;
-  /** @internal Content that the storage lacks makes it unreadable, with the reason `NO_ROOM`. */
+  /**
+   * @internal Uploads nothing: if the storage lacks its content, the item is skipped, with the reason
+   * `NO_ROOM`.
+   */
   readonly onlyIfStored?: boolean;
 }
 
@@ -108,8 +129,9 @@ export interface SnapshotOptions extends HistoryCallOptions {
 /** Options of `History.backup`. */
 export interface BackupOptions extends HistoryCallOptions {
   /**
-   * All marks in the data, the oldest first. Before each backup, the app adds a random one of 16 to 64 characters.
-   * They tell which snapshots the data has grown from. Without them, the SDK must judge that by the contents.
+   * All marks (lineage markers) in the data, the oldest first. Before each backup, the app adds a random one
+   * of 16 to 64 characters. They tell which snapshots the data has grown from. Without them, the SDK must
+   * judge that by the contents.
    */
   readonly marks?: readonly string[];
   /**
@@ -121,9 +143,12 @@ export interface BackupOptions extends HistoryCallOptions {
   readonly repack?: boolean;
   /** An item that cannot be read keeps its last copy, and does not fail the backup. */
   readonly skipUnreadable?: boolean;
-  /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire, unless an item was skipped. */
+  /**
+   * Snapshots that this one descends from whatever it lacks, because the person has confirmed it. They then
+   * expire, unless an item was skipped.
+   */
   readonly replaces?: readonly string[];
-  /** @internal It needs `marks`. */
+  /** @internal What `Backups` knows about the data. It needs `marks`. */
   readonly policy?: BackupPolicy;
 }
 
@@ -143,9 +168,15 @@ export interface CheckOptions extends SnapshotOptions {
 export interface PruneOptions extends HistoryCallOptions {
   /** How many of the newest snapshots stay. */
   readonly keep: number;
-  /** Also keeps the last snapshot of each of the last so many days that have one. By default 0. */
+  /**
+   * Also keeps the last snapshot of each of this many recent days. Only days with a snapshot count. Default:
+   * 0.
+   */
   readonly keepDays?: number;
-  /** How many older ones stay because nothing continues them: by default all with marks, and the largest 10 others. */
+  /**
+   * How many older conflicting snapshots stay, which are those without a descendant. Default: all with marks,
+   * and the largest 10 others.
+   */
   readonly keepRivals?: number;
   /** Also deletes what unfinished backups have uploaded, to make room. They then begin again. */
   readonly dropUnfinished?: boolean;
@@ -159,21 +190,27 @@ export interface SnapshotInfo {
    * record does not open. `missing`: the storage lost or hides it. Only `check` reads the data of one that is `ok`.
    */
   readonly status: 'ok' | 'untrusted' | 'damaged' | 'missing';
-  /** Whether a rotation has replaced its key. */
+  /** Whether a rotation has replaced the snapshot's key. */
   readonly earlierKey: boolean;
-  /** By the clock of the device that made it. This and all below are absent if it is damaged or missing. */
+  /**
+   * When the snapshot was made, by its device's clock. This and all fields below are absent if it is damaged
+   * or missing.
+   */
   readonly timeMs?: number;
   readonly items?: number;
   readonly bytes?: number;
-  /** Whether `open` takes it without an id. */
+  /** Whether `open` takes this snapshot if it gets no id. */
   readonly isDefault?: boolean;
-  /** It is not the default, and nothing continues it. So it may have data that no other snapshot has. */
+  /**
+   * True for a conflicting snapshot: it is not the default, and has no descendant. So it may have data that
+   * no other snapshot has.
+   */
   readonly isRival?: boolean;
   /** Set if there are signs of a later key. A thief may then have made it, and no snapshot is the default. */
   readonly mayBeReplaced?: boolean;
   /** The device that made it. Absent for release 0.5. */
   readonly device?: string;
-  /** The snapshot that it continues, if any. */
+  /** The snapshot that it directly descends from, if any. */
   readonly parent?: string;
 }
 
@@ -181,19 +218,26 @@ export interface SnapshotInfo {
 export interface BackedUp {
   /** The new snapshot. */
   readonly id: string;
-  /** False if it does not continue the default snapshot, which a restore therefore still takes. */
+  /**
+   * False if the new snapshot does not descend from the default one, which a restore therefore still takes.
+   */
   readonly isDefault: boolean;
-  /** The last snapshots of other lines, which it does not continue. */
+  /** The conflicting snapshots: the last ones of other lines, which this one does not descend from. */
   readonly rivals: readonly SnapshotInfo[];
-  /** With `marks`: what its parent had, and it lacks. */
+  /** With `marks`: the items that have vanished or shrunk since the parent snapshot. */
   readonly gone?: readonly GoneItem[];
-  /** With `marks`: the ids of the snapshots that are from before a large loss. Name them in `replaces` to confirm it. */
+  /**
+   * With `marks`: the ids of the protected snapshots from before a large loss. Name them in `replaces` to
+   * confirm the loss.
+   */
   readonly held?: readonly string[];
   /** The items that could not be read, or that a restore has yet to bring. */
   readonly skipped: readonly SkippedItem[];
-  /** The passcode is locked, and there is no other recovery method. Only a device with the key can mend that. */
+  /**
+   * The passcode is locked, and there is no other recovery method. Only a device with the key can fix that.
+   */
   readonly lockedOut: boolean;
-  /** It relies on data from before a rotation that no check has read since. */
+  /** True if the snapshot relies on data from before a rotation that no check has read since. */
   readonly checkDue: boolean;
   /** False if no fleet answered, so that the key may have been replaced. */
   readonly keyChecked: boolean;
@@ -205,7 +249,7 @@ export interface BackedUp {
 /** An item that has vanished or shrunk. */
 export interface GoneItem {
   readonly name: string;
-  /** How many it has lost. */
+  /** How many bytes the item has lost. */
   readonly bytes: number;
   /** False if it has only shrunk. */
   readonly isAbsent: boolean;
@@ -225,16 +269,16 @@ export interface SkippedItem extends FailedItem {
 
 /** The result of a restore. */
 export interface Restored {
-  /** All other items were restored. */
+  /** The items that could not be restored. All others were. */
   readonly failed: readonly FailedItem[];
-  /** As `Snapshot.rivals`, if there are any. */
+  /** The conflicting snapshots, as in `Snapshot.rivals`, if there are any. */
   readonly rivals?: readonly SnapshotInfo[];
 }
 
 /** What a check found wrong. */
 export interface Damage {
   readonly snapshot: string;
-  /** Absent if the whole snapshot is affected. */
+  /** The damaged item. Absent if the whole snapshot is affected. */
   readonly item?: string;
   readonly why: string;
 }
@@ -250,20 +294,20 @@ export interface Checked {
 
 /** The result of a prune or a deletion. */
 export interface Pruned {
-  /** The snapshots that it removed. */
+  /** The snapshots that the call removed. */
   readonly removed: readonly string[];
-  /** The size of the packs that it deleted. It is 0 in a versioned bucket. */
+  /** The size of the packs that the call deleted. It is 0 in a versioned bucket. */
   readonly freedBytes: number;
-  /** Snapshots whose manifest it could not read. It deletes no pack that they could need. */
+  /** Snapshots whose manifest could not be read. No pack that they could need was deleted. */
   readonly blockedBy: readonly string[];
 }
 
 /** What a storage holds. */
 export interface Usage {
-  /** Names this history. */
+  /** The id of the current key, which names this history. */
   readonly keyId: string;
-  /** Of all objects, those of `others` too. Earlier versions in a bucket are not counted. */
+  /** The size of all objects, including those of `others`. Earlier versions in a bucket are not counted. */
   readonly bytes: number;
-  /** What this key does not open: each is of a forgotten key, or of a later one. */
+  /** The histories that this key does not open. Each belongs to a forgotten key, or to a later one. */
   readonly others: readonly { readonly keyId: string; readonly bytes: number; readonly snapshots: number }[];
 }

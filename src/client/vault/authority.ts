@@ -1,4 +1,7 @@
-/** Applies a profile's certificate authority to the nodes, and says so where a platform cannot. */
+/**
+ * Applies a profile's certificate authority to requests to the nodes. Where a platform cannot, errors get a
+ * hint.
+ */
 import { whyFetchFailed } from '#protocol/base';
 import { membersOf, parseProfile } from '../fleet-keys/profile.ts';
 import { tokenUrlOf } from '../login/id-token.ts';
@@ -6,7 +9,7 @@ import { tokenUrlOf } from '../login/id-token.ts';
 type Send = (url: string, init: RequestInit) => Promise<Response>;
 
 /**
- * Makes the `fetch` of a vault. Histories have their own.
+ * Makes the `fetch` of a vault. Message histories use a separate one.
  * @param trusting makes a `fetch` that trusts only these certificates; undefined if the platform cannot
  */
 export function fetchUnder(profile: string | object, plain: Send, trusting?: (ca: string) => Send): Send {
@@ -18,12 +21,16 @@ export function fetchUnder(profile: string | object, plain: Send, trusting?: (ca
       withHint(plain, 'this platform cannot use "ca" of the profile, so the system must trust it');
   else if (trusting !== undefined && 'caFile' in membersOf(profile))
     toNodes = withHint(plain, 'only Node reads "caFile" of the profile: put its content into "ca"');
-  // (Attack: whoever has the key of the fleet's authority poses as the exchange, and collects ID tokens.)
+  // Never trust the fleet's CA for the token exchange. (Attack: whoever has the CA's key poses as the
+  // exchange, and collects ID tokens.)
   const tokenUrl = exchange && tokenUrlOf(exchange);
   return (url, init) => (url === tokenUrl ? plain : toNodes)(url, init);
 }
 
-/** Platforms do not tell an untrusted certificate from a lost network, so every failure gets the hint. */
+/**
+ * Adds a hint to every failure of `send`, because platforms do not distinguish an untrusted certificate from
+ * a network failure.
+ */
 const withHint =
   (send: Send, hint: string): Send =>
   (url, init) =>

@@ -1,6 +1,7 @@
 /**
- * Orders the calls of one device. They share its storage and the numbers of its guesses, so they take turns.
- * The tables are not in a `Vault`, because an app may connect twice. They are empty between calls.
+ * Runs the calls of one device one at a time, because they share its storage and its attempt numbers. The
+ * queues are module state and not part of a `Vault`, because an app may connect twice. They are empty between
+ * calls.
  */
 import { fail } from '#protocol/base';
 import { abortable } from '../transport/abort.ts';
@@ -21,7 +22,7 @@ export function inTurn<T>(name: string, work: () => Promise<T>, signal?: AbortSi
   return result;
 }
 
-/** The tabs and workers of a browser share their storage too. */
+/** Runs the work under a Web Lock in a browser, because its tabs and workers share their storage too. */
 async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const isBrowser = typeof document !== 'undefined' || 'WorkerGlobalScope' in globalThis;
   const locks = isBrowser ? globalThis.navigator?.locks : undefined;
@@ -37,7 +38,7 @@ async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: Ab
 export function once<T>(call: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const twin = running.get(call) as Promise<T> | undefined;
   if (twin !== undefined) {
-    // The signal of the other call must not end this one.
+    // If the other call was aborted, run this one after all: the other call's signal must not end it.
     const own = (error: { code?: string }) => (error?.code === 'aborted' ? once(call, work, signal) : twin);
     return abortable(() => twin.catch(own), signal);
   }
@@ -53,8 +54,9 @@ interface CodeSteps {
 }
 
 /**
- * Stores a code once the person has seen it. Identical calls are one, except while the code is shown: the person
- * may have left that screen for good. Then a later call shows a new code, and the earlier one is never stored.
+ * Stores a code once the person has seen it. Identical concurrent calls run only once, except while the code
+ * is shown: the person may have left that screen for good. Then a later call shows a new code, and the
+ * earlier one is never stored.
  */
 export function afterShowing(call: string, steps: CodeSteps, signal?: AbortSignal): Promise<string> {
   if (showing.delete(running.get(call))) running.delete(call);

@@ -1,4 +1,7 @@
-/** All that changes a vault. A page that only recovers never loads it. */
+/**
+ * Re-exports all operations that change a vault. They load on demand, so a page that only recovers never
+ * loads them.
+ */
 
 export { usePrimitives } from '#protocol/native';
 export { dismissConflicts } from '../fleet-restore/records.ts';

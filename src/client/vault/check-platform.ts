@@ -1,9 +1,14 @@
-/** Finds out before a guess whether this platform could open the key. Otherwise a right one would look wrong. */
+/**
+ * Checks before any guess that this platform can open the key. Otherwise a right passcode would look wrong.
+ */
 import { fail, requireGlobal, toHex } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
 import { requireRequestGlobals } from '../transport/platform-fetch.ts';
 
-/** Several lanes and passes, and bytes that are not text: native libraries fail at each of these. */
+/**
+ * Argon2id parameters for the self-test. It uses several lanes, several passes and binary input, because
+ * native libraries fail at each of these.
+ */
 const TRIAL = { kind: 'argon2id', memoryKiB: 64, passes: 3, parallelism: 4 } as const;
 const TRIAL_HASH = 'c3d79c9dcae911ca02f85773f03debf60fe3914b79bf510b8b906d8aa027cbee';
 

@@ -36,7 +36,7 @@ import { Vault } from './vault.ts';
 export interface ConnectOptions
   extends Pick<ClientSessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
     Pick<LearnFleetOptions, 'report' | 'callLimitMs' | 'keptKeys'> {
-  /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
+  /** Which fleet to trust: a JSON string or a parsed object. On Node also the path of its file. */
   readonly profile: Profile | string | object;
   /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */
   readonly login: (request: LoginRequest) => Promise<string> | string;
@@ -50,7 +50,7 @@ export interface ConnectOptions
   readonly policy?: VaultPolicy;
   /** Native P-256 and SHA-256. They are checked against known answers, and then used by the whole process. */
   readonly primitives?: VaultPrimitives | undefined;
-  /** Replaces what is damaged in the storage. An unfinished guess may then count twice. */
+  /** Replaces damaged entries of the device's storage. An unfinished guess may then count twice. */
   readonly resetStorage?: boolean;
   /**
    * Called when a call goes on without another fleet, usually a retiring one. What that fleet still has of the
@@ -61,7 +61,7 @@ export interface ConnectOptions
   readonly signal?: AbortSignal;
 }
 
-/** What a platform has by itself. */
+/** The defaults that a platform provides. */
 interface Platform {
   readonly stores?: DeviceStores;
   readonly argon2id?: Argon2id;
@@ -130,7 +130,8 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     accessToken: await logins.first(),
     renewAccessToken: (refused: Secret<string>) => logins.renew(refused),
   };
-  // The checks of a bundle have judged the tokens already.
+  // Allow simulated HSMs if the keys came from a bundle: verifying the bundle has already applied that
+  // policy.
   const tolerance = { allowSimulated: allowSimulated || learned !== undefined };
   const isNamed = wanted !== undefined && wanted !== 'active';
   const fleet = isNamed
@@ -175,7 +176,10 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   return new Vault(device, entry, fleetById(entry, fleet, tolerance), learned);
 }
 
-/** A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts. */
+/**
+ * Sends the saved confirmations of earlier recoveries. The app may have crashed before it sent one, and the
+ * guess counts as used until the confirmation arrives.
+ */
 async function sendConfirmations(account: Account): Promise<void> {
   const { client, pendingStore } = account;
   for (const method of [PASSCODE, RECOVERY_CODE]) {
@@ -195,7 +199,10 @@ async function sendConfirmations(account: Account): Promise<void> {
   }
 }
 
-/** @throws `configuration` */
+/**
+ * Validates the app's passcode policy.
+ * @throws `configuration`
+ */
 function checkedPolicy(given: VaultPolicy): VaultPolicy {
   const policy: VaultPolicy = membersOf(given);
   if (!Object.values(policy).every(Number.isInteger)) fail('configuration', 'policy: expected whole numbers');

@@ -7,17 +7,20 @@ import { afterShowing, inTurn, once } from './call-queue.ts';
 import type { CallOptions, CodeOptions } from './results.ts';
 
 export interface Device {
-  /** The same for all vaults with one client key. */
+  /** Identifies the device. It is the same for all vaults with one client key. */
   readonly name: string;
   /** Whether the app chose the fleet. */
   readonly isFleetNamed: boolean;
-  /** @param fleet by default the one that `connect` found */
+  /**
+   * Returns the account in a fleet.
+   * @param fleet by default the one that `connect` found
+   */
   account(signal?: AbortSignal, fleet?: Id): Account;
-  /** As `Vault.flush`, for all fleets. */
+  /** Does what `Vault.flush` does, for all fleets. */
   flush(): Promise<boolean>;
 }
 
-/** A page that only recovers never loads the other calls. */
+/** Loads the operations that change a vault. A page that only recovers never needs them. */
 export const changes = () => loadScript(() => import('./changes.ts'));
 
 type Work<T> = (account: Account) => Promise<T>;
@@ -33,12 +36,18 @@ export class Connection {
     this.#name = `${device.name} ${device.account().client.slot(PASSCODE)}`;
   }
 
-  /** @param call its name and arguments: identical concurrent calls run only once */
+  /**
+   * Queues a call. Identical concurrent calls run only once.
+   * @param call the name and arguments that identify the call
+   */
   call<T>(call: readonly unknown[], options: CallOptions, work: Work<T>): Promise<T> {
     return once(this.#nameOf(call), () => this.inTurn(options, work), options.signal);
   }
 
-  /** As `call`, for work that finds the account itself, and may take it to another fleet. */
+  /**
+   * Queues a call whose work finds the account itself and may move it. Later calls use the fleet that it
+   * returns.
+   */
   callAndFollow<T extends { readonly fleet: Id }>(
     call: readonly unknown[],
     options: CallOptions,
@@ -51,7 +60,7 @@ export class Connection {
     });
   }
 
-  /** Makes a code, shows it, and then stores it. Other calls have their turns while it is shown. */
+  /** Makes a code, shows it, and then stores it. Other calls can run while it is shown. */
   callWithCode(
     call: readonly unknown[],
     options: CodeOptions,
@@ -70,7 +79,7 @@ export class Connection {
     return this.inTurnHere(options, async (account) => work(await this.#follow(account)));
   }
 
-  /** Asks no fleet where the account is. */
+  /** Queues work in the current fleet, without checking whether the account has moved. */
   inTurnHere<T>({ signal }: CallOptions, work: Work<T>): Promise<T> {
     return inTurn(this.#name, async () => work(this.#device.account(signal, this.#fleet)), signal);
   }
@@ -79,7 +88,10 @@ export class Connection {
     return this.#device.flush();
   }
 
-  /** Another device, or a call that was cut short, may have moved the passcode. */
+  /**
+   * Switches to the active fleet if the passcode is there by now. Another device, or an interrupted call, may
+   * have moved it.
+   */
   async #follow(account: Account): Promise<Account> {
     if (account.isActive || this.#device.isFleetNamed) return account;
     try {

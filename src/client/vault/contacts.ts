@@ -1,4 +1,4 @@
-/** Recovery contacts. `Vault` documents these calls. */
+/** Lists and edits recovery contacts, and recovers a key with their codes. `Vault` documents these calls. */
 import { fail, HoldfastError } from '#protocol/base';
 import {
   type ContactList,
@@ -21,32 +21,37 @@ import { dropFailedActivation, loadNote, saveNote } from './interrupted.ts';
 
 /** The recovery contacts of an account. */
 export interface Contacts {
-  /** What the owner calls them. Nodes cannot read it. */
+  /** The owner's names for the contacts. Nodes cannot read them. */
   readonly names: readonly string[];
-  /** How many must help; 0 without contacts. */
+  /** How many contacts must help in a recovery; 0 without contacts. */
   readonly needed: number;
-  /** How long a recovery waits, so that the owner can object. */
+  /** How long a recovery waits, so that the owner can cancel it. */
   readonly waitSeconds: number;
-  /** Set if there are contacts that open an earlier key. Their names are unknown, and `addContact` ends them. */
+  /**
+   * Set if there are contacts that open an earlier key. Their names are unknown, and `addContact` removes
+   * them.
+   */
   readonly ofEarlierKey?: true;
 }
 
-/** What holds for all contacts from now on. By default it stays as it is. */
+/** Settings that apply to all contacts from now on. An omitted setting keeps its value. */
 export interface ContactRules {
-  /** How many must help. At first one. */
+  /** How many contacts must help in a recovery. Initially one. */
   readonly needed?: number | undefined;
-  /** At first as long as a replacement of the passcode waits. The tenant sets limits. */
+  /**
+   * How long a recovery waits. Initially as long as a replacement of the passcode. The tenant sets limits.
+   */
   readonly waitSeconds?: number | undefined;
 }
 
 /** The result of a recovery with the help of contacts. */
 export type RecoveredByContacts =
   | Extract<Recovered, { kind: 'opened' | 'nothing' | 'unfinished' }>
-  /** The codes are from `accepted` contacts, and at least `needed` must help. Nothing was asked for. */
+  /** The codes are from `accepted` contacts, and at least `needed` must help. No recovery was requested. */
   | { readonly kind: 'too-few'; readonly accepted: number; readonly needed: number }
-  /** The owner is told. Call again with the codes after this time, on this device. */
+  /** The recovery is announced to the owner. Call again with the codes after this time, on this device. */
   | { readonly kind: 'waiting'; readonly waitMs: number }
-  /** The owner objected. Another call would ask again, and wait again. */
+  /** The owner cancelled the recovery. Another call would request a new one, with a new wait. */
   | { readonly kind: 'cancelled' };
 
 const NONE: ContactList = { needed: 1, contacts: [] };
@@ -71,7 +76,7 @@ function write({ client, tools }: Account, held: Held, key: BackupKey, list: Con
 
 interface Edit extends ContactRules {
   readonly name: string;
-  /** Of a new contact. Without it the contact is removed. */
+  /** The code of a new contact. If it is absent, the contact is removed. */
   readonly code?: string;
   readonly onUnknown?: (() => void) | undefined;
 }
@@ -94,21 +99,24 @@ export async function newContactCode(account: Account, key: BackupKey, edit: Edi
 export async function editContacts(account: Account, key: BackupKey, edit: Edit): Promise<void> {
   await requireKey(account, key);
   await rewrite(account, CONTACTS, key, async (held, isFirstTry) => {
-    // Again, after the slot was read: otherwise this could overwrite the contacts of a newer key.
+    // Check the key again after reading the slot. Otherwise this could overwrite the contacts of a newer key.
     const ofPasscode = await requireKey(account, key);
     const list = listIn(held, key);
     const isNamed = list.contacts.some(({ name }) => name === edit.name);
     if (!isNamed && isFirstTry) edit.onUnknown?.();
     if (edit.code === undefined && !isNamed && (list === NONE || (isFirstTry && held.isSettled)))
       return undefined;
-    // A thief with an earlier key may have chosen the waiting time.
+    // Keep the slot's waiting time only if this key set it. A thief with an earlier key may have chosen it.
     const policy = isMadeWith(held.registration, key) ? held.registration.core.policy : ofPasscode;
     const coolingOffSeconds = edit.waitSeconds ?? policy.coolingOffSeconds;
     return write(account, held, key, edited(list, edit), { ...policy, coolingOffSeconds });
   });
 }
 
-/** Lets the contacts of the old key open this one, with the codes that they have. That ends all recoveries. */
+/**
+ * Re-encrypts the contacts of the old key for the new key. Their codes stay valid, and all pending recoveries
+ * end.
+ */
 export async function handOverContacts(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
   if (!keeps(await account.client.registration(CONTACTS), old)) return;
   await rewrite(account, CONTACTS, old, (held) => {
@@ -118,8 +126,8 @@ export async function handOverContacts(account: Account, old: BackupKey, key: Ba
 }
 
 /**
- * Ends this device's recovery once there is a new passcode. Until then it can be repeated without waiting. If
- * that fails, it stays announced, and the owner can cancel it.
+ * Ends this device's recovery by contacts, once there is a new passcode. Until then the recovery can be
+ * repeated without waiting. If this step fails, the recovery stays announced, and the owner can cancel it.
  */
 export async function endRecovery(account: Account, key: BackupKey): Promise<void> {
   try {
@@ -156,7 +164,10 @@ export async function recoverWithContacts(
   return waits.length > 0 ? { kind: 'waiting', waitMs: 1000 * seconds } : got;
 }
 
-/** Nodes count the time for one blinded element, so the device keeps its blind. It is of no use without the codes. */
+/**
+ * Returns the saved OPRF blind of this recovery, or saves a new one. Nodes count the waiting time for one
+ * blinded element, so every try must use the same blind. It is useless without the codes.
+ */
 async function blindFor(account: Account, { generation }: Registration): Promise<Uint8Array> {
   const { begun } = await loadNote(account, CONTACTS);
   if (begun?.blind !== undefined && begun.before === generation) return begun.blind;

@@ -12,16 +12,22 @@ import { type Account, type BackupKey, requireDeposited, skipFleet } from './acc
 import { deleteSlot, endsOriginals, isMadeWith, readRecord, readSlot, type Slot } from './account/slots.ts';
 
 const TRIES_MAX = 8;
-/** About as long as one write takes, doubled for each try. */
+/** The first pause before a retry: about as long as one write takes. It doubles with each try. */
 const PAUSE_MS = 100;
 
-/** A slot in the fleet that has it: a move may have been cut short after the passcode. */
+/**
+ * A data slot in the fleet that currently has it. That may be a retiring fleet, if a move was interrupted
+ * after the passcode.
+ */
 export interface Held extends Slot {
   /** False while another write may be under way. */
   readonly isSettled: boolean;
 }
 
-/** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in an unreachable fleet */
+/**
+ * Reads a data slot. If this fleet never had it, it looks in the retiring fleets.
+ * @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in an unreachable fleet
+ */
 export async function read(account: Account, method: RecoveryMethodId): Promise<Held> {
   const slot = await readRecord(account, method);
   if (slot.reports.length === 0)
@@ -39,7 +45,10 @@ export async function read(account: Account, method: RecoveryMethodId): Promise<
   return here;
 }
 
-/** Deletes what an interrupted move has left of a slot. It would outlive a change of the copy, and undo a removal. */
+/**
+ * Deletes the originals of a slot that an interrupted move has left in retiring fleets. They would survive a
+ * change of the copy, and undo a removal.
+ */
 export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
   const { at: account, method, registration } = copy;
   if (!account.isActive || !(endsOriginals(copy) || isMadeWith(registration, key))) return;
@@ -52,7 +61,10 @@ export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void>
   for (const at of account.elsewhere('retiring')) await deleteIn(at).catch(skipFleet(at));
 }
 
-/** A newer code or list of contacts replaces the older one. Secrets add up. */
+/**
+ * Tells whether the copy makes its original unnecessary. A newer code or contact list always does. Secrets
+ * are merged, so the copy must have all of them.
+ */
 function isCopied(original: Registration, copy: Registration, key: BackupKey): boolean {
   if (original.core.place.method.kind !== 'secrets') return true;
   const before = openAppSecrets([key], original);
@@ -65,6 +77,7 @@ function isCopied(original: Registration, copy: Registration, key: BackupKey): b
 type Write = (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined> | undefined;
 
 /**
+ * Changes a data slot by compare-and-swap, and retries after a conflict.
  * @param write deposits with the options of `swapOf`. It is called again if another device came between, and may
  *   then find its own change. On the first try it can return nothing, to change nothing.
  */
@@ -105,7 +118,7 @@ async function repeatWrite(
     if (done === undefined) return;
     if (done.kind !== 'superseded') {
       requireDeposited(done);
-      // Keeps a copy on this device, in case the nodes lose theirs.
+      // Reading the status saves the new record on this device, in case the nodes lose theirs.
       return void (await account.client.status(method).catch(() => undefined));
     }
     await sleep(PAUSE_MS * 2 ** tries * randomFraction(), account.signal);

@@ -1,4 +1,7 @@
-/** The calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents them. */
+/**
+ * Implements the calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents
+ * them.
+ */
 
 import { fromUtf8, HoldfastError, requireRecord, Secret, utf8 } from '#protocol/base';
 import {
@@ -27,7 +30,8 @@ export async function readStatus(account: Account): Promise<VaultStatus> {
   const left = isStored ? guessesLeft(fleet, registration, reports, 0) : 0;
   const waitMs =
     isStored && !locked && left < registration.core.policy.guesses ? await client.wait(PASSCODE) : 0;
-  // Last, because the app does not get what is told before an error.
+  // Mark the outcomes as reported only now: if an earlier step had thrown, the app would never have seen
+  // them.
   await told(account, PASSCODE, outcomes[0]);
   await told(account, RECOVERY_CODE, outcomes[1]);
   const notices = {
@@ -63,7 +67,8 @@ export async function guessPasscode(
 }
 
 async function refuseRecoveryCode(account: Account, text: string): Promise<void> {
-  // The registration does not say whether the passcode looks like a code. A guess at the code costs nothing.
+  // Try the input as a recovery code, which costs no guess. Its form alone is no proof: a passcode may look
+  // like a code.
   if (
     hasCode(text) &&
     (await guessCode(account, readRecoveryCode(text)).catch(ignoreFleetFailure))?.kind === 'opened'
@@ -71,7 +76,10 @@ async function refuseRecoveryCode(account: Account, text: string): Promise<void>
     refuseCode();
 }
 
-/** A code may still be in a retiring fleet: a move was cut short, or the code opens an earlier key. */
+/**
+ * Tries a recovery code here, and then in the retiring fleets. It may still be there if a move was
+ * interrupted, or if it opens an earlier key.
+ */
 export async function guessCode(account: Account, input: Input): Promise<Recovered> {
   const guess = async (at: Account): Promise<Recovered> => {
     await refuseIfChanged(at, RECOVERY_CODE);
@@ -88,7 +96,10 @@ export async function guessCode(account: Account, input: Input): Promise<Recover
   return got;
 }
 
-/** An assertion serves one fleet. So if two have passkeys, the person may be asked twice. */
+/**
+ * Tries a passkey here, and then in the retiring fleets. An assertion is valid for one fleet, so the person
+ * may be asked twice.
+ */
 export async function askPasskey(account: Account, options?: PasskeyOptions): Promise<RecoveredByPasskey> {
   let refusal: HoldfastError | undefined;
   for (const { client } of [account, ...account.elsewhere('retiring')]) {
@@ -104,20 +115,20 @@ export async function askPasskey(account: Account, options?: PasskeyOptions): Pr
   return { kind: 'nothing' };
 }
 
-/** Tells the app if another recovery method has opened a key that the passcode no longer has. */
+/** Sets `replaced` on a recovery's result if the passcode protects another key than the recovered one. */
 export async function markIfReplaced<T extends Recovered | RecoveredByPasskey | RecoveredByContacts>(
   { client }: Account,
   got: T,
 ): Promise<T> {
   if (got.kind !== 'opened') return got;
-  // The key is back, so no error may hide it.
+  // Ignore errors here: the key is recovered, and must reach the app.
   const passcode = await client.registration(PASSCODE).catch(() => undefined);
   return passcode === undefined || keeps(passcode, new Secret(got.opened.secret))
     ? got
     : { ...got, replaced: true };
 }
 
-/** Spells a passcode as `recover` would. @returns undefined if it cannot be the registered one */
+/** Normalises a passcode as `recover` would. @returns undefined if it cannot be the registered one */
 export async function inputFor(registration: Registration, passcode: string): Promise<Input | undefined> {
   const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
     if (error instanceof HoldfastError) return undefined;

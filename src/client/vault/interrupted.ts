@@ -1,7 +1,7 @@
 /**
- * Changes of the passcode or the recovery code that were cut short. The low-level client finishes them in its
- * next call. A `Vault` must not: its app has told the person that the change failed. So it notes each change
- * before it begins, and afterwards finishes one only if a node has put it in force already.
+ * Handles interrupted changes of the passcode or the recovery code. The low-level client finishes such a
+ * change in its next call. A `Vault` must not, because its app has told the person that the change failed. So
+ * it saves a note before each change, and later finishes the change only if a node has already activated it.
  */
 import { fail, HoldfastError, type Id, unlessLost, utf8 } from '#protocol/base';
 import {
@@ -19,7 +19,10 @@ import { type Account, requireDeposited } from './account/account.ts';
 /** What became of a change whose call threw or never returned. `waiting`: it is announced. */
 export type Interrupted = 'took-effect' | 'no-effect' | 'waiting';
 
-/** The note has a record of its own, which earlier releases never read. */
+/**
+ * Returns the storage key of a slot's note. The note has a record of its own, which earlier releases never
+ * read.
+ */
 const noteOf = ({ client }: Account, method: RecoveryMethodId): Id =>
   hash(utf8(`begun ${client.slot(method)}`));
 
@@ -32,7 +35,11 @@ export const saveNote = (
   note: PendingOperations,
 ): Promise<void> => account.pendingStore.save(noteOf(account, method), note);
 
-/** Call it before anything that would send an unfinished deposit. @returns undefined if nothing was cut short */
+/**
+ * Settles an interrupted change: finishes it if a node has activated it, leaves it if it is announced, and
+ * otherwise sets it aside. Call it before anything that would send an unfinished deposit.
+ * @returns undefined if no change was interrupted
+ */
 export async function settle(account: Account, method: RecoveryMethodId): Promise<Interrupted | undefined> {
   const { client, pendingStore } = account;
   const { begun, deposit: setAside } = await loadNote(account, method);
@@ -43,7 +50,7 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   const deposit = open ?? setAside;
   const { registration, reports } = await client.status(method);
   const hasChanged = (registration?.generation ?? 0) > begun.before;
-  // The low-level client has finished it.
+  // No deposit is saved any more, so the low-level client has finished it.
   if (deposit === undefined) return hasChanged ? 'took-effect' : 'no-effect';
   if (deposit.votes && reports.some(({ generation }) => generation === generationOf(deposit))) {
     await pendingStore.save(slot, { ...rest, deposit });
@@ -54,7 +61,8 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   }
   if (open?.announced && open.votes === undefined && !hasChanged) return 'waiting';
   if (open !== undefined) {
-    // A node that is down may have it, so it is kept: only this device is sure to have all its shares.
+    // Keep the deposit in the note. A node that is down may have activated it, and only this device is sure
+    // to have all its shares.
     await saveNote(account, method, { begun, deposit });
     await dropDeposit(pendingStore, slot);
   }
@@ -67,7 +75,10 @@ export async function settleAll(fleets: readonly Account[]): Promise<void> {
   for (const at of fleets) for (const method of TYPED_METHODS) await settle(at, method).catch(unlessLost);
 }
 
-/** For a slot without notes: drops the activation of a failed call, which the low-level client sends before a guess. */
+/**
+ * Drops the saved activation of a failed call, for a slot that has no notes. Otherwise the low-level client
+ * would send it before the next guess.
+ */
 export async function dropFailedActivation(account: Account, method: RecoveryMethodId): Promise<void> {
   const { deposit } = await account.pendingStore.load(account.client.slot(method));
   if (deposit?.votes !== undefined && !deposit.told)
@@ -80,7 +91,7 @@ export async function forgetChange(account: Account, method: RecoveryMethodId): 
   if ((await loadNote(account, method)).begun !== undefined) await saveNote(account, method, {});
 }
 
-/** Call it when the app is told what `settle` found. That a change took effect is told once. */
+/** Records that the app has been told what `settle` found, so that `took-effect` is reported only once. */
 export async function told(
   account: Account,
   method: RecoveryMethodId,
@@ -89,7 +100,10 @@ export async function told(
   if (outcome === 'took-effect') await saveNote(account, method, {});
 }
 
-/** @throws `superseded`, once, if what the person is about to try may have been replaced without their knowing */
+/**
+ * Stops a guess if an interrupted change has replaced the passcode or code without the person knowing.
+ * @throws `superseded`, once for each such change
+ */
 export async function refuseIfChanged(account: Account, method: RecoveryMethodId): Promise<void> {
   const { begun } = await loadNote(account, method);
   const outcome = await settle(account, method);
@@ -102,16 +116,17 @@ export async function refuseIfChanged(account: Account, method: RecoveryMethodId
 }
 
 export interface Change {
-  /** The generation in force. */
+  /** The active generation before the change. */
   readonly before: number;
-  /** Set if the backup key is new to the vault. */
+  /** The owner key of the backup key, if that is new to the vault. */
   readonly owner?: UnreportedOwner | undefined;
-  /** Whether an announced change goes on. Otherwise this one takes its place. */
+  /** Whether an announced change is continued. Otherwise this change replaces it. */
   readonly continues?: boolean;
 }
 
 /**
- * Makes a deposit or a deletion under a note. Call `settle` first.
+ * Runs a deposit or a deletion, with a note on the device that lets `settle` detect an interruption. Call
+ * `settle` first.
  * @throws with the evidence `mayBeInForce` if an activation may have reached the nodes
  */
 export async function change(
@@ -124,13 +139,14 @@ export async function change(
   const slot = client.slot(method);
   const { begun: earlier, ...setAside } = await loadNote(account, method);
   const begun = { before: earlier?.before ?? before };
-  // Without the owner keys, so that they are gone for certain when this call returns.
+  // Save the note without owner keys, so that none stays on the device if this call succeeds.
   await saveNote(account, method, { ...setAside, begun });
   try {
     const { deposit: saved, ...rest } = await pendingStore.load(slot);
     if (saved?.announced && saved.votes === undefined && !continues) await pendingStore.save(slot, rest);
     const done = requireDeposited(await deposit());
-    // An error here would be that of a store of the app's own, and must not hide the success.
+    // Ignore a failure to clear the note. Only an app's own store can throw here, and that must not hide the
+    // success.
     await saveNote(account, method, {}).catch(() => undefined);
     return done;
   } catch (error) {
@@ -160,5 +176,5 @@ export async function changeMethod(
   return change(account, method, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
 }
 
-/** Far more than a person tries in a row. */
+/** How many owner keys of failed `store` calls a note keeps: far more than a person tries in a row. */
 const OWNERS_MAX = 16;

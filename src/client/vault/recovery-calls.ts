@@ -1,4 +1,4 @@
-/** The calls of a `Vault` that try a recovery method. vault.ts adds those for whoever has the key. */
+/** Provides the calls of a `Vault` that try a recovery method. vault.ts adds the calls that need the key. */
 import { fail, Secret, toHex } from '#protocol/base';
 import { type Recovered, type RecoveredByPasskey, readRecoveryCode } from '#protocol/client';
 import { RECOVERY_CODE } from '#protocol/registration';

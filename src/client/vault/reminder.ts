@@ -11,7 +11,7 @@ import { inputFor } from './guesses.ts';
 import { settle } from './interrupted.ts';
 import type { CallOptions } from './results.ts';
 
-/** How long a reminder waits for the fleet, before it uses what this device saw last. */
+/** How long a reminder waits for the fleet, before it uses the registration that this device saw last. */
 const REMINDER_PATIENCE_MS = 5000;
 
 /**
@@ -33,7 +33,7 @@ async function readForReminder(
     return await abortable(() => connection.inTurn({ signal: limit.signal }, read), signal);
   } catch (error) {
     const isTimeout = limit.signal.aborted && !signal?.aborted;
-    // The app's login may fail too while the device is offline.
+    // Treat foreign errors like a timeout, because the app's login may fail too while the device is offline.
     return isTimeout || !(error instanceof HoldfastError) ? undefined : ignoreFleetFailure(error);
   } finally {
     clearTimeout(timer);
@@ -56,7 +56,10 @@ export async function checkPasscode(
   });
 }
 
-/** The registration of the passcode as this device last saw it. Asks the fleet only if it has none of this key. */
+/**
+ * Returns the passcode's registration as this device last saw it. It asks the fleet only if the device has
+ * none for this key.
+ */
 async function knownRegistration(account: Account, key: BackupKey): Promise<Registration | undefined> {
   const { client } = account;
   if (await client.hasUnfinished(PASSCODE)) await settle(account, PASSCODE);

@@ -13,9 +13,12 @@ export type VaultStatus = (
   | { readonly kind: 'stored'; readonly guessesLeft: number; readonly waitMs: number }
   | { readonly kind: 'locked' }
 ) & {
-  /** Set if this device's last change of the passcode did not return. `took-effect` is told once. */
+  /**
+   * The outcome of this device's last change of the passcode, if that was interrupted. `took-effect` is
+   * reported once.
+   */
   readonly interrupted?: Interrupted;
-  /** The same for the recovery code. */
+  /** The outcome of an interrupted change of the recovery code, like `interrupted`. */
   readonly interruptedCode?: Interrupted;
   /** Set if the passcode is from before the fleet was restored. Say so before you ask for it. */
   readonly fromSnapshot?: FromSnapshot;
@@ -25,8 +28,9 @@ export type VaultStatus = (
 
 /**
  * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
- * may be outdated: the key then opens your backups, but must not encrypt new ones. Nor must one that is `replaced`:
- * a recovery code, a passkey or contacts gave it, and the passcode opens another key by now.
+ * may be outdated: the key then opens your backups, but must not encrypt new ones. The same holds for a key
+ * that is `replaced`: a recovery code, a passkey or contacts gave it, and the passcode opens another key by
+ * now.
  */
 export type WithKey<T> = T extends { readonly kind: 'opened' }
   ? T & { readonly key: string; readonly stale: boolean; readonly replaced?: true }
@@ -61,12 +65,15 @@ export interface RemoveMethodOptions extends CallOptions, ReplacedKeyOptions {
 
 /** Options of `Vault.store`. */
 export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
-  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
+  /**
+   * Strings that an attacker knows about the person, such as the name. A passcode based on them is refused as
+   * weak.
+   */
   readonly about?: readonly string[];
   /**
    * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
    * happens at once, and secrets and contacts go over to the new one. With `true` it is announced, and the
-   * owner has a week to object. After a theft use `rotate`: this leaves the old key its power.
+   * owner has a week to cancel it. After a theft use `rotate`: this leaves the old key its power.
    */
   readonly replace?: Key | boolean;
   /** With the other key as `replace`: false leaves the contacts with that key. */
@@ -77,32 +84,39 @@ export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   readonly resetOrder?: ResetOrder;
   /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
-  /** @internal The passcode is random, and nobody sees it. It never takes the place of this key's passcode. */
+  /**
+   * @internal The passcode is random, and nobody sees it. It never replaces an existing passcode of this key.
+   */
   readonly isStandIn?: boolean;
-  /** For this passcode, in place of the app's policy. */
+  /** The policy for this passcode, instead of the app's policy. */
   readonly policy?: Partial<Policy>;
-  /** With `replace`: gets the result of `residualAccess` once the key is in force, or undefined if that fails. */
+  /**
+   * With `replace`: gets the result of `residualAccess` once the key is active, or undefined if that fails.
+   */
   readonly report?: (ofOldKey: readonly AccountItem[] | undefined) => void;
 }
 
-/** A new beginning of the account, which this device has announced. */
+/** A reset of the account that this device has announced. */
 export interface StartOver {
-  /** Until then the owner can object, in milliseconds since 1970. Afterwards `finishStartOver` works. */
+  /**
+   * The end of the time in which the owner can cancel, in milliseconds since 1970. Afterwards
+   * `finishStartOver` works.
+   */
   readonly untilMs: number;
 }
 
-/** A `StartOver`, with what finishes it on any device. */
+/** A `StartOver`, with the handle that finishes it on any device. */
 export interface StartOverWithHandle extends StartOver {
   /**
-   * For the person to keep, for example in a link, in case this device loses its storage. It is a secret: with the
-   * login, it resets the account at once when the wait is over.
+   * The handle, for the person to keep, for example in a link, in case this device loses its storage. It is a
+   * secret: with the login, it resets the account at once when the wait is over.
    */
   readonly handle: string;
 }
 
 /** Options of `Vault.pendingStartOver`. */
 export interface ResetHandleOptions extends CallOptions {
-  /** From `startOver`, on any device. Default: the one that this device has saved. */
+  /** The handle that `startOver` returned on any device. Default: the one that this device has saved. */
   readonly handle?: string | undefined;
 }
 
@@ -114,9 +128,12 @@ export interface FinishStartOverOptions extends ResetHandleOptions, Pick<StoreOp
 
 /** Options of `Vault.move`. */
 export interface MoveOptions extends CallOptions {
-  /** The person agrees to end what an earlier call listed in `superseded`. */
+  /** The person agrees to delete the methods that an earlier call listed in `superseded`. */
   readonly endSuperseded?: boolean | undefined;
-  /** Called before each deletion in a retiring fleet. All is copied by then. It must not call the vault. */
+  /**
+   * Called before each deletion in a retiring fleet. Everything is copied by then. It must not call the
+   * vault.
+   */
   readonly beforeDeletion?: (kind: AccountItem['kind']) => unknown;
 }
 
@@ -131,7 +148,7 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
   readonly oldPasscode?: string | undefined;
   /** Further keys to keep, such as the one that `recoverWithCode` gave for a code from before a replacement. */
   readonly earlierKeys?: readonly Key[];
-  /** The person agrees to lose what belongs to a key that they cannot give. */
+  /** The person agrees to lose the parts of the account that belong to a key which they no longer have. */
   readonly deleteUnopened?: boolean;
   /** The person agrees to lose the earlier keys beyond the latest 150, or 50 if the fleet is full. */
   readonly dropOldestKeys?: boolean;
@@ -139,7 +156,10 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
 
 /** Options of `Vault.addRecoveryCode`. */
 export interface CodeOptions extends CallOptions {
-  /** Shows the code. It takes effect only after this has resolved, so none is in force that nobody has seen. */
+  /**
+   * Shows the code to the person. The code is stored only after this has resolved, so an unseen code never
+   * becomes active.
+   */
   readonly show?: (code: string) => unknown;
   /** A code from `generateRecoveryCode` that the person has seen already, in place of a new one. */
   readonly code?: string;
@@ -156,6 +176,9 @@ export interface RemoveContactOptions extends ContactRules, CallOptions {
 
 /** Options of `Vault.checkKey`. */
 export interface CheckKeyOptions extends CallOptions {
-  /** Called if the key is current, at no further request. With 0 the passcode opens nothing any more. */
+  /**
+   * Called with the guesses left if the key is current. It costs no further request. 0 means that the
+   * passcode is locked.
+   */
   readonly onGuessesLeft?: (guessesLeft: number) => void;
 }

@@ -1,4 +1,7 @@
-/** The app's own secrets. `Vault` documents these calls. */
+/**
+ * Reads and writes the app's own secrets, which are stored under the backup key. `Vault` documents these
+ * calls.
+ */
 import { equalBytes, fail } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
 import { PASSCODE, type Policy, SECRETS } from '#protocol/registration';
@@ -22,7 +25,7 @@ async function open(
   if (registration === undefined) return new Map();
   const secrets = openAppSecrets(keys, registration);
   if (secrets !== undefined) return secrets;
-  // A rotation may have been cut short before the secrets.
+  // Try the earlier keys too: a rotation may have been interrupted before it re-encrypted the secrets.
   const passcode = await client.registration(PASSCODE);
   return (
     openAppSecrets(withEarlierKeys(keys, passcode ? [passcode] : []), registration) ??
@@ -30,7 +33,10 @@ async function open(
   );
 }
 
-/** @param keys those that are to open the secrets; the first is the owner's */
+/**
+ * Encrypts the secrets, and writes them to their slot.
+ * @param keys those that are to open the secrets; the first is the owner's
+ */
 function write(
   slot: Pick<Slot, 'at' | 'version'>,
   keys: readonly [BackupKey, ...BackupKey[]],
@@ -42,7 +48,10 @@ function write(
   return writeData({ ...slot, method: SECRETS }, keys[0], credential, policy);
 }
 
-/** @returns undefined if the slot is empty, or none of these keys opens it */
+/**
+ * Decrypts the secrets of a slot.
+ * @returns undefined if the slot is empty, or none of these keys opens it
+ */
 export function secretsIn({ registration }: Slot, keys: readonly BackupKey[]): AppSecrets | undefined {
   return registration && tryVerify(() => openAppSecrets(keys, registration));
 }
@@ -52,7 +61,10 @@ function withMissing(secrets: AppSecrets, added: AppSecrets): AppSecrets {
   return [...added].reduce((all, secret) => mergeAppSecrets(all, new Map([secret])) ?? all, secrets);
 }
 
-/** @param slots of several fleets. Of two values for one name, the first counts. */
+/**
+ * Merges the secrets of several fleets.
+ * @param slots of several fleets. Of two values for one name, the first counts.
+ */
 export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[]): AppSecrets {
   const each = slots
     .filter(({ method }) => method === SECRETS)
@@ -82,7 +94,8 @@ export async function readSecrets(account: Account, key: BackupKey): Promise<App
   const held = await read(account, SECRETS);
   const secrets = await open(account, held, [key]);
   if (held.isSettled || secrets.size === 0 || !account.isActive) return secrets;
-  // An app may act on what it reads. So a write that another one could still overwrite is made final first.
+  // Rewrite the secrets to make them final, because a concurrent write could still replace them. An app may
+  // act on what it reads.
   return changeSecrets(account, key, (current) => current);
 }
 
@@ -100,7 +113,10 @@ async function changeSecrets(
   return secrets;
 }
 
-/** @param value undefined removes the secret */
+/**
+ * Sets or removes one secret.
+ * @param value undefined removes the secret
+ */
 export async function setSecret(
   account: Account,
   key: BackupKey,

@@ -1,4 +1,4 @@
-/** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
+/** Stores a key under a passcode, a recovery code or a passkey. `Vault` documents these calls. */
 
 import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
 import {
@@ -69,7 +69,8 @@ export async function store(
   const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
   await settle(account, PASSCODE).catch(tolerate);
   const resetOrder = how.resetOrder?.statementsFor(account.fleet.id);
-  // Otherwise the stranger's other recovery methods would still control the account.
+  // With a reset order, first delete the other recovery methods. Otherwise the stranger's would still control
+  // the account.
   if (how.resetOrder && resetOrder)
     await deleteAccount(account, {
       resetOrder: how.resetOrder,
@@ -80,7 +81,7 @@ export async function store(
   const note = toHex(account.tools.random(16));
   const isStored = async (): Promise<boolean> => {
     const slot = await readSlot(account, PASSCODE);
-    // The record of an earlier passcode may be all that is shown.
+    // If the latest record is lost, use the record of an earlier passcode, if the nodes still show one.
     const { registration, reports = [] } =
       (slot.isLost ? await client.status(PASSCODE).catch(tolerate) : slot) ?? {};
     const core = registration?.core.tombstone === false ? registration.core : undefined;
@@ -102,7 +103,7 @@ export async function store(
       note,
       pinDigits,
       ...(how.isStandIn && { isStandIn: true, kdf: KDF_MIN }),
-      // The latest earlier keys, if this key came from a rotation.
+      // Keep the credential of the same key. After a rotation, it holds the latest earlier keys.
       ...(!isNew && core && { credential: core.credential }),
     };
     const generation = Math.max(0, ...reports.map(({ voted }) => voted)) + 1;
@@ -118,7 +119,8 @@ export async function store(
     );
     return done.note === note;
   };
-  // The client first finishes an announced deposit, or one that was not made by a `Vault`. That may have this very key.
+  // Try twice, because the client first finishes any announced deposit, or one that no `Vault` made. That
+  // deposit may have this very key.
   if (!(await isStored()) && !(await isStored().catch(failInDoubt)))
     fail('stale-generation', 'another call stores a key at the same time');
   await deleteLeftoverHistory(account, key).catch(failInDoubt);
@@ -137,8 +139,9 @@ async function passcodeInRetiringFleet(account: Account): Promise<Slot | undefin
 }
 
 /**
- * Finds the owner key that the nodes ask for. That may be the key of an earlier `store` that threw: an app may
- * make a new key for each try, and no backup has one that no call reported and nobody has tried to recover.
+ * Finds the owner key that can approve this change. It may be the key of an earlier `store` that threw,
+ * because an app may make a new key for each try. Replacing such a key is safe: no call reported it and
+ * nobody tried to recover it, so no backup uses it.
  */
 function approver(
   { fleet }: Account,
@@ -150,7 +153,8 @@ function approver(
   const ownersOf = (some: readonly UnreportedOwner[]) =>
     some.map(({ scalar }) => ownerFrom(new Secret(scalar)));
   if (core === undefined) {
-    // The first deposit that members voted for decides, although it is not in force.
+    // Without a passcode, the owner is the key of the first deposit that nodes voted for, although that never
+    // became active.
     const voted = credibleMax(
       reports.map((report) => report.voted),
       fleet,
@@ -169,7 +173,7 @@ async function handOver(
   { keepContacts = true }: Storing,
 ): Promise<void> {
   try {
-    // A rotation carries nothing over that a thief may have chosen.
+    // Hand nothing over to a key that came from a rotation: a thief may have chosen the secrets or contacts.
     if (isFromRotation(await account.client.registration(PASSCODE))) return;
     await handOverSecrets(account, old, [key]);
     if (keepContacts) await handOverContacts(account, old, key);
@@ -182,10 +186,10 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   const { client } = account;
   await requireKey(account, key);
   const deposit = async (): Promise<Deposited> => {
-    // The client would finish a deposit of its own in place of this one.
+    // Finish any saved deposit first. Otherwise the client would finish that one instead of making this one.
     await finishSavedDeposit(account, RECOVERY_CODE);
     const { version } = await readSlot(account, RECOVERY_CODE);
-    // Again, after the slot was read: otherwise this could overwrite the code of a newer key.
+    // Check the key again after reading the slot. Otherwise this could overwrite the code of a newer key.
     const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
     const options = { policy, kdf: { kind: 'none' }, replaces: version } as const;
     return client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
@@ -194,7 +198,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
     const isAnnounced =
       error instanceof HoldfastError && error.code === 'cooling-off' && !error.evidence['onHold'];
     if (!isAnnounced || keeps(await client.registration(PASSCODE), key)) throw error;
-    // The key has lost the account meanwhile. A week later this code would give it back.
+    // The key has lost the account meanwhile. Drop the announced code, which would give it back a week later.
     await forgetChange(account, RECOVERY_CODE);
     refuseKey();
   });
@@ -203,7 +207,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   try {
     await deleteOriginals(await readSlot(account, RECOVERY_CODE), key);
   } catch (error) {
-    // The new code is in force, so the call must not fail. A move reports the old one.
+    // The new code is active, so the call must not fail. A later move reports the old code.
     for (const at of retiring) skipFleet(at)(error);
   }
 }
@@ -215,7 +219,7 @@ export async function addPasskey(account: Account, key: BackupKey, options: NewP
     fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
   for (const method of PASSKEYS) {
     if ((await finishSavedDeposit(account, method))?.kind !== 'deposited' || options.created) continue;
-    // An earlier call for this passkey was cut short.
+    // Stop if the finished deposit was this passkey, from an earlier call that was interrupted.
     if (
       (await client.passkeys()).some((passkey) => passkey.method === method && passkey.name === options.name)
     )

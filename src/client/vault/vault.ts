@@ -1,4 +1,7 @@
-/** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
+/**
+ * Provides `Vault`, one person's vault as apps use it: keys and passcodes are strings, and the defaults are
+ * safe.
+ */
 
 import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
@@ -46,8 +49,9 @@ export function generateKey(): string {
 }
 
 /**
- * The vault of the person who is logged in. Its calls take turns, and identical concurrent calls run only once.
- * Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and `device-storage`.
+ * The vault of the person who is logged in. Its calls run one at a time, and identical concurrent calls run
+ * only once. Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and
+ * `device-storage`.
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
@@ -62,7 +66,9 @@ export class Vault extends RecoveryCalls {
   readonly fleet: EntryFleet;
   /** The other fleets of the entry that may still keep keys: the active ones, then the retiring ones, newest first. */
   readonly otherFleets: readonly EntryFleet[];
-  /** Only if the keys came over the air: what was checked. */
+  /**
+   * What was verified about the fleet's keys. Set only if they were downloaded, and not pinned in the app.
+   */
   readonly learned?: LearnedFleet;
   /** Twelve groups of five digits. People who see the same ones use the same fleet keys. */
   readonly safetyNumber: readonly string[];
@@ -125,7 +131,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * For a person who can open nothing any more: announces that the account starts over. It deletes nothing, and
+   * Announces a reset of the account, for a person who has lost all recovery methods. It deletes nothing, and
    * the owner can cancel it. If it throws, call it again.
    * @returns from when `finishStartOver` works, and a handle for the person to keep. A repeated call gives the same.
    * @throws `no-quorum` if any fleet is unreachable
@@ -186,8 +192,8 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Lists what belongs to another key: after `store` with `replace`, or a rotation that was cut short. While
-   * there is any, that key controls the account too.
+   * Lists the parts of the account that belong to another key, as after `store` with `replace`, or an
+   * interrupted rotation. While there is any, that key controls the account too.
    * @param key the key that the vault has
    * @returns the recovery methods and secrets in all fleets that this key did not make
    * @throws only as every call
@@ -231,7 +237,7 @@ export class Vault extends RecoveryCalls {
    * Stores the key under a new recovery code, which takes the place of an earlier one.
    * @param key the key that the vault has
    * @param options how to show the code first. Always do so if it replaces another.
-   * @returns the code, once it is in force
+   * @returns the code, once it is active
    * @throws `not-allowed` unless this key is stored under a passcode; otherwise as `store`
    * @example
    * await vault.addRecoveryCode(key, { show: (code) => console.log(code) });
@@ -353,7 +359,8 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.
+   * Lists the announced changes that the owner can cancel: recoveries by contacts, and changes without the
+   * key.
    * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
    * @throws only as every call
    * @example
@@ -364,12 +371,12 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Objects to all that is announced, in all fleets that answer. `onUnreached` names the others.
+   * Cancels all announced changes, in all fleets that answer. `onUnreached` names the others.
    * @param key the key that the vault has
    * @param options whom to tell of a change in a fleet where the account has only an unknown key
    * @returns how many announcements it cancelled
-   * @throws `not-allowed` for another key; `stale-generation` if one came into force first. With the evidence
-   *   `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
+   * @throws `not-allowed` for another key; `stale-generation` if one took effect first. With the evidence
+   * `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
    * @example
    * await vault.cancel(key);
    */

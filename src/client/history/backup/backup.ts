@@ -1,4 +1,7 @@
-/** A backup: it uploads and publishes, and begins again if a prune came between the two (docs/spec/history.md). */
+/**
+ * Runs a backup: uploads the chunks and publishes the snapshot. It starts again if a prune removed something
+ * in between (docs/spec/history.md).
+ */
 import { fail, systemRandom, toHex } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
 import { inTurn } from '../../vault/call-queue.ts';
@@ -25,7 +28,10 @@ const TRIES = 4;
 
 type Items = Iterable<Item> | AsyncIterable<Item>;
 
-/** Waits for the earlier backups of this process. One that ended after a later one would put older data in its place. */
+/**
+ * Runs a backup after the earlier backups of this process. If one of those ended later, its older data would
+ * replace this one's.
+ */
 export async function backUp(session: Session, given: Items, options: BackupOptions = {}): Promise<BackedUp> {
   const { setup, signal } = session;
   const { replaces = [], restoring = false, policy } = options;
@@ -35,13 +41,14 @@ export async function backUp(session: Session, given: Items, options: BackupOpti
   if (typeof restoring !== 'boolean' || (restoring && marks === undefined))
     fail('malformed', '"restoring" must be true or false, and needs "marks"');
   const { keyId } = setup.keys.current;
-  // In turn too, so that a slow state cannot change the order of the calls.
+  // Queue this read too, so that a slow device state cannot change the order of the calls.
   const { device, sources } = await inTurn(`start of a backup ${keyId}`, () => readActivity(setup), signal);
   const unmarked = new UnmarkedRules(session, sources, replaces);
   const rules = marks
     ? new MarkedRules(setup, { marks, replaces, restoring, policy, device: setup.device ?? device }, unmarked)
     : unmarked;
-  // An app may open a history for each call, so only the state tells that two are the same.
+  // Name the queue after the device's state. An app may open a history for each call, so nothing else shows
+  // that two are the same.
   return inTurn(
     `backup ${setup.hasState ? device : keyId}`,
     () => run(session, given, rules, options),
@@ -49,7 +56,7 @@ export async function backUp(session: Session, given: Items, options: BackupOpti
   );
 }
 
-/** Gives the device its name first. */
+/** Reads the device's activity record, and first gives the device a random name if it has none. */
 async function readActivity({ activity }: Setup): Promise<Activity> {
   await activity.update(({ device }) => ({ device: device || toHex(systemRandom(8)) }));
   return activity.read();
@@ -96,7 +103,7 @@ async function run(
         published.catalogue,
         (id) => id === published.id || published.catalogue.manifests.has(id),
       );
-      // Last of all, because the app must get this result.
+      // Clear the unreported losses last: if an earlier step throws, the app never sees this result.
       if (published.gone) await session.setup.activity.update(() => ({ unreported: [] }));
       const { uploadedBytes } = session.progress;
       return {
@@ -127,7 +134,8 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
   const { isDefault, continues, held } = lineage;
   const continued = catalogue.ancestry.withAncestors(continues);
   const rivals = catalogue.ancestry.heads.filter((head) => !continued.has(head));
-  // A held snapshot is no head while a former phone continues it.
+  // Include the ancestors of conflicting snapshots: a held snapshot is no head while a former phone's
+  // snapshot descends from it.
   const inRivals = catalogue.ancestry.withAncestors(rivals);
   const infos = catalogue.entries
     .filter((entry) => rivals.includes(entry.id))
@@ -144,7 +152,7 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
   };
 }
 
-/** The size of the items that the person has deleted, and of the packs that are being compacted. */
+/** Returns the size of the items that the person has deleted, plus the packs that are being compacted. */
 function droppedBytes(
   { inventory }: Catalogue,
   { base, sparse }: Reusable,

@@ -1,7 +1,7 @@
 /**
- * A checkpoint is a manifest of the items that a long backup has read since its last one. Without them, each try
- * would read all those again, and an app that gets a minute at a time would stop advancing. They are hints:
- * anybody may delete one.
+ * Saves and loads checkpoints. A checkpoint is a manifest of the items that a long backup has read since the
+ * previous checkpoint. Without them, each try would read those items again, and an app that runs for a minute
+ * at a time would never finish. They are only hints: anybody may delete one.
  */
 import { type Catalogue, isRecent, nextSequence } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
@@ -10,9 +10,12 @@ import { chunksOf, encodeManifest, type Manifest, rowsOf, type StoredItem } from
 import { excerpt, JoinedManifest } from '../format/parts.ts';
 import { type Session, unlessDamaged, unlessFailed } from '../session.ts';
 
-/** One is due after so many bytes were read, or after this part of all that the call has read. */
+/**
+ * A checkpoint is due after this many bytes were read, or this fraction of all that the call has read,
+ * whichever is more.
+ */
 const INTERVAL = { bytes: 4 << 20, part: 1 / 8 };
-/** About 200 kB, so that it takes little of a short turn. */
+/** The most rows in a checkpoint: about 200 kB, so that writing it takes little of a short background run. */
 const ROWS_MAX = 2048;
 
 export class Checkpoints {
@@ -26,7 +29,10 @@ export class Checkpoints {
     this.#catalogue = catalogue;
   }
 
-  /** @returns their items whose packs have arrived */
+  /**
+   * Loads the recent checkpoints of earlier tries.
+   * @returns their items whose packs have arrived
+   */
   async load(): Promise<Manifest> {
     const { keys, inventory } = this.#catalogue;
     const listing = await this.#session.list('checkpoints');
@@ -46,7 +52,10 @@ export class Checkpoints {
     return joined;
   }
 
-  /** Notes an item that was read. One without a version is read each time anyway. */
+  /**
+   * Notes an item that was read, and writes a checkpoint if one is due. An item without a version is skipped,
+   * because every try reads it anyway.
+   */
   async add(manifest: Manifest, item: StoredItem): Promise<void> {
     if (item.version === undefined || rowsOf(item) > ROWS_MAX) return;
     const pending = this.#pending;

@@ -1,4 +1,4 @@
-/** Checks and reads the items that an app gives. */
+/** Validates and reads the items that an app passes to a backup. */
 import { fail, HoldfastError, isBytes } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
 import { isRemoteFault } from '../../transport/retryable.ts';
@@ -7,7 +7,7 @@ import { splitInto } from '../source.ts';
 import type { Item } from '../types.ts';
 import { claim, claimed, isSingleUse } from './single-use.ts';
 
-/** Checks all items before the first is uploaded. */
+/** Collects the items by name, and validates all of them before the first is uploaded. */
 export async function collect(
   given: Iterable<Item> | AsyncIterable<Item>,
   format: 1 | 2,
@@ -39,7 +39,10 @@ export async function collect(
   return items;
 }
 
-/** Gives the files that an unreadable folder had, in its place. They would otherwise look deleted. */
+/**
+ * Replaces an unreadable folder by the files that it had in earlier snapshots. They would otherwise look
+ * deleted.
+ */
 export function* withFilesOfFolders(
   items: ReadonlyMap<string, Item>,
   earlier: readonly Manifest[],
@@ -56,7 +59,10 @@ export function* withFilesOfFolders(
   }
 }
 
-/** Adds those of these items that the app has not given, unless a file or a folder has taken their place. */
+/**
+ * Adds the items that a restore has yet to bring, unless the app has passed a file or a folder in their
+ * place.
+ */
 export function withPending(
   items: ReadonlyMap<string, Item>,
   pending: readonly string[],
@@ -66,7 +72,7 @@ export function withPending(
   const all = new Map(items);
   for (const name of pending)
     if (!folders.has(name) && ![name, ...foldersOf(name)].some((path) => items.has(path)))
-      // The app may have forbidden its compression.
+      // Do not compress: the app may have forbidden compression for this item.
       all.set(name, { name, data: notRestored, compress: false });
   return all;
 }
@@ -75,13 +81,19 @@ const notRestored = (): Promise<never> => Promise.reject(new Error('a restore ha
 
 export const isPending = (item: Item): boolean => item.data === notRestored;
 
-/** Puts new items last, so that they change only the last part of a manifest. */
+/**
+ * Orders the items as in the base manifest. New items go last, so that they change only the manifest's last
+ * part.
+ */
 export function* inOrderOf(base: Manifest | undefined, items: ReadonlyMap<string, Item>): Generator<Item> {
   for (const name of base?.items.keys() ?? []) if (items.has(name)) yield items.get(name) as Item;
   for (const item of items.values()) if (!base?.items.has(item.name)) yield item;
 }
 
-/** For the progress. An item whose size is unknown counts as empty, and its reading reports any fault. */
+/**
+ * Measures the items, for progress reports. An item of unknown size counts as empty. Errors are left to the
+ * later read.
+ */
 export async function sizesOf(items: Iterable<Item>): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   for (const item of items) {
@@ -93,7 +105,7 @@ export async function sizesOf(items: Iterable<Item>): Promise<Map<string, number
   return sizes;
 }
 
-/** Tells the failure of one item from those of the whole backup. */
+/** The failure to read one item, as opposed to a failure of the whole backup. */
 export class Unreadable extends Error {
   readonly reason: unknown;
 
@@ -106,7 +118,7 @@ export class Unreadable extends Error {
 /** Why an item with `onlyIfStored` is skipped. */
 export const NO_ROOM = 'the storage has no room for it';
 
-/** Undefined if the item has none. */
+/** An item's fingerprint, undefined if it has none, or the error from reading it. */
 export type Fingerprint = string | undefined | Unreadable;
 
 export async function fingerprintOf(item: Item): Promise<Fingerprint> {
@@ -121,7 +133,10 @@ export async function fingerprintOf(item: Item): Promise<Fingerprint> {
   return fingerprint;
 }
 
-/** @param buffer as for `splitInto` @throws `Unreadable` */
+/**
+ * Reads an item's content chunk by chunk. Throws `Unreadable` if the item's source fails.
+ * @param buffer as for `splitInto`
+ */
 export async function* contentOf(
   item: Item,
   buffer: Uint8Array,

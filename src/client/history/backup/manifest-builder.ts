@@ -49,7 +49,10 @@ export class ManifestBuilder {
     this.#packer = packer;
   }
 
-  /** Moves the chunks of unchanged items out of packs that are going away, with few requests. */
+  /**
+   * Copies the chunks of unchanged items out of packs that will be deleted. Doing it for all items at once
+   * saves requests.
+   */
   async compact(items: Iterable<Item>): Promise<void> {
     const copies: Copy[] = [];
     for (const item of items) {
@@ -60,7 +63,10 @@ export class ManifestBuilder {
     await this.#move(copies);
   }
 
-  /** @returns the item as it is stored, if it had to be read */
+  /**
+   * Adds an item to the manifest. It reuses an unchanged copy if there is one, and otherwise reads the item.
+   * @returns the item as it is stored, if it had to be read
+   */
   async add(item: Item, skipsUnreadable: boolean): Promise<StoredItem | undefined> {
     const { name } = item;
     const fingerprint = await fingerprintOf(item);
@@ -88,7 +94,8 @@ export class ManifestBuilder {
     if (typeof fingerprint === 'string')
       return copies.filter(({ stored }) => stored.fingerprint === fingerprint);
     if (fingerprint === undefined || copies.length === 0) return copies;
-    // Copies of one version can differ, and only the fingerprint would tell which the device has.
+    // The fingerprint is unreadable, so prefer the device's last copy. Copies of one version can differ, and
+    // only the fingerprint would tell which one the device has.
     const lastCopies = copiesIn(this.#reusable.lastCopies(), item);
     return [...lastCopies.filter(({ stored }) => stored.version === item.version), ...copies];
   }
@@ -98,7 +105,10 @@ export class ManifestBuilder {
     return copiesIn(this.#reusable.versions, item).filter(({ stored }) => stored.version === item.version);
   }
 
-  /** Takes the first copy that is whole. @returns false if there is none */
+  /**
+   * Adds the first intact copy to the manifest.
+   * @returns false if there is none
+   */
   async #carryOver(copies: readonly Copy[]): Promise<boolean> {
     for (const copy of copies) {
       const chunks = this.#locate(copy) ?? (await this.#move([copy]).then(() => this.#locate(copy)));
@@ -118,7 +128,10 @@ export class ManifestBuilder {
     return chunks.every((chunk) => chunk !== undefined) ? chunks : undefined;
   }
 
-  /** Downloads them, because a device that restores photos on demand cannot read them. */
+  /**
+   * Copies chunks to a new pack. It downloads them, because a device that restores photos on demand may not
+   * have them.
+   */
   async #move(copies: readonly Copy[]): Promise<void> {
     const wanted = new Map<ItemChunk, Item>();
     for (const { item, base, stored } of copies)
@@ -132,7 +145,10 @@ export class ManifestBuilder {
     }
   }
 
-  /** Reads until the fingerprint is the same before and after. @throws `Unreadable` */
+  /**
+   * Reads an item, and repeats until its fingerprint is the same before and after the read.
+   * @throws `Unreadable`
+   */
   async #read(item: Item, before: Fingerprint, readings = 1): Promise<StoredItem> {
     const { name, version } = item;
     const inPlace = Boolean(item.inPlace);

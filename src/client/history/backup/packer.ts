@@ -5,13 +5,19 @@ import { free } from '../memory.ts';
 import type { Primitives } from '../primitives.ts';
 import { FIRST_PACK_BYTES, type Uploader } from './uploader.ts';
 
-/** Pages of a database and parts of a manifest are soon replaced, and would leave holes between photos that stay. */
+/**
+ * Each kind of chunk gets its own packs. Database pages and manifest parts are soon replaced, and would leave
+ * holes between photos that stay.
+ */
 type Kind = 'files' | 'pages' | 'parts';
 
 const SAMPLE_BYTES = 2048;
 const SAMPLED_FROM_BYTES = 16_384;
 
-/** Photos and videos do not shrink, and a sample shows that in a hundredth of the time. */
+/**
+ * Compresses a chunk unless it would not shrink. It tries a sample first: that detects photos and videos in a
+ * hundredth of the time.
+ */
 async function compressIfSmaller({ deflate }: Primitives, content: Uint8Array): Promise<Uint8Array> {
   if (content.length >= SAMPLED_FROM_BYTES) {
     const middle = content.length >> 1;
@@ -38,7 +44,8 @@ export class Packer {
 
   async add(hash: Uint8Array, content: Uint8Array, kind: Kind, compress = true): Promise<Chunk> {
     const stored = compress ? await compressIfSmaller(this.#primitives, content) : content;
-    // A cache fetches a pack of parts whole, which must fit into a short turn too.
+    // Keep packs of manifest parts small: the cache downloads them completely, which must fit into a short
+    // background run.
     const bytesMax = kind === 'parts' ? FIRST_PACK_BYTES : this.#uploader.windowBytes;
     let pack = this.#open.get(kind);
     if (!pack?.hasRoomFor(stored, bytesMax)) {
@@ -51,7 +58,10 @@ export class Packer {
     return chunk;
   }
 
-  /** Returns when all chunks are stored, and the rows name the packs in which they arrived. */
+  /**
+   * Uploads the open packs and waits for all uploads. Then it updates the rows of packs that were stored
+   * under a new id.
+   */
   async flush(rows: ChunkTable): Promise<void> {
     for (const [kind, pack] of this.#open) await this.#uploader.start(pack, kind === 'parts');
     this.#open.clear();

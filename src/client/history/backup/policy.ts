@@ -1,25 +1,34 @@
-/** What `Backups` knows of the app's data, and a low-level caller does not. */
+/**
+ * Defines `BackupPolicy`: what `Backups` knows about the app's data, and a caller of the low-level history
+ * does not.
+ */
 import type { SizedItem } from '../format/record.ts';
 
 export interface Loss {
   /** The items that are absent or empty now, with the sizes that they had. */
   readonly files: readonly SizedItem[];
-  /** Much is gone from inside items that are still there, so only a restore of the whole snapshot undoes it. */
+  /**
+   * True if much is gone from inside items that still exist. Only a restore of the whole snapshot undoes
+   * that.
+   */
   readonly needsRollback: boolean;
 }
 
 export interface ReportedLoss extends Loss {
-  /** The last snapshot from before it. */
+  /** The last snapshot from before the loss. */
   readonly snapshot: string;
   readonly timeMs: number | undefined;
-  /** The snapshots that are held because of it. */
+  /** The snapshots that are protected from pruning because of the loss. */
   readonly held: readonly string[];
 }
 
 export interface BackupPolicy {
   /** The items that a restore has yet to bring. They keep their copies. */
   readonly awaited: readonly string[];
-  /** The snapshots of open questions. The backup that raised one may have been interrupted before its record. */
+  /**
+   * The snapshots to protect because the person has not answered an alert about them. The backup that raised
+   * the alert may have been interrupted before it wrote its record.
+   */
   readonly held: readonly string[];
   readonly database: SizedItem | undefined;
   /** Tells whether the app has deleted this item on purpose. */
@@ -28,6 +37,6 @@ export interface BackupPolicy {
   databaseIn(snapshot: string): Promise<SizedItem | undefined>;
   /** Called before the snapshot is published, so that no interruption hides the loss. */
   onLoss(loss: ReportedLoss): Promise<void>;
-  /** Called if the listing lacks a pack of the snapshot before. */
+  /** Called if the storage's listing lacks a pack of the previous snapshot. */
   onMissingPacks(): void;
 }

@@ -1,4 +1,7 @@
-/** Makes uploaded chunks a snapshot: the manifest, a look at the intents, the record, and a look at the floors. */
+/**
+ * Turns uploaded chunks into a snapshot: writes the manifest, checks that no prune is deleting its packs,
+ * writes the record, and checks that no prune has passed it.
+ */
 import { fail, HoldfastError, type Id, idFromBytes } from '#protocol/base';
 import { type Catalogue, nextSequence, readCurrentCatalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
@@ -26,20 +29,25 @@ export interface Published {
   readonly id: string;
   readonly lineage: Judgement['lineage'];
   readonly gone: Judgement['gone'];
-  /** From just before it. */
+  /** The catalogue as it was just before the snapshot was published. */
   readonly catalogue: Catalogue;
 }
 
-/** Each call takes a new id. @returns undefined if a prune has removed, or may remove, something that it needs */
+/**
+ * Publishes a snapshot, under a new id on each call.
+ * @returns undefined if a prune has removed, or may remove, something that the snapshot needs
+ */
 export async function publish(session: Session, draft: Draft): Promise<Published | undefined> {
   const { state, activity, clock } = session.setup;
   const { manifest, root, atStart } = draft;
-  // With the number from its start, a slow backup would be the first to be pruned.
+  // Read the catalogue again for a fresh sequence number. With the number from its start, a slow backup would
+  // be pruned first.
   const catalogue = await readCurrentCatalogue(session, atStart.inventory);
   const { keys } = catalogue;
   const judged = await draft.descent.judge(catalogue, draft);
   const { lineage, gone } = judged;
-  // The manifest of a backup that was cut keeps its packs until a floor has passed it.
+  // To repack, also number past the manifests of interrupted backups. They keep their packs until a floor has
+  // passed them.
   const passed = draft.repack
     ? [...catalogue.manifests.keys()].filter((other) => keys.current.hasMade(other))
     : [];
@@ -48,7 +56,8 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   );
   const digest = await writeDocument(session, MANIFEST, id, encodeRoot(root));
 
-  // A prune whose intent is not in this listing will see the manifest.
+  // List the packs and intents after writing the manifest. A prune whose intent is not listed here will see
+  // the manifest.
   const inventory = await Inventory.read(session);
   if (
     ![...new Set([manifest.chunks, root.chunks])].every((rows) =>
@@ -73,10 +82,11 @@ export async function publish(session: Session, draft: Draft): Promise<Published
     },
   });
   await refuseReplacedKey(session);
-  // The record may arrive although this call never learns it.
+  // Update the device's state first, because the record may arrive even if this call never learns of it.
   await judged.beforeRecord(id);
   const ownDigest = await writeDocument(session, RECORD, id, record).catch(async (error) => {
-    // This record will never come, and the manifest would keep a prune from making room.
+    // The storage is full, so the record will never arrive. Discard the manifest, which would keep a prune
+    // from making room.
     if (error instanceof HoldfastError && error.code === 'disk-full') await session.discard('manifests', id);
     throw error;
   });
@@ -88,7 +98,8 @@ export async function publish(session: Session, draft: Draft): Promise<Published
 }
 
 /**
- * A prune deletes the manifests below its floor that have no record. One whose floor is not listed here will see the record.
+ * Tells whether a new snapshot has escaped concurrent prunes. A prune deletes the manifests below its floor
+ * that have no record. A prune whose floor is not listed here will see the record.
  * @throws `storage-unfaithful` if the storage does not show the snapshot
  */
 async function isSafe(session: Session, id: string): Promise<boolean> {
@@ -108,7 +119,7 @@ async function isSafe(session: Session, id: string): Promise<boolean> {
   );
 }
 
-/** The digests of the trusted records under earlier keys. */
+/** Returns the digests of the trusted records under earlier keys. */
 const acceptedIn = ({ entries, keys }: Catalogue): Id[] =>
   entries
     .flatMap(({ id, status, record }) =>

@@ -10,16 +10,18 @@ import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
 
-/** If checkpoints name this much of a pack, the rest is taken for padding. */
+/**
+ * If checkpoints name this fraction of a pack, the rest is assumed to be padding, and its index is not read.
+ */
 const KNOWN_PART = 7 / 8;
 
 export interface Reusable {
   readonly descent: Descent;
   /** The manifests that were read, by their ids. */
   readonly bases: ReadonlyMap<string, Manifest>;
-  /** The one that the new manifest will be most like. */
+  /** The manifest that the new one will resemble most. */
   readonly base: Manifest | undefined;
-  /** The manifests whose versions of items are believed, the most trusted first. */
+  /** The manifests whose item versions are trusted, the most trusted first. */
   readonly versions: readonly Manifest[];
   /** The earlier epochs in which `find` may have chunks. */
   readonly earlier: readonly Epoch[];
@@ -27,10 +29,10 @@ export interface Reusable {
   readonly hasUnusable: boolean;
   /** The packs that this backup moves out of. */
   readonly sparse: ReadonlySet<string>;
-  /** The recent packs that no base names. */
+  /** The recent packs that none of the read manifests names. */
   readonly unfinishedPacks: readonly string[];
   find(hash: Uint8Array): Chunk | undefined;
-  /** Where to look for the last copy of an unreadable item, in this order. */
+  /** Returns the manifests in which to look for the last copy of an unreadable item, in order. */
   lastCopies(): readonly Manifest[];
 }
 
@@ -42,7 +44,10 @@ type ReadBaseWithParts = (id: string) => Promise<BaseWithParts | undefined>;
 
 const tablesOf = ({ chunks, parts }: WholeManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
 
-/** @param unfinished what earlier tries have stored under the current key */
+/**
+ * Reads earlier manifests and pack indexes, and indexes the chunks that this backup can reuse.
+ * @param unfinished what earlier tries have stored under the current key
+ */
 export async function findReusable(
   session: Session,
   catalogue: Catalogue,
@@ -78,7 +83,8 @@ export async function findReusable(
     !sparse.has(chunk.pack) &&
     !reader.damagedPacks.has(chunk.pack) &&
     keys.epochOf(chunk.pack) !== undefined;
-  // A restore trusts the tags of the current key. (Attack: a thief's row gives such a chunk the hash of another.)
+  // Never reuse a current-key chunk on the word of an untrusted manifest, because a restore checks only its
+  // tag. (Attack: a thief's row gives such a chunk the hash of another.)
   const mayBeForged = new Set(
     bases.flatMap(({ manifest, isBelieved }) => (isBelieved ? [] : tablesOf(manifest))),
   );
@@ -106,14 +112,17 @@ export async function findReusable(
     unfinishedPacks,
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
     lastCopies() {
-      // It takes memory for each restored item, and most backups can read all items.
+      // Compute this on demand: it takes memory for each restored item, and most backups can read all items.
       lastCopies ??= descent.lastCopiesIn(bases);
       return lastCopies;
     },
   };
 }
 
-/** For a backup that must share no pack. It downloads the last copy of an unreadable item, and stores it again. */
+/**
+ * Turns off all reuse, for a backup that must share no pack. The last copy of an unreadable item is then
+ * downloaded and stored again.
+ */
 export const withoutPacks = (reusable: Reusable): Reusable => ({
   ...reusable,
   versions: [],
@@ -121,7 +130,7 @@ export const withoutPacks = (reusable: Reusable): Reusable => ({
   find: () => undefined,
 });
 
-/** Reads each manifest once. */
+/** Returns a function that reads the manifest of a trusted snapshot, each at most once. */
 function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: string): ReadBaseWithParts {
   const known = new Map<string, BaseWithParts | undefined>();
   async function read(id: string): Promise<BaseWithParts | undefined> {
@@ -130,7 +139,8 @@ function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: s
     if (entry?.record === undefined || manifest === undefined) return undefined;
     const isOwn = entry.record.digest === own;
     const isWhole = manifest.items.size === entry.record.content.items;
-    // Attack: just after a rotation, the thief stores other content under the names and versions of real items.
+    // Trust only this device's snapshot, or one under the current key. (Attack: just after a rotation, the
+    // thief stores other content under the names and versions of real items.)
     return { id, manifest, isWhole, isOwn, isBelieved: isOwn || keys.isCurrent(id) };
   }
   return async (id) => {
@@ -139,7 +149,10 @@ function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: s
   };
 }
 
-/** Reads the device's sources, and then the newest trusted manifest that opens, the default, and those that are kept. */
+/**
+ * Reads the manifests to build on. The device's sources come first, and then the newest trusted one that
+ * opens, the default, and the held or pinned ones.
+ */
 async function readBases(
   { entries, ancestry }: Catalogue,
   read: ReadBaseWithParts,
@@ -158,7 +171,10 @@ async function readBases(
   return [...sources, ...others];
 }
 
-/** If the last try did not finish, compaction may be what took its time or its room. */
+/**
+ * Chooses the packs to compact. It chooses none if the last try did not finish, because compaction may have
+ * used up its time or its room.
+ */
 async function choosePacksToCompact(
   { setup }: Session,
   { inventory }: Catalogue,

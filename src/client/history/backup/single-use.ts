@@ -1,4 +1,7 @@
-/** An iterator or a stream gives nothing the second time. A repeated backup would take that for an empty history or item. */
+/**
+ * Detects iterators and streams that are used twice. They yield nothing the second time, and a repeated
+ * backup would take that for an empty history or item.
+ */
 import { fail } from '#protocol/base';
 
 const begun = new WeakSet<object>();
@@ -12,7 +15,10 @@ export const isSingleUse = (source: unknown): source is object =>
     (method) => typeof (source as Record<string, unknown>)[method] === 'function',
   );
 
-/** @throws `malformed` if a backup has begun to read it before */
+/**
+ * Marks an iterator or a stream as used.
+ * @throws `malformed` if a backup has begun to read it before
+ */
 export function claim(source: unknown, what: string): void {
   if (!isSingleUse(source)) return;
   if (begun.has(source))
@@ -20,7 +26,11 @@ export function claim(source: unknown, what: string): void {
   begun.add(source);
 }
 
-/** @param onReuse called if a cursor gives the same iterator as before. That is no fault, because it may have rewound it. */
+/**
+ * Marks an iterable as used, and watches the iterators that it returns.
+ * @param onReuse called if the iterable returns the same iterator as before. That is no error, because a
+ * cursor may have rewound it.
+ */
 export function claimed<T>(
   given: Iterable<T> | AsyncIterable<T>,
   what: string,
@@ -34,11 +44,14 @@ export function claimed<T>(
   claim(given, what);
   if (Symbol.asyncIterator in given)
     return { [Symbol.asyncIterator]: () => noted(given[Symbol.asyncIterator]()) };
-  // Hermes lacks that symbol, so an asynchronous iterable has neither there.
+  // Hermes lacks `Symbol.asyncIterator`, so an asynchronous iterable has neither symbol there.
   return Symbol.iterator in given ? { [Symbol.iterator]: () => noted(given[Symbol.iterator]()) } : given;
 }
 
-/** For an iterator that the SDK has just made. It may give nothing, as for an empty folder. */
+/**
+ * Exempts an iterator that the SDK has just made from the check. It may rightly yield nothing, as for an
+ * empty folder.
+ */
 export function knownAsNew<T extends object>(iterator: T): T {
   madeHere.add(iterator);
   return iterator;

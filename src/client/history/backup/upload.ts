@@ -30,7 +30,7 @@ export class Upload {
   constructor(session: Session, catalogue: Catalogue, reusable: Reusable) {
     this.#session = session;
     this.#reusable = reusable;
-    // Those packs may be what fills the quota.
+    // If the storage refuses uploads, read on while old packs look unused: they may be what fills the quota.
     this.#uploader = new Uploader(session, nextSequence(catalogue), () => this.#unusedSoFar().length > 0);
     this.#packer = new Packer(session.setup.primitives, this.#uploader);
     this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);
@@ -55,7 +55,7 @@ export class Upload {
         if (read !== undefined && !this.#uploader.isRefused) await checkpoints.add(manifest, read);
         leftBytes -= sizes.get(item.name) ?? 0;
         session.expectBytes(leftBytes);
-        // A second try counts no item twice.
+        // Cap the count, so that a second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);
       }
       this.unneeded = this.#unusedSoFar();

@@ -1,15 +1,21 @@
-/** Uploads packs while the backup goes on. It starts slowly, so that a call that is cut keeps most of what it sent. */
+/**
+ * Uploads packs while the backup goes on. It starts slowly, so that an interrupted call keeps most of what it
+ * sent.
+ */
 import { inBackground } from '../concurrency.ts';
 import { PACK_BYTES, PackBuilder } from '../format/pack.ts';
 import { free } from '../memory.ts';
 import { type Session, unlessFailed } from '../session.ts';
 
 const UPLOADS_AT_ONCE = 3;
-/** It takes under ten seconds at 500 kbit/s, and is a padded size. */
+/**
+ * The size of the first packs. One uploads in under ten seconds at 500 kbit/s, and needs no further padding.
+ */
 export const FIRST_PACK_BYTES = 576 << 10;
 /**
- * The time in which the bytes under way should arrive, at the rate of the last upload. `fetch` shows no progress of
- * an upload, so one that takes much longer looks like a dead connection, and each retry of it too.
+ * The time in which the bytes in flight should arrive, at the rate of the last upload. `fetch` shows no
+ * progress of an upload, so one that takes much longer looks like a dead connection, and each retry of it
+ * too.
  */
 const WINDOW_MS = 15_000;
 
@@ -25,14 +31,17 @@ export class Uploader {
   #bytesPerMs = 0;
   #refusal: unknown;
 
-  /** @param isWorthReadingOn while it holds, a storage that takes no pack at all fails only `finish` */
+  /**
+   * @param isWorthReadingOn while this returns true, a storage that refuses every pack makes only `finish`
+   * throw
+   */
   constructor(session: Session, sequence: number, isWorthReadingOn: () => boolean) {
     this.#session = session;
     this.#sequence = sequence;
     this.#isWorthReadingOn = isWorthReadingOn;
   }
 
-  /** How much may be under way. */
+  /** The most bytes that may be in flight. */
   get windowBytes(): number {
     return Math.max(FIRST_PACK_BYTES, Math.min(this.#storedBytes / 2, this.#bytesPerMs * WINDOW_MS));
   }
@@ -63,14 +72,14 @@ export class Uploader {
     this.#running.push({ bytes: sealed.length, ended: inBackground(ended) });
   }
 
-  /** Returns when all packs are stored. */
+  /** Waits until all packs are stored. */
   async finish(): Promise<void> {
     while (this.#running.length > 0) await this.#running.shift()?.ended;
     if (this.isRefused) throw this.#refusal;
     for (const buffer of this.#spareBuffers.splice(0)) free(buffer);
   }
 
-  /** Waits for the uploads under way, so that the next try finds them. */
+  /** Waits for the running uploads and ignores their errors, so that the next try finds their packs. */
   async settle(): Promise<void> {
     for (const { ended } of this.#running) await ended.catch(() => undefined);
   }
@@ -82,7 +91,10 @@ export class Uploader {
     );
   }
 
-  /** A put that failed may still arrive, and bring back a pack that a prune has deleted. So no name is used twice. */
+  /**
+   * Uploads a pack, under a new name on each retry. A failed put may still arrive, and bring back a pack that
+   * a prune has deleted.
+   */
   #upload(first: PackBuilder, firstSealed: Uint8Array, isCached: boolean): Promise<void> {
     return this.#session.withRetries(async (isRetry) => {
       const pack = isRetry ? await first.copyTo(this.newPack()) : first;
@@ -94,7 +106,10 @@ export class Uploader {
     });
   }
 
-  /** The rate includes what other uploads have stored meanwhile, because they share the link. */
+  /**
+   * Uploads a pack and measures the rate. The rate includes what other uploads have stored meanwhile, because
+   * they share the link.
+   */
   async #put(id: string, sealed: Uint8Array): Promise<void> {
     const { clock } = this.#session.setup;
     const beganMs = clock();

@@ -6,7 +6,10 @@ import type { FileSystem } from './file-system.ts';
 
 const TICK_MS = { fine: 20, coarse: 2000 };
 
-/** A write in the same tick of the file system's clock as the last one would leave the fingerprint as it is. */
+/**
+ * Waits until the file system's clock has ticked since a file's last change. A write in the same tick would
+ * leave the fingerprint unchanged.
+ */
 async function waitForNextTick(changedMs: number): Promise<void> {
   const tickMs = changedMs % 1000 === 0 ? TICK_MS.coarse : TICK_MS.fine;
   const ageMs = Date.now() - changedMs;
@@ -24,7 +27,7 @@ export function itemOfFile(files: FileSystem, name: string, path: string): Item 
   }
   function fingerprint(): string {
     const { kind, stamp } = files.stat(path);
-    // A pipe has no state.
+    // A pipe has no fingerprint, because its metadata says nothing about its content.
     return kind === 'file' ? toBase64url(files.sha256(stamp).subarray(0, 9)).slice(0, 11) : '';
   }
   return { name, data, fingerprint, size: () => files.stat(path).bytes };

@@ -6,39 +6,60 @@ export interface FileInfo {
   readonly bytes: number;
   /** The time of the last change, in milliseconds since 1970. */
   readonly changedMs: number;
-  /** Changes with the content: the size, the times and the inode, as far as the platform tells them. */
+  /**
+   * A string that changes with the content. It has the size, the times and the inode, as far as the platform
+   * reports them.
+   */
   readonly stamp: string;
 }
 
 export interface FileSystem {
-  /** Follows links. */
+  /** Describes a file or a folder. It follows links. */
   stat(path: string): FileInfo;
-  /** Follows no link. @returns undefined if there is no such entry */
+  /**
+   * Describes an entry without following links.
+   * @returns undefined if there is no such entry
+   */
   find(path: string): FileInfo | undefined;
   list(folder: string): readonly string[];
-  /** Only the user can read it. */
+  /** Creates a folder that only the user can read. */
   makeFolder(path: string): void;
-  /** With its parents, if they are missing. @returns the folders that have got a new entry */
+  /**
+   * Creates a folder with its missing parents.
+   * @returns the folders that have got a new entry
+   */
   makeFolders(path: string): readonly string[];
-  /** Each piece is valid until the next one is requested. */
+  /** Reads a file in pieces. Each piece is valid until the next one is requested. */
   read(path: string): AsyncIterable<Uint8Array>;
-  /** Follows no link, and makes the file only if the offset is 0. It may free the pieces. */
+  /**
+   * Writes to a file from an offset on. It follows no link, creates the file only if the offset is 0, and may
+   * free the pieces.
+   */
   write(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Copies the file of an open database to a new path. Where it returns no promise, no other code of the app has run meanwhile. */
+  /**
+   * Copies the file of an open database to a new path. If it returns no promise, no other code of the app has
+   * run meanwhile.
+   */
   copy(from: string, to: string): void | Promise<void>;
   rename(from: string, to: string): void;
-  /** Takes a file or an empty folder. It is no error if there is none. */
+  /** Removes a file or an empty folder. A missing one is no error. */
   remove(path: string): void;
   syncFile(path: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   sha256(text: string): Uint8Array;
-  /** Call it between many synchronous calls, so that the app stays responsive and an abort is seen. */
+  /**
+   * Lets other tasks run. Call it between many synchronous calls, so that the app stays responsive and an
+   * abort is seen.
+   */
   yieldToEventLoop(): Promise<void>;
 }
 
 export const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
 
-/** For `catch`. `disk-full` would make an app prune its backups, so a full device is `device-storage` too. */
+/**
+ * Rethrows a file system error as `device-storage`. That includes a full device, because `disk-full` would
+ * make an app prune its backups.
+ */
 export function explainFileError(error: unknown): never {
   const errno = codeOf(error);
   if (error instanceof HoldfastError || typeof errno !== 'string' || !/^E[A-Z]+$/.test(errno)) throw error;

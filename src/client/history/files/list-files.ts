@@ -12,16 +12,19 @@ export const STATE_FOLDER = 'holdfast-state';
 
 /** A file, or a folder with all the files in it. Links in a folder are left out. */
 export interface BackupItem extends Pick<Item, 'name' | 'inPlace' | 'compress'> {
-  /** Where it is on this device. */
+  /** The path on this device. */
   readonly file: string;
 }
 
 interface ListOptions extends Pick<BackupOptions, 'signal' | 'skipUnreadable'> {
-  /** Says by its path whether an entry of a folder is no part of the data. */
+  /** Tells by its path whether to exclude an entry of a folder from the backup. */
   readonly isLeftOut?: (path: string) => boolean;
 }
 
-/** Tells whether a log of SQLite has content. A journal may outlast its transaction, with a header of zeros. */
+/**
+ * Tells whether a database has a write-ahead log or a journal with content. A journal may outlast its
+ * transaction, with a header of zeros.
+ */
 export async function hasLog(files: FileSystem, database: string): Promise<boolean> {
   for (const log of LOG_SUFFIXES.map((suffix) => database + suffix)) {
     if (files.find(log)?.kind !== 'file') continue;
@@ -46,7 +49,10 @@ export class FileList {
     this.#options = options;
   }
 
-  /** Lists nothing before the backup asks. A file that a restore brought in between would look deleted. */
+  /**
+   * Lists the items lazily, when the backup asks for them. With an earlier listing, a file that a restore
+   * brought in between would look deleted.
+   */
   async *itemsOf(given: readonly BackupItem[]): AsyncGenerator<Item> {
     for (const item of given) {
       checkLabels(item.name, undefined);
@@ -85,7 +91,7 @@ export class FileList {
       const name = isRoot ? entry : `${folder.name}/${entry}`;
       const file = `${folder.file}/${entry}`;
       if (isLeftOut?.(file)) continue;
-      // The sender of an attachment may have chosen its name.
+      // Skip a file with an invalid name instead of failing: the sender of an attachment may have chosen it.
       if (skipUnreadable && (isRoot || isName(folder.name)) && !(isWellFormed(name) && isName(name)))
         this.misnamed.push({ name, why: 'no snapshot can hold this name', kept: false });
       else yield* this.#visit({ ...folder, name, file }, false);
@@ -103,7 +109,8 @@ export class FileList {
     return {
       ...item,
       ...options,
-      // With a version, the fingerprint decides. But a write through a memory map can leave the times as they are.
+      // With a version, the fingerprint decides whether to read the file. A database gets none, because a
+      // write through a memory map can leave its times unchanged.
       version: options.inPlace ? undefined : '1',
       size: () => yieldToEventLoop().then(() => this.#files.stat(file).bytes),
       fingerprint: () => yieldToEventLoop().then(item.fingerprint),

@@ -1,4 +1,7 @@
-/** Restores items as files. A file gets its name only when it is whole and on the disk, and nothing is overwritten. */
+/**
+ * Restores items as files. A file gets its name only when it is complete and on the disk, and nothing is
+ * overwritten.
+ */
 import { fail, HoldfastError, toHex } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
@@ -9,17 +12,20 @@ import type { FailedItem, ItemInfo, Restored } from '../types.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
 
 export const STAGING = '.holdfast-partial';
-/** So many files wait for the disk while the download goes on. */
+/** How many files may wait for fsync while the download continues. */
 const SYNCS_AT_ONCE = 32;
 const BUFFERED_BYTES_MAX = 512 << 10;
-/** SQLite applies these to whatever database has their name. */
+/** The suffixes of SQLite's logs. SQLite applies such a log to any database with the matching name. */
 export const LOG_SUFFIXES = ['-wal', '-journal'];
-/** With these, a file system refuses one name or file, and may take the others. */
+/** Error codes with which a file system refuses one name or file, while it may accept the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
-/** @param codes the errors that are ignored, by default all */
+/**
+ * Runs `work`, and returns undefined if it throws.
+ * @param codes the errors that are ignored, by default all
+ */
 function unlessFailing<T>(work: () => T, codes?: readonly string[]): T | undefined {
   try {
     return work();
@@ -29,7 +35,7 @@ function unlessFailing<T>(work: () => T, codes?: readonly string[]): T | undefin
   }
 }
 
-/** Reads all pieces now, and gives them again. */
+/** Reads all pieces into memory now, and returns an iterable that replays them. */
 async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
   const all: Uint8Array[] = [];
   for await (const piece of pieces) all.push(piece);
@@ -41,10 +47,10 @@ async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterabl
 
 /** Lets a caller take part in placing each file. */
 export interface Placement {
-  /** Asked just before a file gets its name. */
+  /** Tells whether the file is still wanted. Called just before it gets its final name. */
   isWanted(name: string): boolean;
   mayOverwrite(name: string, there: FileInfo): boolean;
-  /** The file has its name, and the snapshot's content. */
+  /** Called once the file has its final name and the snapshot's content. */
   onPlaced(name: string): void;
 }
 
@@ -52,7 +58,10 @@ interface FolderRestoreOptions extends RestoreOptions {
   readonly placement?: Placement;
 }
 
-/** @param root an absolute path */
+/**
+ * Restores a snapshot into a folder. Restores into the same folder run one at a time.
+ * @param root an absolute path
+ */
 export function restoreFiles(
   files: FileSystem,
   snapshot: Snapshot,
@@ -72,9 +81,9 @@ class FolderRestore {
   readonly #root: string;
   readonly #staging: string;
   readonly #options: FolderRestoreOptions;
-  /** Known to be folders, and no links. */
+  /** Paths that are known to be real folders, and not links. */
   readonly #folders: Set<string>;
-  /** The items to download, and from where on. */
+  /** The items to download, each with its start offset. */
   readonly #offsets = new Map<string, number>();
   readonly #refused: FailedItem[] = [];
   readonly #placed = new Set<string>();
@@ -95,7 +104,8 @@ class FolderRestore {
       { ...this.#options, plan: (chosen) => this.#plan(chosen), confirm: () => this.#confirm() },
     );
     await Promise.all(this.#placing);
-    // An app restores its database first, each time. So the halves of the other items stay.
+    // Keep the partial files of items that were not selected, because an app restores its database first on
+    // every try.
     this.#clear((item) => !this.#isChosen(item));
     unlessFailing(() => this.#files.remove(this.#staging));
     await this.#files.syncFolder(this.#root);
@@ -105,7 +115,7 @@ class FolderRestore {
   async #plan(chosen: readonly ItemInfo[]): Promise<ReadonlyMap<string, number>> {
     const parents = this.#files.makeFolders(this.#root);
     this.#makeFolder(this.#staging);
-    // The halves of another snapshot may take the room that this one needs.
+    // Delete the partial files of other snapshots, which may take the room that this one needs.
     this.#clear(() => true);
     const hasParts = this.#files.list(this.#staging).length > 0;
     for (const item of chosen) {
@@ -169,7 +179,7 @@ class FolderRestore {
   async #write(item: ItemInfo, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const write = (content: AsyncIterable<Uint8Array>) =>
       this.#files.write(this.#partOf(item.name), this.#offsets.get(item.name) ?? 0, content);
-    // The next item can begin once these pieces are read, so a small one waits for the disk in memory.
+    // Buffer a small item in memory, so that the next item can begin while this one waits for the disk.
     const isSmall = item.bytes <= BUFFERED_BYTES_MAX;
     const written = write(isSmall ? await buffered(pieces) : pieces);
     if (!isSmall) await written;
@@ -183,7 +193,7 @@ class FolderRestore {
     await this.#files.syncFile(part);
     this.#refuseLogs(name);
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
-    // Without a pause between the two, because some file systems give two names the same place.
+    // Check and rename without yielding in between, because some file systems map two names to the same file.
     const path = `${this.#root}/${name}`;
     if (this.#options.placement?.isWanted(name) === false) return;
     this.#requireFreePlace(name, this.#files.find(path));
@@ -202,7 +212,10 @@ class FolderRestore {
     this.#options.placement?.onPlaced(name);
   }
 
-  /** Two processes that share this file write the same bytes to the same places. */
+  /**
+   * Returns the path of an item's partial file. Two processes can share it, because they write the same bytes
+   * at the same offsets.
+   */
   #partOf(name: string): string {
     return `${this.#staging}/${toHex(this.#files.sha256(this.#snapshot.info.id + name))}`;
   }

@@ -7,11 +7,11 @@ const PAGE_ROWS = 1024;
 const PAGE_BYTES = PAGE_ROWS * ROW_BYTES;
 
 export interface Chunk {
-  /** The keyed hash of its content, under the epoch of its pack. */
+  /** The keyed hash of the chunk's content, under the epoch of its pack. */
   readonly hash: Uint8Array;
   readonly pack: string;
   readonly offset: number;
-  /** As stored, with the tag. */
+  /** The stored length, including the tag. */
   readonly length: number;
 }
 
@@ -26,7 +26,7 @@ export class ChunkTable {
   readonly #firstRows: number[] = [];
   length = 0;
 
-  /** Reads stored rows without a copy. Nothing can be added to the result. */
+  /** Wraps stored rows without copying them. Nothing can be added to the result. */
   static over(rows: Uint8Array, packs: readonly string[]): ChunkTable {
     const table = new ChunkTable();
     for (const pack of packs) table.packs.push(pack);
@@ -36,7 +36,7 @@ export class ChunkTable {
     return table;
   }
 
-  /** `pack` is empty if the row names none of the table's. */
+  /** Returns the chunk in a row. Its `pack` is empty if the row names none of the table's packs. */
   get(row: number): Chunk {
     const page = this.#pages[Math.floor(row / PAGE_ROWS)] as DataView;
     const at = (row % PAGE_ROWS) * ROW_BYTES;
@@ -48,7 +48,10 @@ export class ChunkTable {
     };
   }
 
-  /** @returns its row */
+  /**
+   * Appends a chunk.
+   * @returns its row
+   */
   add({ hash, pack, offset, length }: Chunk): number {
     const at = (this.length % PAGE_ROWS) * ROW_BYTES;
     if (at === 0) this.#pages.push(new DataView(new ArrayBuffer(PAGE_BYTES)));
@@ -63,7 +66,7 @@ export class ChunkTable {
     return this.length++;
   }
 
-  /** Takes back the rows from this one on. */
+  /** Removes all rows from index `length` on. */
   truncate(length: number): void {
     this.length = length;
     this.#pages.length = Math.ceil(length / PAGE_ROWS);
@@ -72,12 +75,12 @@ export class ChunkTable {
     this.#firstRows.length = this.packs.length;
   }
 
-  /** Nothing can be added afterwards. */
+  /** Replaces pack ids. Nothing can be added to the table afterwards. */
   renamePacks(names: ReadonlyMap<string, string>): void {
     for (const [at, pack] of this.packs.entries()) this.packs[at] = names.get(pack) ?? pack;
   }
 
-  /** What the chunks take of each pack, with their rows in its index. */
+  /** Returns how many bytes the chunks take in each pack, including their rows in its index. */
   bytesByPack(): Map<string, number> {
     const bytes = new Map<string, number>();
     for (let row = 0; row < this.length; row += 1) {
@@ -92,7 +95,7 @@ export class ChunkTable {
     return true;
   }
 
-  /** The rows as they are stored. */
+  /** Returns the rows in their stored form. */
   encode(): Uint8Array[] {
     return this.#pages.map(({ buffer, byteOffset }, page) => {
       const rows = Math.min(PAGE_ROWS, this.length - page * PAGE_ROWS);
@@ -104,9 +107,9 @@ export class ChunkTable {
 /** Finds chosen rows of a table by their hash: a hash table with linear probing. */
 export class ChunkIndex {
   readonly table: ChunkTable;
-  /** Random, so that whoever wrote a manifest cannot make its rows collide. */
+  /** Random factors of the hash function, so that whoever wrote a manifest cannot make its rows collide. */
   readonly #factors = new Uint32Array(systemRandom(4 * HASH_BYTES).buffer);
-  /** A row plus one, or zero if the slot is free. */
+  /** Each slot holds a row number plus one, or zero if it is free. */
   #slots = new Uint32Array(16);
   #count = 0;
 
@@ -119,7 +122,10 @@ export class ChunkIndex {
     return row < 0 ? undefined : this.table.get(row);
   }
 
-  /** @returns -1 if there is none */
+  /**
+   * Returns the row of the chunk with this hash.
+   * @returns -1 if there is none
+   */
   rowOf(hash: Uint8Array): number {
     return (this.#slots[this.#slotOf(hash)] ?? 0) - 1;
   }

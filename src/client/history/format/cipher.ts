@@ -8,13 +8,19 @@ export const roundUp = (bytes: number, step: number): number => Math.ceil(bytes 
 
 const log2 = (value: number): number => 31 - Math.clz32(value);
 
-/** Padmé, with a least step, because it hides little of small sizes. */
+/**
+ * Returns the padded size by the Padmé scheme. It adds a minimum step, because Padmé hides little of small
+ * sizes.
+ */
 export function paddedSize(bytes: number, stepMin: number): number {
   const exponent = log2(bytes);
   return roundUp(bytes, Math.max(stepMin, 2 ** (exponent - log2(exponent) - 1)));
 }
 
-/** No name is used twice, and no two parts have the same offset. So no key meets a nonce twice. */
+/**
+ * Derives a nonce from the offset. Each object has its own key and no two of its parts share an offset, so no
+ * nonce repeats under a key.
+ */
 function nonceAt(offset: number): Uint8Array {
   const nonce = new Uint8Array(NONCE_BYTES);
   nonce.set(u32.write(offset), NONCE_BYTES - 4);
@@ -34,7 +40,10 @@ export class ObjectCipher {
     return this.#primitives.encrypt(this.#key.reveal(), nonceAt(offset), plain);
   }
 
-  /** @returns undefined if it was changed */
+  /**
+   * Decrypts the part at this offset.
+   * @returns undefined if the part was changed
+   */
   open(offset: number, sealed: Uint8Array): Promise<Uint8Array | undefined> {
     return unlessRefused(() => this.#primitives.decrypt(this.#key.reveal(), nonceAt(offset), sealed));
   }

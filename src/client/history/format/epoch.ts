@@ -1,4 +1,7 @@
-/** The keys that a history derives from one backup key, and the ids of objects (docs/spec/history.md). */
+/**
+ * Derives a history's keys and object ids from one backup key (docs/spec/history.md). An epoch is the time of
+ * one backup key.
+ */
 import { expand, extract } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { Secret, systemRandom, toHex, utf8 } from '#protocol/base';
@@ -11,7 +14,7 @@ export const isObjectId = (text: string): boolean => ID.test(text);
 export const keyIdOf = (id: string): string => id.slice(0, 16);
 export const sequenceOf = (id: string): number => Number.parseInt(id.slice(17, 25), 16);
 
-/** Stands for a set of ids. */
+/** Returns a digest that identifies a set of ids. */
 export const digestOfIds = (ids: readonly string[]): string => toHex(sha256(utf8([...ids].sort().join(''))));
 
 export class Epoch {
@@ -29,7 +32,10 @@ export class Epoch {
     return new Epoch(new Secret(extract(sha256, backupKey.reveal(), utf8('holdfast history 1'))));
   }
 
-  /** The key depends on the name, so an object does not open in the place of another. */
+  /**
+   * Derives the key of one object. It depends on the name, so that an object does not open in the place of
+   * another.
+   */
   objectKey(name: string): Secret<Uint8Array> {
     return new Secret(this.#derive(`object ${name}`, 32));
   }
@@ -38,22 +44,28 @@ export class Epoch {
     return this.#signed(`${this.keyId}-${toHex(u32.write(sequence))}-${toHex(systemRandom(12))}`);
   }
 
-  /** Attack without this: the storage invents a snapshot with the highest sequence number. */
+  /**
+   * Tells whether an id was made with this key. (Attack: the storage invents a snapshot with the highest
+   * sequence number.)
+   */
   hasMade(id: string): boolean {
     return id === this.#signed(id.slice(0, id.lastIndexOf('-')));
   }
 
-  /** The name which says that a prune has removed the snapshots before this one. */
+  /**
+   * Returns the name of the floor: the marker which says that a prune has removed the snapshots before this
+   * one.
+   */
   floorAt(id: string): string {
     return `${id}.${toHex(this.#derive(`floor ${id}`, 16))}`;
   }
 
-  /** The name which says that this one snapshot was removed on purpose. */
+  /** Returns the name of the tombstone: the marker which says that this snapshot was removed on purpose. */
   tombstoneOf(id: string): string {
     return `${id}.${toHex(this.#derive(`tombstone ${id}`, 16))}`;
   }
 
-  /** The name which shows devices with an earlier key that there is another. */
+  /** The name of the marker that shows devices with an earlier key that this key exists. */
   get keyMarker(): string {
     return `${this.#signed(`${this.keyId}-${'0'.repeat(8)}-${'0'.repeat(24)}`)}.key`;
   }
@@ -89,7 +101,7 @@ export class Keyring {
     return this.epochOf(id)?.hasMade(id) === true;
   }
 
-  /** The total order of snapshots: by epoch, sequence number and random part. */
+  /** Compares two ids in the total order of snapshots: by epoch, then sequence number, then random part. */
   isBefore(id: string, other: string): boolean {
     return keyIdOf(id) === keyIdOf(other) ? id < other : this.#age(id) > this.#age(other);
   }

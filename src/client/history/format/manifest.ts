@@ -1,4 +1,7 @@
-/** A manifest: the items of a snapshot, and where their chunks are (docs/spec/history.md). */
+/**
+ * Encodes and decodes a manifest, which lists the items of a snapshot, and where their chunks are
+ * (docs/spec/history.md).
+ */
 import { fail, fromUtf8, utf8 } from '#protocol/base';
 import { Reader, u8, u16, u32, u64 } from '#protocol/fields';
 import { TAG_BYTES } from '../primitives.ts';
@@ -11,19 +14,22 @@ import { PACK_BYTES } from './pack.ts';
 export const MANIFEST_BYTES_MAX = 128 << 20;
 const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 500_000, 'items in format 2': 1_000_000 };
 const NAME_BYTES_MAX = 1024;
-/** Of a version, and of each part of a name. */
+/** The longest version, and the longest part of a name between slashes. */
 const PART_BYTES_MAX = 255;
 const PADDING_STEP = 4096;
 const HEADER_BYTES = 12;
 const ITEM_FIXED_BYTES = 12;
 
-/** Two pages of SQLite. With one, the manifest would grow by about as much as the packs shrink. */
+/**
+ * The chunk size of databases: two SQLite pages. With one page, the manifest would grow by about as much as
+ * the packs shrink.
+ */
 const SMALL_CHUNK_BYTES = 8192;
 export const LARGE_CHUNK_BYTES = 1 << 20;
 
 export interface StoredItem extends ItemInfo {
   readonly inPlace: boolean;
-  /** The row of its first chunk. The others follow it. */
+  /** The row of the item's first chunk. The others follow it. */
   readonly firstRow: number;
   readonly fingerprint?: string | undefined;
 }
@@ -45,7 +51,10 @@ export function sizeOf({ items }: Manifest): { readonly items: number; readonly 
   return { items: items.size, bytes: [...items.values()].reduce((sum, { bytes }) => sum + bytes, 0) };
 }
 
-/** @param from begins with the chunk that has this byte */
+/**
+ * Yields an item's chunks in order.
+ * @param from a byte offset; the first chunk is the one that contains it
+ */
 export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Generator<ItemChunk> {
   const size = chunkBytesOf(item.inPlace);
   for (let at = Math.floor(from / size); at * size < item.bytes; at += 1) {
@@ -54,7 +63,10 @@ export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Gen
   }
 }
 
-/** @throws `too-large` */
+/**
+ * Checks a count against the limit of a snapshot, and returns it.
+ * @throws `too-large`
+ */
 export function withinLimit(what: keyof typeof LIMITS, count: number): number {
   if (count > LIMITS[what])
     fail('too-large', `a snapshot has at most ${LIMITS[what]} ${what}`, { got: count });
@@ -64,7 +76,10 @@ export function withinLimit(what: keyof typeof LIMITS, count: number): number {
 const fits = (text: string, bytesMax: number): boolean => utf8(text).length <= bytesMax;
 
 const FORBIDDEN = /(?:^|\/)[. ]*(?:\/|$)|[\\\0]/;
-/** A shorter part fits whatever its letters are. To measure each part of a hostile manifest would take minutes. */
+/**
+ * Matches the parts of a name that could be too long in UTF-8. Shorter parts always fit, and measuring each
+ * part of a hostile manifest would take minutes.
+ */
 const LONG_PARTS = new RegExp(`(?:^|/)([^/]{${PART_BYTES_MAX / 3},})`, 'g');
 
 export function foldersOf(name: string): string[] {
@@ -83,7 +98,11 @@ export function isName(name: string): boolean {
   );
 }
 
-/** Writers and readers both check names, so that none leads out of a folder. @throws `malformed` */
+/**
+ * Validates an item's name and version. Writers and readers both do this, so that no name leads out of a
+ * folder.
+ * @throws `malformed`
+ */
 export function checkLabels(name: string, version: string | undefined): void {
   if (typeof name !== 'string' || !isName(name))
     fail(
@@ -101,7 +120,11 @@ export function checkLabel(what: 'version' | 'fingerprint', name: string, text: 
     );
 }
 
-/** @returns the plaintext @throws `too-large` */
+/**
+ * Encodes a manifest as plaintext.
+ * @throws `too-large`
+ * @returns the plaintext @throws `too-large`
+ */
 export function encodeManifest(
   { items, chunks }: Manifest,
   { prefix = new Uint8Array(), isPadded = true } = {},
@@ -133,7 +156,7 @@ export function encodeManifest(
     write(u8.write(Number(item.inPlace)), u64.write(BigInt(item.bytes)));
   }
   if (!hasFingerprints) return encoded;
-  // Release 0.5 takes these for padding.
+  // Append the fingerprints last, where release 0.5 takes them for padding.
   write(u8.write(1));
   for (const item of items.values()) {
     const fingerprint = utf8(item.fingerprint ?? '');
@@ -142,7 +165,10 @@ export function encodeManifest(
   return encoded;
 }
 
-/** Reads a manifest up to its items. The result refers to `encoded`. @throws `malformed`, `too-large` */
+/**
+ * Decodes a manifest's header, chunks and packs, but not its items. The result shares memory with `encoded`.
+ * @throws `malformed`, `too-large`
+ */
 export function decodeRows(encoded: Uint8Array) {
   const header = new Reader(encoded);
   const chunkCount = withinLimit('chunks', u32.read(header));
@@ -158,7 +184,7 @@ export function decodeRows(encoded: Uint8Array) {
   return { chunks, itemCount, reader };
 }
 
-/** As `decodeRows`, with the items. */
+/** Decodes a whole manifest: what `decodeRows` does, and then the items. */
 export function decodeManifest(encoded: Uint8Array): Manifest {
   const { chunks, itemCount, reader } = decodeRows(encoded);
   const items = new Map<string, StoredItem>();

@@ -1,4 +1,7 @@
-/** A pack: encrypted chunks, their index with the padding, and where that index begins (docs/spec/history.md). */
+/**
+ * Builds and reads packs. A pack has encrypted chunks, their padded index, and the offset of that index
+ * (docs/spec/history.md).
+ */
 import { assert, concatBytes } from '#protocol/base';
 import { u32 } from '#protocol/fields';
 import { free } from '../memory.ts';
@@ -6,7 +9,7 @@ import { TAG_BYTES } from '../primitives.ts';
 import { type Chunk, ChunkTable, ROW_BYTES, viewOf } from './chunk-table.ts';
 import { type ObjectCipher, paddedSize } from './cipher.ts';
 
-/** Four large chunks and their index fit. It is a padded size. */
+/** The largest pack. Four large chunks and their index fit, and this size needs no further padding. */
 export const PACK_BYTES = (4 << 20) + (128 << 10);
 export const PACK_PADDING_STEP = 64 << 10;
 const COUNT_BYTES = 4;
@@ -21,7 +24,7 @@ export class PackBuilder {
   readonly #chunks = new ChunkTable();
   #length = 0;
 
-  /** @param buffer has `PACK_BYTES` */
+  /** @param buffer must be `PACK_BYTES` long */
   constructor(id: string, cipher: ObjectCipher, buffer: Uint8Array) {
     this.id = id;
     this.#cipher = cipher;
@@ -42,7 +45,7 @@ export class PackBuilder {
     return chunk;
   }
 
-  /** Encrypts all chunks anew for an empty pack, at the same offsets. */
+  /** Re-encrypts all chunks into another, empty pack, at the same offsets. */
   async copyTo(other: PackBuilder): Promise<PackBuilder> {
     for (let row = 0; row < this.#chunks.length; row += 1) {
       const { hash, offset, length } = this.#chunks.get(row);
@@ -54,7 +57,10 @@ export class PackBuilder {
     return other;
   }
 
-  /** @returns the part of the buffer to store */
+  /**
+   * Appends the index and the trailer.
+   * @returns the part of the buffer to store
+   */
   async finish(): Promise<Uint8Array> {
     const indexAt = this.#length;
     const size = paddedSize(indexAt + overheadOf(this.#chunks.length), PACK_PADDING_STEP);
@@ -74,6 +80,7 @@ export class PackBuilder {
 }
 
 /**
+ * Reads and decrypts a pack's index.
  * @param readFrom gives the pack from an offset to its end
  * @returns undefined if the index is damaged
  */

@@ -1,4 +1,7 @@
-/** Format 2 cuts a manifest into parts, so that a backup uploads only those that changed (docs/spec/history.md). */
+/**
+ * Splits a manifest into parts for format 2, so that a backup uploads only those that changed
+ * (docs/spec/history.md).
+ */
 import { fail } from '#protocol/base';
 import { ChunkTable } from './chunk-table.ts';
 import {
@@ -11,23 +14,29 @@ import {
   withinLimit,
 } from './manifest.ts';
 
-/** Release 0.5 takes this for too many rows. So it restores nothing from such a manifest, and deletes no pack. */
+/**
+ * The prefix of a manifest in format 2. Release 0.5 reads it as too many rows, so it restores nothing from
+ * such a manifest, and deletes no pack.
+ */
 const MARK = Uint8Array.of(0xff, 0xff, 0xff, 0xff);
 const PART_ITEMS = { min: 64, moreOnAverage: 128, max: 1024 };
-/** An item with more rows gets parts of its own, each with this many. */
+/** An item with more rows than this is split into segments of this many rows, each in a part of its own. */
 const SEGMENT_ROWS = 256;
 const PARTS_BYTES_MAX = 256 << 20;
 
-/** What `manifests/ID` holds. */
+/** The content of `manifests/ID`. */
 export interface Root extends Manifest {
-  /** Whether its items are parts, and not those of the app. */
+  /** Whether the root's items are manifest parts, and not the app's items. */
   readonly hasParts: boolean;
 }
 
 export const encodeRoot = (root: Root): Uint8Array =>
   encodeManifest(root, root.hasParts ? { prefix: MARK } : {});
 
-/** @throws `malformed`, `too-large` */
+/**
+ * Decodes the root of a manifest in either format.
+ * @throws `malformed`, `too-large`
+ */
 export function decodeRoot(encoded: Uint8Array): Root {
   if (!MARK.every((byte, at) => encoded[at] === byte)) return { ...decodeManifest(encoded), hasParts: false };
   const root = decodeManifest(encoded.subarray(MARK.length));
@@ -42,7 +51,10 @@ function checkPartsSize(size: number): void {
     fail('too-large', `the parts of a manifest have at most ${PARTS_BYTES_MAX} bytes`, { size });
 }
 
-/** Names decide where a part ends, so a deleted item moves no later boundary. The hash is FNV-1a. */
+/**
+ * Tells whether a part ends after this item. The name's FNV-1a hash decides, so deleting an item moves no
+ * later boundary.
+ */
 function endsPart(name: string, items: number): boolean {
   if (items < PART_ITEMS.min) return false;
   let hash = 0x811c9dc5;
@@ -50,7 +62,7 @@ function endsPart(name: string, items: number): boolean {
   return items === PART_ITEMS.max || (hash >>> 7) % PART_ITEMS.moreOnAverage === 0;
 }
 
-/** A segment of a large item has that item's size as its `version`. */
+/** Groups a manifest's items into parts. A segment of a large item has that item's size as its `version`. */
 function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; version?: string }> {
   let group: StoredItem[] = [];
   for (const item of items.values()) {
@@ -63,7 +75,8 @@ function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; versio
     const chunkBytes = chunkBytesOf(item.inPlace);
     for (let row = 0; isLarge && row < rowsOf(item); row += SEGMENT_ROWS) {
       const bytes = Math.min(SEGMENT_ROWS * chunkBytes, item.bytes - row * chunkBytes);
-      // These change with any byte of the item, so only the first segment has them.
+      // Only the first segment has the version and the fingerprint, because they change with any byte of the
+      // item.
       const labels = row === 0 ? {} : { version: undefined, fingerprint: undefined };
       yield {
         items: [{ ...item, ...labels, bytes, firstRow: item.firstRow + row }],
@@ -74,7 +87,10 @@ function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; versio
   if (group.length > 0) yield { items: group };
 }
 
-/** @returns the items of the root */
+/**
+ * Encodes the parts of a manifest.
+ * @returns the items of the root
+ */
 export function* partsOf(
   manifest: Manifest,
 ): Generator<{ name: string; version: string | undefined; data: Uint8Array }> {
@@ -88,7 +104,7 @@ export function* partsOf(
   }
 }
 
-/** A manifest of some items of another. */
+/** Returns a manifest that has only these items of another. */
 export function excerpt(manifest: Manifest, items: Iterable<StoredItem>): Manifest {
   const joined = new JoinedManifest();
   for (const item of items) joined.addItem(manifest, item);
@@ -98,14 +114,17 @@ export function excerpt(manifest: Manifest, items: Iterable<StoredItem>): Manife
 export class JoinedManifest implements Manifest {
   readonly items = new Map<string, StoredItem>();
   readonly chunks = new ChunkTable();
-  /** The segments so far of a large item. It is added only when all have come. */
+  /** The large item whose segments are being joined. It is added only when all of them have arrived. */
   #large: StoredItem | undefined;
 
   addItem(from: Manifest, item: StoredItem): void {
     this.#addEntry(this.#addRows(from, item));
   }
 
-  /** @param version of the part in the root @throws `malformed`, `too-large` */
+  /**
+   * Adds the items of one part. Throws `malformed` or `too-large` for an invalid part.
+   * @param version the part's version in the root
+   */
   addPart(part: Manifest, version: string | undefined): void {
     for (const item of part.items.values()) {
       const before = this.#large?.name === item.name ? this.#large : undefined;

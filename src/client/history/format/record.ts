@@ -1,4 +1,7 @@
-/** The small record whose presence says that a backup has finished (docs/spec/history.md). */
+/**
+ * Encodes and decodes a snapshot's record: the small object whose presence says that a backup has finished
+ * (docs/spec/history.md).
+ */
 
 import { decodeText, id } from '#protocol/api';
 import { concatBytes, DAY_MS, fromUtf8, type Id, idFromBytes, idToBytes, NO_ID, utf8 } from '#protocol/base';
@@ -9,7 +12,7 @@ import { paddedSize, roundUp } from './cipher.ts';
 import { ID_LENGTH } from './epoch.ts';
 
 export const RECORD_BYTES_MAX = 1 << 20;
-/** So many fit into a record. */
+/** The most digests in `accepted` that fit into a record. */
 export const ACCEPTED_MAX = 10_000;
 const PADDING_STEP = 1024;
 /** The last time that a `Date` can show. */
@@ -17,10 +20,13 @@ const LAST_DATE_MS = 8.64e15;
 
 const WORD_BYTES = 32;
 export const DEVICE_LENGTH_MAX = 100;
-/** A shorter mark is hardly random, and two unrelated databases could share it. */
+/**
+ * The allowed lengths of a mark (a lineage marker). A shorter one is hardly random, so two unrelated
+ * databases could share it.
+ */
 export const MARK_LENGTH = { min: 16, max: 64 };
 
-/** In UTC, so that all devices agree. */
+/** Returns the number of a time's day, in UTC so that all devices agree. */
 export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);
 
 export interface SizedItem {
@@ -31,20 +37,27 @@ export interface SizedItem {
 /** How a snapshot relates to those that were there when it was made. */
 export interface Lineage {
   readonly device: string;
-  /** Its parent, and further snapshots that it continues, directly or not. */
+  /** The snapshot's parent, and further snapshots that it descends from, directly or not. */
   readonly continues: readonly string[];
   readonly isDefault: boolean;
-  /** The snapshots that nothing continued. A device expects to find them. */
+  /**
+   * The conflicting snapshots: those that had no descendant. A device expects to find them in the storage.
+   */
   readonly rivals: readonly string[];
-  /** The last few marks of its data. The last one is its own. */
+  /** The last few marks in the snapshot's data. The last one identifies this snapshot. */
   readonly marks?: readonly string[];
-  /** The ancestors that it does not continue until the app confirms a loss. */
+  /**
+   * Ancestors that are protected from pruning, and left out of `continues`, until the app confirms a loss.
+   */
   readonly held?: readonly string[];
   /** Those of `held` that `Backups` holds only because whole files are gone. */
   readonly heldForFiles?: readonly string[];
   /** The item that is a SQLite database, with the size of its pages in use. */
   readonly database?: SizedItem;
-  /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
+  /**
+   * A digest of the manifests under unknown keys, and the last pack that they can name (empty if there is
+   * none).
+   */
   readonly shared?: { readonly manifests: string; readonly lastPack: string };
 }
 
@@ -58,7 +71,7 @@ export interface SnapshotRecord {
   readonly earlier: readonly Id[];
   /** The digests of the records under earlier keys that were there before the first one under this key. */
   readonly accepted: readonly Id[];
-  /** Release 0.5 wrote none. */
+  /** Absent in records of release 0.5. */
   readonly lineage?: Lineage;
 }
 
@@ -83,7 +96,10 @@ const schema: v.Schema<SnapshotRecord> = v.strictObject({
   accepted: v.array(id),
 });
 
-/** Release 0.5 refuses a record with another member, but ignores digests in `accepted` that match nothing. */
+/**
+ * Encodes the lineage as extra digests for `accepted`. Release 0.5 refuses a record with a new member, but
+ * ignores digests that match nothing.
+ */
 function asDigests(lineage: Lineage): Id[] {
   const text = utf8(JSON.stringify(lineage));
   const padded = utf8(' '.repeat(roundUp(text.length, WORD_BYTES)));
@@ -95,7 +111,7 @@ function asDigests(lineage: Lineage): Id[] {
 }
 
 export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): Uint8Array {
-  // No clock is so wrong that it stops a backup.
+  // Clamp the time, so that a wrong clock never stops a backup.
   const timeMs = Math.min(Math.max(Math.floor(record.timeMs) || 0, 0), LAST_DATE_MS);
   const text = serialiseRecord(schema, {
     ...record,
@@ -105,7 +121,10 @@ export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): 
   return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 }
 
-/** @throws `malformed`; `unrecognised` if a later release wrote it */
+/**
+ * Decodes a record, and extracts its lineage from `accepted`.
+ * @throws `malformed`; `unrecognised` if a later release wrote it
+ */
 export function decodeRecord(encoded: Uint8Array): SnapshotRecord {
   const record = parseRecord(schema, fromUtf8(encoded), 'the record of a snapshot');
   const end = record.accepted.indexOf(NO_ID);

@@ -1,4 +1,7 @@
-/** Which snapshots continue which, and so which is the default and which are its rivals (docs/spec/history.md). */
+/**
+ * Works out which snapshots descend from which, and so which is the default and which conflict with it
+ * (docs/spec/history.md).
+ */
 import type { SnapshotRecord } from '../format/record.ts';
 
 type Size = Pick<SnapshotRecord, 'items' | 'bytes'>;
@@ -6,28 +9,31 @@ type Size = Pick<SnapshotRecord, 'items' | 'bytes'>;
 export const hasHalfOf = (next: Size, before: Size): boolean =>
   2 * next.items >= before.items && 2 * next.bytes >= before.bytes;
 
-/** A former phone with release 0.5 must not take the default from its successor. */
+/**
+ * Tells whether a snapshot of release 0.5 is large enough to become the default. A former phone on 0.5 must
+ * not take that place from its successor.
+ */
 const outgrows = (next: Size, before: SnapshotRecord): boolean =>
   before.lineage === undefined
     ? hasHalfOf(next, before)
     : next.items >= before.items && next.bytes >= before.bytes;
 
 export class Ancestry {
-  /** Undefined if no snapshot that was once the default is left. */
+  /** The id of the default snapshot. Undefined if no snapshot that was once the default is left. */
   readonly defaultId: string | undefined;
-  /** The snapshots that nothing continues, the newest first. */
+  /** The snapshots that have no descendant, newest first. */
   readonly heads: readonly string[];
-  /** For each snapshot that only seems to be continued, the one of release 0.5 that follows it. */
+  /** For each snapshot that only seems to have a descendant, the snapshot of release 0.5 that follows it. */
   readonly guessedSuccessors = new Map<string, string>();
   readonly #continues = new Map<string, readonly string[]>();
 
-  /** @param records of the trusted snapshots, the oldest first */
+  /** @param records the records of the trusted snapshots, the oldest first */
   constructor(records: ReadonlyMap<string, SnapshotRecord>) {
     const heads = new Set<string>();
     let lastWithoutLineage: string | undefined;
     for (const [id, record] of records) {
       const { lineage } = record;
-      // Of release 0.5, only the sizes are known.
+      // Release 0.5 recorded no lineage, so guess it from the sizes.
       const follows = (other: string): boolean => hasHalfOf(record, records.get(other) as Size);
       const continues =
         lineage?.continues ?? (lastWithoutLineage ? [lastWithoutLineage].filter(follows) : []);
@@ -44,12 +50,15 @@ export class Ancestry {
     this.heads = [...heads].reverse();
   }
 
-  /** As its record names them, the parent first. They may have been pruned. */
+  /** Returns the ancestors that a snapshot's record names, the parent first. They may have been pruned. */
   continuedBy(id: string): readonly string[] {
     return this.#continues.get(id) ?? [];
   }
 
-  /** @returns those of them that none before it continues */
+  /**
+   * Drops each snapshot that is an ancestor of one before it in the list.
+   * @returns the remaining ids
+   */
   tipsOf(ids: readonly string[]): string[] {
     const tips: string[] = [];
     let covered: ReadonlySet<string> = new Set();
@@ -61,7 +70,10 @@ export class Ancestry {
     return tips;
   }
 
-  /** @returns these and all that they continue, the nearest first */
+  /**
+   * Adds all ancestors to a list of snapshots.
+   * @returns the snapshots and their ancestors, the nearest first
+   */
   withAncestors(ids: readonly string[]): ReadonlySet<string> {
     const found = new Set(ids);
     for (const id of found) for (const ancestor of this.continuedBy(id)) found.add(ancestor);

@@ -1,4 +1,4 @@
-/** What a snapshot lacks beside its parent. Only names and sizes count. */
+/** Measures what a snapshot has lost compared with its parent. Only names and sizes count. */
 import type { Loss } from '../backup/policy.ts';
 import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
@@ -46,7 +46,7 @@ export function measureLoss(
   if (parent.database && next.database?.name === parent.database.name && before.has(parent.database.name)) {
     before.set(parent.database.name, parent.database);
     after.set(next.database.name, next.database);
-    // Beside many photos, even a whole database is less than half of the bytes.
+    // Judge the database separately: next to many photos, even all of it is less than half of the bytes.
     isDatabaseHalved = 2 * next.database.bytes < parent.database.bytes;
   }
   const gone = goneFrom({ items: before }, { items: after });

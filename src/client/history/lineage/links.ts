@@ -5,13 +5,19 @@ import { dayOf, type Lineage } from '../format/record.ts';
 
 const LIMITS = { ancestors: 16, rivals: 32 };
 
-/** @returns these snapshots, and their nearest ancestors */
+/**
+ * Chooses the ancestors that a record names.
+ * @returns these snapshots, and their nearest ancestors
+ */
 export const nameAncestors = ({ ancestry, records }: Catalogue, parents: readonly string[]): string[] =>
   [...ancestry.withAncestors(parents)]
     .filter((id) => records.has(id))
     .slice(0, parents.length + LIMITS.ancestors);
 
-/** @returns the rivals that a device must expect to find */
+/**
+ * Chooses the conflicting snapshots that a record names.
+ * @returns the rivals that a device must expect to find
+ */
 export function nameRivals(catalogue: Catalogue, continued: ReadonlySet<string>): string[] {
   const { entries, ancestry, expectedRivals } = catalogue;
   const damaged = entries.filter(({ id, status }) => status === 'damaged' && expectedRivals.includes(id));
@@ -20,7 +26,10 @@ export function nameRivals(catalogue: Catalogue, continued: ReadonlySet<string>)
     .slice(0, LIMITS.rivals);
 }
 
-/** A prune may remove all of a day's earlier snapshots at once. What only they name would then look like a rival. */
+/**
+ * Extends the ancestors by those that this device's earlier snapshots of today name. A prune may remove all
+ * of those snapshots at once, and an ancestor that only they name would then look like a conflict.
+ */
 export function withEarlierDays(
   { entries, ancestry, records }: Catalogue,
   { continues, device }: Lineage,

@@ -1,4 +1,12 @@
-/** Applies the rules of marks to one backup (docs/spec/history.md, "Lineage"). */
+/**
+ * Decides the lineage of a backup that has marks: random lineage markers that the app adds to its data before
+ * each backup (docs/spec/history.md, "Lineage").
+ *
+ * 1. Before the upload, `descentIn` finds the parent by the marks, and the copies that unreadable items keep.
+ * 2. After the upload, `judge` measures what is gone since the parent, and protects the parent if the loss is
+ *    large or unintended. It then builds the record's lineage.
+ * 3. `beforeRecord` reports or saves the loss, so that an interruption cannot hide it.
+ */
 import type { BackupPolicy } from '../backup/policy.ts';
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
@@ -9,7 +17,7 @@ import { goneFrom, measureLoss } from './gone.ts';
 import { ancestorsOf, lineageByMarks, lineageOf, lineagesOf, markOf, refuseUsedMark } from './marks.ts';
 import type { Base, Contents, Descent, Judgement, LineageRules, ReadBase } from './rules.ts';
 
-/** Each manifest that a backup reads takes time and memory. */
+/** The most pinned snapshots that a backup reads. Each manifest takes time and memory. */
 const PINNED_BASES_MAX = 3;
 
 interface MarkedCall {
@@ -20,7 +28,7 @@ interface MarkedCall {
   readonly device: string;
 }
 
-/** The parent. If its manifest is damaged, also the ancestors up to the nearest whole one. */
+/** The parent snapshot. If its manifest is damaged, also the ancestors up to the nearest intact one. */
 interface Parents {
   readonly ids: readonly string[];
   readonly bases: readonly Base[];
@@ -28,7 +36,7 @@ interface Parents {
 
 interface Past {
   readonly parents: Parents;
-  /** The parents of the backups that were cut before they could report what is gone. */
+  /** The parents of backups that were interrupted before they could report what is gone. */
   readonly unreported: readonly Base[];
   readonly unmarked: Descent;
 }
@@ -38,6 +46,7 @@ const withoutMarked = (catalogue: Catalogue): Catalogue => ({
   entries: catalogue.entries.filter((entry) => markOf(entry) === undefined),
 });
 
+/** Reads the ancestors that the marks name, nearest first, until one has an intact manifest. */
 async function readParents(catalogue: Catalogue, marks: readonly string[], read: ReadBase): Promise<Parents> {
   const ids: string[] = [];
   const bases: Base[] = [];
@@ -55,7 +64,10 @@ async function readUnreported({ activity }: Setup, read: ReadBase): Promise<Base
   return (await Promise.all(unreported.map(read))).filter((base) => base !== undefined);
 }
 
-/** The snapshot beside which items are gone. The first backup with marks has a parent without. */
+/**
+ * Chooses the snapshot against which losses are measured: the parent by marks. The first backup with marks
+ * has none, and uses its parent without marks.
+ */
 function measureOf({ parents, unmarked }: Past, continued: readonly string[], { bases }: Contents) {
   const marked = parents.bases.find(({ isWhole }) => isWhole) ?? parents.bases[0];
   if (marked !== undefined) return marked;
@@ -69,13 +81,17 @@ export class MarkedRules implements LineageRules {
   readonly #call: MarkedCall;
   readonly #unmarked: LineageRules;
 
-  /** @param unmarked is shown only the snapshots without marks */
+  /** @param unmarked the rules for snapshots without marks, which see only those */
   constructor(setup: Setup, call: MarkedCall, unmarked: LineageRules) {
     this.#setup = setup;
     this.#call = call;
     this.#unmarked = unmarked;
   }
 
+  /**
+   * Finds where the backup's data comes from: its parents, the protected snapshots, and the items that a
+   * restore has yet to bring.
+   */
   async descentIn(catalogue: Catalogue, read: ReadBase): Promise<Descent> {
     const { marks, restoring, policy, device } = this.#call;
     refuseUsedMark(catalogue, marks, device);
@@ -88,7 +104,8 @@ export class MarkedRules implements LineageRules {
       : (policy?.awaited ?? []);
     const { held = [] } = lineageOf(ancestorsOf(catalogue, marks)[0]) ?? {};
     const pinned = catalogue.keys.newestFirst(catalogue.pins.map(({ snapshot }) => snapshot));
-    // Attack: the thief knows the marks. But what the device has chosen to restore is its data, whoever made it.
+    // Take copies only from trusted parents, because a thief knows the marks too. During a restore any parent
+    // counts: the device chose it as its data, whoever made it.
     const copies = parents.bases.filter(({ isBelieved }) => isBelieved || pending.length > 0);
     return {
       sources: [...parents.ids, ...unmarked.sources],
@@ -102,6 +119,7 @@ export class MarkedRules implements LineageRules {
     };
   }
 
+  /** Measures the loss since the parent, decides which snapshots to protect, and builds the lineage. */
   async #judge(catalogue: Catalogue, contents: Contents, past: Past): Promise<Judgement> {
     const { marks, restoring, policy, device } = this.#call;
     const { manifest } = contents;
@@ -116,19 +134,22 @@ export class MarkedRules implements LineageRules {
       (name) => policy?.isDeleted(name) ?? false,
     );
     const skipped = new Set(contents.skipped.map(({ name }) => name));
-    // Nobody has deleted an item whose copy could not be kept, or one that a restore has half written.
+    // A loss is unintended if the item was skipped without a copy, or a restore has only half written it.
+    // Nobody deleted those.
     const isUnintended = ({ name }: GoneItem): boolean =>
       restoring || [name, ...foldersOf(name)].some((path) => skipped.has(path));
     const holds = isLarge || gone.some(isUnintended) ? past.parents.ids : [];
     const lineage = lineageByMarks(catalogue, {
       ...this.#call,
-      // `Backups` merges nothing, and a full quota must not keep the person from replacing a snapshot.
+      // Under `Backups`, skipped items do not block `replaces`: it merges nothing, and a full quota must not
+      // keep the person from replacing a snapshot.
       hasSkipped: skipped.size > 0 && policy === undefined,
       isExact: policy !== undefined,
       holds: union(holds, policy?.held ?? []),
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
+    // Note which snapshots are protected only because whole files are gone, and need no rollback.
     const forFiles = [
       ...lineagesOf(catalogue, [parent?.id ?? '', ...this.#call.replaces]).flatMap(
         (other) => other.heldForFiles ?? [],
@@ -136,6 +157,7 @@ export class MarkedRules implements LineageRules {
       ...(policy && !loss.needsRollback ? holds : []),
     ];
     const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id));
+    // Also report the losses that interrupted backups could not report.
     const goneBefore = past.unreported.flatMap((base) => goneFrom(base.manifest, manifest));
     return {
       lineage: {

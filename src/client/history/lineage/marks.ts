@@ -1,10 +1,16 @@
-/** What a snapshot continues, and whether it becomes the default, by the marks in its data (docs/spec/history.md, "Lineage"). */
+/**
+ * Uses the marks in a snapshot's data to decide which snapshots it descends from, and whether it becomes the
+ * default (docs/spec/history.md, "Lineage").
+ */
 import { fail } from '#protocol/base';
 import type { Catalogue, Entry } from '../catalogue.ts';
 import { type Lineage, MARK_LENGTH } from '../format/record.ts';
 import { nameAncestors, nameRivals } from './links.ts';
 
-/** The last mark names the snapshot. The others show that a later call has an older copy of the data. */
+/**
+ * How many marks a record keeps. The last one names the snapshot. The others show that a later call has an
+ * older copy of the data.
+ */
 const RECORDED_MARKS = 4;
 
 /** A snapshot that is about to be published. */
@@ -12,13 +18,19 @@ interface Candidate {
   readonly marks: readonly string[];
   readonly device: string;
   readonly replaces: readonly string[];
-  /** An unreadable item may be one that the app has merged from a replaced snapshot, under any name. */
+  /**
+   * True if an item was unreadable. `replaces` is then ignored: the app may have merged that item from a
+   * replaced snapshot, under any name.
+   */
   readonly hasSkipped: boolean;
-  /** `replaces` then ends only the earlier holds that it names, and not those of their ancestors or the new ones. */
+  /**
+   * If true, `replaces` ends only the earlier holds that it names, and not those of their ancestors or the
+   * new ones.
+   */
   readonly isExact: boolean;
-  /** The ancestors of which it has lost too much. */
+  /** The ancestors to protect, because the snapshot has lost too much of their data. */
   readonly holds: readonly string[];
-  /** How it relates to the snapshots without marks. */
+  /** How the snapshot relates to the snapshots without marks. */
   readonly unmarked: Pick<Lineage, 'continues' | 'isDefault'>;
   readonly hasRestoredUnmarked: boolean;
 }
@@ -34,7 +46,10 @@ export const heldBy = (catalogue: Catalogue, ids: readonly string[]): string[] =
 
 export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];
 
-/** @returns a copy, because the app may add to its list while the backup waits @throws `malformed` */
+/**
+ * Validates the app's marks. Throws `malformed` if they are invalid.
+ * @returns a copy, because the app may add to its list while the backup waits
+ */
 export function parseMarks(marks: readonly string[]): readonly string[] {
   const { min, max } = MARK_LENGTH;
   const isMark = (mark: unknown): boolean =>
@@ -52,7 +67,10 @@ export function parseMarks(marks: readonly string[]): readonly string[] {
   return [...marks];
 }
 
-/** Only the device that has used a mark may repeat its backup, and only until it has backed up later data. */
+/**
+ * Refuses a last mark that another backup has used. Only the same device may repeat its backup, and only
+ * until it has backed up later data.
+ */
 export function refuseUsedMark({ entries }: Catalogue, marks: readonly string[], device: string): void {
   const [last = ''] = marks.slice(-1);
   for (const entry of entries) {
@@ -65,7 +83,7 @@ export function refuseUsedMark({ entries }: Catalogue, marks: readonly string[],
   }
 }
 
-/** The snapshots that the data has grown from, the parent first. */
+/** Returns the snapshots whose own mark is among these marks, the parent first. */
 export function ancestorsOf({ entries }: Catalogue, marks: readonly string[]): Entry[] {
   const positions = new Map<string | undefined, number>(marks.map((mark, at) => [mark, at]));
   return entries
@@ -85,9 +103,11 @@ function becomesDefault(
   if (markOf(holder) === undefined && next.unmarked.isDefault) return true;
   const [parent] = ancestors;
   if (parent === undefined) return next.hasRestoredUnmarked;
-  // Attack: just after a rotation, the thief makes a default that no backup of the owner continues.
+  // Take the default back from a snapshot under an earlier key. (Attack: just after a rotation, the thief
+  // makes a default that no backup of the owner descends from.)
   if (!keys.isCurrent(holder.id) && lineageOf(parent)?.isDefault) return true;
-  // The data has come to this device, or has gone back. A former phone only goes on from its own snapshot.
+  // Become the default if the data has moved to this device, or was rolled back. A former phone only builds
+  // on its own last snapshot, so it does not.
   return parent !== entries.find((entry) => lineageOf(entry)?.device === next.device);
 }
 
@@ -97,7 +117,7 @@ export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
   const replaced = next.hasSkipped ? [] : next.replaces;
   const confirmed = next.isExact ? new Set(replaced) : ancestry.withAncestors(replaced);
   const stands = (id: string): boolean => !confirmed.has(id) || (next.isExact && next.holds.includes(id));
-  // Nobody else would ask about what a replaced snapshot holds.
+  // Take over the holds of a replaced snapshot. Otherwise nothing would ever ask the person about them.
   const takenOver = heldBy(catalogue, next.isExact ? replaced : []).filter(
     (id) => !ancestors.some((ancestor) => ancestor.id === id),
   );

@@ -1,4 +1,7 @@
-/** What a backup asks about its relation to earlier snapshots. There are rules with marks, and without. */
+/**
+ * Defines how a backup asks about its relation to earlier snapshots. There is one set of rules with marks,
+ * and one without.
+ */
 import type { Catalogue } from '../catalogue.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
@@ -8,29 +11,32 @@ import type { GoneItem, SkippedItem } from '../types.ts';
 export interface Base {
   readonly id: string;
   readonly manifest: Manifest;
-  /** False if a part of it is damaged. The positions of its items are then unknown. */
+  /** False if a part of the manifest is damaged. The positions of its items are then unknown. */
   readonly isWhole: boolean;
-  /** Whether it is the device's last snapshot. */
+  /** Whether this is the device's last snapshot. */
   readonly isOwn: boolean;
-  /** False if a thief may have made it. */
+  /** False if a thief may have made the snapshot. */
   readonly isBelieved: boolean;
 }
 
-/** Gives undefined unless the snapshot is trusted, and its manifest opens at least in part. */
+/**
+ * Reads a snapshot's manifest. Returns undefined unless the snapshot is trusted, and its manifest opens at
+ * least in part.
+ */
 export type ReadBase = (id: string) => Promise<Base | undefined>;
 
 /** A snapshot whose chunks are stored. */
 export interface Contents {
   readonly manifest: Manifest;
   readonly skipped: readonly SkippedItem[];
-  /** The whole manifests that were read, by their ids. */
+  /** The intact manifests that were read, by their ids. */
   readonly bases: ReadonlyMap<string, Manifest>;
 }
 
 export interface Judgement {
   readonly lineage: Lineage;
   readonly gone?: readonly GoneItem[];
-  /** These two update the device's state. */
+  /** Updates the device's state before the record is written, as `afterRecord` does afterwards. */
   beforeRecord(id: string): Promise<void>;
   afterRecord(id: string): Promise<void>;
 }
@@ -41,11 +47,11 @@ export interface Descent {
   readonly sources: readonly string[];
   /** The held and pinned snapshots. Their data may come back, as when a memory card is put in again. */
   readonly kept?: readonly string[];
-  /** Whether the device has finished a restore of one of them since its last backup. */
+  /** Whether the device has finished a restore of one of the sources since its last backup. */
   readonly hasRestored?: boolean;
   /** The items that a restore has yet to bring. */
   readonly pending: readonly string[];
-  /** Where to look for the last copy of an item that cannot be read, in this order. */
+  /** Returns the manifests in which to look for the last copy of an unreadable item, in order. */
   lastCopiesIn(bases: readonly Base[]): Manifest[];
   judge(catalogue: Catalogue, contents: Contents): Promise<Judgement>;
 }

@@ -1,4 +1,4 @@
-/** `openBackups` with the files of Node. */
+/** Provides `openBackups` for Node's file system. */
 import { hash } from 'node:crypto';
 import { join, resolve, sep } from 'node:path';
 import { Backups } from '../../backups/backups.ts';
@@ -13,8 +13,9 @@ import { nodePrimitives } from './primitives.ts';
 /** Options of `openBackups` in Node. */
 export interface NodeBackupsOptions extends BackupsOptions {
   /**
-   * Has this device's name and an encrypted cache, for one person and one folder. It must reach no other device. By
-   * default it is below `holdfast-client` in the user's folder for the state of applications.
+   * The folder for this device's name and an encrypted cache, for one person and one folder. It must reach no
+   * other device. By default it is below `holdfast-client` in the user's folder for the state of
+   * applications.
    */
   readonly stateFolder?: string;
 }

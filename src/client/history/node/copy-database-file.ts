@@ -1,11 +1,12 @@
-/** Copies the file of an open SQLite database, without a pause and without releasing its locks. */
+/** Copies the file of an open SQLite database, synchronously and without releasing its locks. */
 import { closeSync, fstatSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
 
 const PIECE_BYTES = 1 << 20;
 
 /**
- * A process that closes any descriptor of a file loses all its POSIX locks on it. Another process could then delete the
- * write-ahead log under the app. So a descriptor stays open until its path names another file.
+ * The open descriptors of databases, by path. A process that closes any descriptor of a file loses all its
+ * POSIX locks on it. Another process could then delete the write-ahead log under the app. So a descriptor
+ * stays open until its path names another file.
  */
 const descriptors = new Map<string, number>();
 
@@ -29,7 +30,7 @@ export function copyDatabaseFile(from: string, to: string): void {
     }
   } finally {
     closeSync(target);
-    // Windows has no such locks, and replaces no file that is open.
+    // Close the source on Windows, which has no such locks and cannot replace an open file.
     if (process.platform === 'win32' && descriptors.delete(from)) closeSync(source);
   }
 }

@@ -1,4 +1,7 @@
-/** The files of Node. Only new files, writes, syncs and the reading of pipes are worth the wait for a thread. */
+/**
+ * Implements `FileSystem` for Node. Most calls are synchronous: only new files, writes, syncs and reads of
+ * pipes are worth the wait for a worker thread.
+ */
 import { hash } from 'node:crypto';
 import {
   closeSync,
@@ -35,7 +38,7 @@ const readAsync = promisify(read);
 const writevAsync = promisify(writev);
 const fsyncAsync = promisify(fsync);
 
-/** A program can set the time of modification back, but not that of the last change. */
+/** Converts Node's stats. The stamp includes ctime, because a program can set mtime back but not ctime. */
 function infoOf(stats: Stats): FileInfo {
   const { size, mtimeMs, ctimeMs, ino } = stats;
   const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other';
@@ -61,7 +64,10 @@ async function syncFile(path: string): Promise<void> {
   await fsyncAsync(fd).finally(() => closeSync(fd));
 }
 
-/** A backup has nothing else to do meanwhile, but its uploads need turns of the event loop. */
+/**
+ * Reads synchronously, because a backup has nothing else to do meanwhile. It yields first, so that uploads
+ * can advance.
+ */
 async function readFromFile(fd: number, buffer: Uint8Array): Promise<number> {
   await setImmediate();
   return readSync(fd, buffer);
@@ -88,7 +94,7 @@ async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Joins small pieces, because each write waits for a thread. */
+/** Writes pieces from an offset on. It joins small ones, because each write waits for a worker thread. */
 async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const { O_WRONLY, O_CREAT, O_NOFOLLOW } = constants;
   const fd = await openAsync(path, O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0), 0o600);

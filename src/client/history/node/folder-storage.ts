@@ -1,4 +1,4 @@
-/** A storage in a folder. */
+/** Provides a history storage in a local folder. */
 import { randomUUID } from 'node:crypto';
 import { constants, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,12 +8,15 @@ import { mapConcurrently } from '../concurrency.ts';
 import { type ByteRange, type HistoryStorage, isObjectName, type StoredObject } from '../storage/storage.ts';
 
 const TEMPORARY = '.holdfast-upload-';
-/** If a wrong clock removes the file of a running put, that put fails. Nothing is lost. */
+/**
+ * The age at which a temporary file is removed. If a wrong clock removes that of a running put, the put
+ * fails, and nothing is lost.
+ */
 const ABANDONED_MS = 3_600_000;
 const CODES: Readonly<Record<string, Code>> = {
   ENOSPC: 'disk-full',
   EDQUOT: 'disk-full',
-  // A network file system, or a busy machine.
+  // Transient errors of a network file system or a busy machine.
   ETIMEDOUT: 'unreachable',
   ESTALE: 'unreachable',
   EAGAIN: 'unreachable',
@@ -59,7 +62,7 @@ export function folderStorage(folder: string): HistoryStorage {
 }
 
 async function readRange(path: string, { offset, length }: ByteRange): Promise<Uint8Array> {
-  // To open a named pipe would otherwise wait for ever.
+  // Open without blocking, because opening a named pipe would wait for ever.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const buffer = Buffer.allocUnsafeSlow(length);
@@ -85,7 +88,7 @@ async function list(folder: string, prefix: string): Promise<StoredObject[]> {
   return found.flat();
 }
 
-/** Removes what killed processes left. */
+/** Removes the old temporary files that killed processes left. */
 async function removeAbandoned(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const path = join(folder, name);

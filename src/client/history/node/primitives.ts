@@ -1,4 +1,7 @@
-/** Node's own primitives. Its WebCrypto copies each chunk and sends it to a thread, which takes longer than the work. */
+/**
+ * Implements the primitives with `node:crypto`. Node's WebCrypto copies each chunk and sends it to a thread,
+ * which takes longer than the work itself.
+ */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import { type History, openHistory as openAnywhere } from '../history.ts';
 import { free } from '../memory.ts';
@@ -6,7 +9,10 @@ import { type Primitives, TAG_BYTES } from '../primitives.ts';
 import type { HistoryOptions } from '../types.ts';
 import { deflate, inflate } from './zlib.ts';
 
-/** A cipher allocates its output, which is then copied. In slices, that needs no memory and stays in the cache. */
+/**
+ * Encryption works in slices of this size. A cipher allocates its output, which is then copied, and small
+ * slices save memory and stay in the CPU cache.
+ */
 const SLICE_BYTES = 64 << 10;
 
 /** The primitives that `openHistory` has in Node, for a bundle that is built without the condition `node`. */
@@ -14,7 +20,7 @@ export const nodePrimitives: Primitives = {
   hmac: (key, data) => createHmac('sha256', key).update(data).digest(),
   encrypt(key, nonce, data) {
     const cipher = createCipheriv('aes-256-gcm', key, nonce);
-    // Not from Node's pool, which only the garbage collector frees.
+    // Avoid Node's buffer pool, which only the garbage collector frees.
     const sealed = Buffer.allocUnsafeSlow(data.length + TAG_BYTES);
     for (let at = 0; at < data.length; at += SLICE_BYTES) {
       const slice = cipher.update(data.subarray(at, at + SLICE_BYTES));

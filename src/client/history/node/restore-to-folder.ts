@@ -7,7 +7,7 @@ import type { Restored } from '../types.ts';
 import { nodeFileSystem } from './file-system.ts';
 
 /**
- * Says whether `restoreToFolder` was cut short in a folder.
+ * Tells whether `restoreToFolder` was interrupted in a folder.
  * @param folder the target of the restore
  * @returns true if it should be called again
  * @example
@@ -18,8 +18,8 @@ export function hasUnfinishedRestore(folder: string): boolean {
 }
 
 /**
- * Restores items as files that only the user can read. Called again, it keeps what is right, also half a file.
- * When it returns, the files are on the disk.
+ * Restores items as files that only the user can read. Called again, it keeps what is already correct,
+ * including partial files. When it returns, the files are on the disk.
  * @param snapshot from `History.open`
  * @param folder created if it is missing
  * @param options which items, a signal, and progress

@@ -1,6 +1,7 @@
 /**
- * Raw DEFLATE with one zlib context for all chunks. `deflateRawSync` builds a stream for each call. That takes as
- * long as a small chunk does, and those streams survive minor collections, so V8 grows its young generation.
+ * Implements raw DEFLATE with one zlib context for all chunks. `deflateRawSync` builds a stream for each
+ * call. That takes as long as a small chunk does, and those streams survive minor collections, so V8 grows
+ * its young generation.
  */
 import {
   constants,
@@ -17,7 +18,7 @@ type Region = [bytes: Uint8Array, offset: number, length: number];
 /** Node does not document these members. Without them, its documented functions do the work. */
 type Stream = (DeflateRaw | InflateRaw) & {
   readonly _handle?: { writeSync?(flush: number, ...inputAndOutput: [...Region, ...Region]): void };
-  /** Begins with the room that is left in the output. */
+  /** Its first element is the room that is left in the output. */
   readonly _writeState?: Uint32Array;
 };
 
@@ -32,7 +33,10 @@ class Context {
     this.#create = create;
   }
 
-  /** @returns undefined if this runtime has other internals */
+  /**
+   * Compresses or decompresses the input in one call.
+   * @returns undefined if this runtime has other internals
+   */
   run(input: Uint8Array, bytesMax: number): Uint8Array | undefined {
     // Bad input destroys a stream. Its error is thrown below.
     if (this.#stream?.destroyed !== false) this.#stream = this.#create().on('error', () => undefined);
@@ -52,7 +56,9 @@ class Context {
 const deflater = new Context(() => createDeflateRaw(FASTEST));
 const inflater = new Context(createInflateRaw);
 
-/** At worst a byte takes nine bits, and blocks have headers. */
+/**
+ * Returns an upper bound of the compressed size: at worst a byte takes nine bits, and blocks have headers.
+ */
 const deflatedBytesMax = (bytes: number): number => bytes + Math.ceil(bytes / 4) + 64;
 
 export const deflate = (data: Uint8Array): Uint8Array =>

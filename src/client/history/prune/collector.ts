@@ -1,4 +1,7 @@
-/** Removes snapshots, and the packs that no other needs, while other devices go on (docs/spec/history.md). */
+/**
+ * Removes snapshots, and the packs that no other snapshot needs. It is safe while other devices back up
+ * (docs/spec/history.md).
+ */
 import { systemRandom, toHex } from '#protocol/base';
 import { type Catalogue, type Entry, isRecent, sweepCache } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
@@ -12,9 +15,9 @@ import { foreignManifests, sharedPacks } from './shared-packs.ts';
 export interface Removal {
   /** The oldest of the snapshots that are kept because they are new. */
   readonly floor?: string | undefined;
-  /** The floor explains their absence. */
+  /** The snapshots that expire. The floor explains their absence. */
   readonly expired: readonly string[];
-  /** These need a tombstone. */
+  /** The snapshots that are deleted individually. Each needs a tombstone. */
   readonly deleted: readonly string[];
 }
 
@@ -33,7 +36,7 @@ export class Collector {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
   readonly #reader: ManifestReader;
-  /** By the id of a manifest. Undefined if it cannot be read. */
+  /** The packs that each manifest needs, by its id. Undefined if the manifest cannot be read. */
   readonly #extents = new Map<string, Extents | undefined>();
   /** The manifests that this call deletes. */
   readonly #removed = new Set<string>();
@@ -44,7 +47,10 @@ export class Collector {
     this.#reader = new ManifestReader(session, catalogue, () => true);
   }
 
-  /** @returns undefined if the snapshot does not open */
+  /**
+   * Reads a snapshot's manifest.
+   * @returns undefined if the snapshot does not open
+   */
   manifestOf(entry: Entry): Promise<Manifest | undefined> {
     return this.#reader.read(entry).catch(unlessDamaged);
   }
@@ -55,7 +61,11 @@ export class Collector {
     return this.#extents.get(entry.id);
   }
 
-  /** @param dropsUnfinished also deletes what a backup that is running, or was cut, has uploaded */
+  /**
+   * Carries out a removal: writes its markers, deletes the snapshots, and then deletes unused packs and
+   * leftovers.
+   * @param dropsUnfinished also deletes what a running or interrupted backup has uploaded
+   */
   async run(removal: Removal, dropsUnfinished: boolean): Promise<Pruned> {
     const catalogue = this.#catalogue;
     const { entries, keys, inventory, manifests } = catalogue;
@@ -66,7 +76,8 @@ export class Collector {
     );
     await this.#removeSnapshots();
 
-    // Recent packs are spared for backups that are unfinished, which those of removed manifests are not.
+    // Spare recent packs, which an unfinished backup may need, unless they were abandoned or belong to a
+    // removed manifest.
     const { abandoned } = await this.#session.setup.activity.read();
     const released = new Set([...abandoned, ...this.#references(true).packs]);
     const isSpared = (pack: string): boolean =>
@@ -89,14 +100,19 @@ export class Collector {
     };
   }
 
-  /** The floor and the tombstones come first, so that no device takes these snapshots for hidden. */
+  /**
+   * Writes the floor and the tombstones, and notes what to remove. The markers come first, so that no device
+   * thinks that the storage hides these snapshots.
+   */
   async #announce({ floor, expired, deleted }: Removal): Promise<void> {
     const { keys, floors, tombstones, entries, records, manifests } = this.#catalogue;
     const floorName = floor && keys.current.floorAt(floor);
     if (floorName && !floors.includes(floorName)) await this.#session.mark('floors', floorName);
-    // After a deletion, any remaining record can be the newest, whose rivals a device expects.
+    // Expired snapshots that a remaining record names as conflicting need a tombstone too: that record may
+    // become the newest, and devices expect its conflicts.
     const named = rivalsNamedIn(entries.filter(({ id }) => !expired.includes(id)));
-    // The oldest first: a deletion that is cut must not make an earlier snapshot the default.
+    // Write the oldest tombstone first, so that an interrupted deletion never makes an earlier snapshot the
+    // default.
     for (const id of keys.newestFirst([...deleted, ...expired.filter((id) => named.has(id))]).reverse())
       await this.#session.mark('floors', keys.current.tombstoneOf(id));
     for (const id of [...expired, ...deleted, ...tombstones.keys()]) this.#removed.add(id);
@@ -107,16 +123,17 @@ export class Collector {
     for (const id of records.keys()) if (isStray(id) && !manifests.has(id)) this.#removed.add(id);
     const unfinished = [...manifests.keys()].filter(isStray);
     if (unfinished.length === 0) return;
-    // A backup whose record is not in this listing will see the floor.
+    // List the records again after writing the floor. A backup whose record is not listed here will see the
+    // floor.
     const finished = await this.#session.list('snapshots');
     for (const id of unfinished) if (!finished.has(id)) this.#removed.add(id);
   }
 
-  /** Reads manifests without a record too: their backup may be about to write it. */
+  /** Reads the listed manifests, including those without a record: their backup may be about to write it. */
   async #readListed(listing: Listing): Promise<void> {
     const { keys, manifests } = this.#catalogue;
     for (const id of listing.keys()) {
-      // What appears only now under an unknown key may name any pack.
+      // A manifest under an unknown key that has only just appeared may name any pack.
       const mayUsePacks = keys.epochOf(id) ? keys.isAuthentic(id) : !manifests.has(id);
       if (this.#extents.has(id) || !mayUsePacks) continue;
       try {
@@ -128,7 +145,10 @@ export class Collector {
     }
   }
 
-  /** What the remaining manifests name, or the removed ones. */
+  /**
+   * Returns the packs that the remaining manifests name, or with `ofRemoved` those that the removed ones
+   * name.
+   */
   #references(ofRemoved = false): { packs: Set<string>; unreadable: string[] } {
     const packs = new Set<string>();
     const unreadable: string[] = [];
@@ -142,7 +162,7 @@ export class Collector {
 
   async #removeSnapshots(): Promise<void> {
     const { keys, records, manifests } = this.#catalogue;
-    // One that outlived all that continue it would become a rival.
+    // Delete the oldest first: a snapshot that outlived all its descendants would look like a conflict.
     const oldestFirst = keys.newestFirst(this.#removed).reverse();
     for (const id of oldestFirst) if (records.has(id)) await this.#session.delete('snapshots', id);
     await deleteAll(
@@ -152,19 +172,24 @@ export class Collector {
     );
   }
 
-  /** @returns the packs that it deleted */
+  /**
+   * Deletes unused packs: writes an intent for each, checks for new manifests, and deletes the packs that are
+   * still unused.
+   * @returns the packs that it deleted
+   */
   async #deletePacks(unused: readonly string[]): Promise<string[]> {
     const session = this.#session;
     if (unused.length === 0 || this.#references().unreadable.length > 0) return [];
     session.advance('total', unused.length);
     const author = toHex(systemRandom(12));
     await mapConcurrently(unused, (pack) => session.mark('intents', `${pack}.${author}`));
-    // A backup whose manifest is not in this listing will see the intents.
+    // List the manifests again after writing the intents. A backup whose manifest is not listed here will see
+    // the intents.
     await this.#readListed(await session.list('manifests'));
     const { packs, unreadable } = this.#references();
     const mayGo = (pack: string): boolean => unreadable.length === 0 && !packs.has(pack);
     await mapConcurrently(unused, async (pack) => {
-      // If this fails, the intent must stay: the delete may yet arrive.
+      // If the delete fails, the intent must stay, because the request may still arrive.
       if (mayGo(pack)) await session.delete('packs', pack);
       await session.delete('intents', `${pack}.${author}`);
       session.advance('done', 1);
@@ -180,7 +205,7 @@ export class Collector {
     const session = this.#session;
     const catalogue = this.#catalogue;
     const { inventory, keys, entries, floors, tombstones } = catalogue;
-    // No pack comes back, so anybody may remove the markers of one that is gone.
+    // A deleted pack never comes back, so any prune may remove its markers.
     const isObsolete = (marker: string): boolean =>
       deleted.has(subjectOf(marker)) || !inventory.packs.has(subjectOf(marker));
     await deleteAll(session, 'intents', [...inventory.intents.keys()].filter(isObsolete));

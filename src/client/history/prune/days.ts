@@ -1,26 +1,35 @@
-/** Chooses the last snapshot of each recent day (docs/spec/history.md, "Retention"). It never asks what day it is. */
+/**
+ * Chooses the last snapshot of each recent day, for `keepDays` (docs/spec/history.md, "Retention"). It counts
+ * the days that have a snapshot and never reads the clock, so a wrong clock cannot expire anything.
+ */
 import type { Catalogue, Entry } from '../catalogue.ts';
 import { dayOf, type SnapshotRecord } from '../format/record.ts';
 
 export interface Health {
-  /** Its manifest opens. */
+  /** Tells whether the snapshot's manifest opens. */
   opens(entry: Entry): Promise<boolean>;
-  /** It has the current key, and no damage is known. */
+  /** Tells whether the snapshot has the current key, and no known damage. */
   isWhole(entry: Entry): Promise<boolean>;
-  /** It is whole, and no other prune can be removing it. So others may give way to it. */
+  /**
+   * Tells whether the snapshot is intact, and no other prune can be removing it. Only then may its ancestors
+   * be pruned in its favour.
+   */
   isGood(entry: Entry): Promise<boolean>;
 }
 
 /** Consecutive snapshots of one device with one date. */
 interface Run {
   readonly date: number;
-  /** A clock that was set back shows a date again, and that is another day. */
+  /** Identifies the day. A clock that was set back shows a date again, and that counts as another day. */
   readonly day: string;
-  /** What its good snapshots continue. */
+  /** The run's good snapshots so far, and their ancestors. */
   readonly continued: Set<string>;
 }
 
-/** Adds a run if the record begins one. @param byDevice the runs so far, the last one first */
+/**
+ * Returns the run that a record belongs to, and adds a new run if its device's date has changed.
+ * @param byDevice the runs so far, the most recently added first
+ */
 function runOf({ timeMs, lineage }: SnapshotRecord, byDevice: Map<string | undefined, Run[]>): Run {
   const runs = byDevice.get(lineage?.device) ?? [];
   const date = dayOf(timeMs);
@@ -31,6 +40,12 @@ function runOf({ timeMs, lineage }: SnapshotRecord, byDevice: Map<string | undef
   return run;
 }
 
+/**
+ * Returns the snapshots to keep for `keepDays`. It goes through the snapshots, newest first:
+ * 1. Find the snapshot's day. Skip it if enough other days are covered.
+ * 2. Skip it if a good snapshot of the same device and day descends from it, or if it does not open.
+ * 3. Otherwise keep it. Its day counts as covered only if it is intact.
+ */
 export async function lastOfEachDay(
   { entries, ancestry }: Catalogue,
   keepDays: number,
@@ -48,7 +63,8 @@ export async function lastOfEachDay(
     if (givesWay || (await health.isGood(entry)))
       for (const ancestor of [id, ...ancestry.continuedBy(id)]) continued.add(ancestor);
     if (givesWay || !(await health.opens(entry))) continue;
-    // One damaged photo must not cost all days' messages, so such a snapshot stays without counting.
+    // Keep a partly damaged snapshot, but do not count its day. One damaged photo must not cost the messages
+    // of all days.
     kept.add(id);
     if (await health.isWhole(entry)) days.add(day);
   }

@@ -1,4 +1,7 @@
-/** A pin is an empty object that keeps a snapshot from expiring for 30 days (docs/spec/history.md, "Retention"). */
+/**
+ * Names and parses pins. A pin is an empty object that keeps a snapshot from expiring for 30 days
+ * (docs/spec/history.md, "Retention").
+ */
 import { toHex } from '#protocol/base';
 import { u32 } from '#protocol/fields';
 import type { Keyring } from '../format/epoch.ts';
@@ -9,10 +12,10 @@ export const PIN_DAYS = 30;
 const PIN = /^(.+)\.pin-([0-9a-f]{16}-[0-9a-f]{8})-(\d+)$/;
 
 export interface Pin {
-  /** Its name in the folder of the floors. */
+  /** The pin's name in the folder `floors`. */
   readonly name: string;
   readonly snapshot: string;
-  /** The start of the id that the next snapshot was to get. */
+  /** The prefix of the id that the next snapshot was to get when the pin was made. */
   readonly position: string;
   readonly day: number;
 }
@@ -39,7 +42,10 @@ interface Pinned {
   }[];
 }
 
-/** Returns the pins that still hold. One wrong clock must not end a pin, so the days with a later snapshot count too. */
+/**
+ * Returns the pins that still hold. A pin ends only when the clock and the days of later snapshots both say
+ * so, because one wrong clock must not end it.
+ */
 export function activePins({ pins, entries, keys }: Pinned, keepDays: number, nowMs: number): Pin[] {
   return pins.filter(({ position, day }) => {
     const later = entries.filter(({ id, status }) => status === 'ok' && keys.isBefore(position, id));

@@ -1,4 +1,4 @@
-/** The calls that remove snapshots and histories, and the one that says what there is. */
+/** Implements `prune`, `delete`, `deleteHistory` and `usage` of a history. */
 import { fail } from '#protocol/base';
 import { type Catalogue, chooseEntry, readCatalogue, readCurrentCatalogue } from '../catalogue.ts';
 import { isObjectId, keyIdOf } from '../format/epoch.ts';
@@ -30,7 +30,7 @@ export async function prune(session: Session, options: Partial<PruneOptions> = {
 export async function readForDeletion(session: Session): Promise<Catalogue> {
   const catalogue = await readCatalogue(session);
   await requireConfirmedKey(session);
-  // Without the vault's earlier keys, a part of this history would look like another.
+  // Without the vault's earlier keys, a part of this history would look like another history.
   return catalogue.mayBeReplaced
     ? fail('unreachable', 'no fleet gave the earlier keys, so nothing was deleted')
     : catalogue;
@@ -43,7 +43,10 @@ export async function deleteSnapshot(session: Session, id: string): Promise<Prun
   return deleteSnapshots(session, catalogue, [id]);
 }
 
-/** @param catalogue from `readForDeletion` */
+/**
+ * Deletes snapshots by their ids, unless that would make untrusted ones trusted.
+ * @param catalogue from `readForDeletion`
+ */
 export function deleteSnapshots(
   session: Session,
   catalogue: Catalogue,
@@ -83,7 +86,8 @@ export async function deleteHistory(session: Session, keyId: string | readonly s
 
   const namesIn = (folder: Folder): string[] =>
     [...(listings.get(folder)?.keys() ?? [])].filter((name) => named.includes(keyIdOf(name)));
-  // A rotation leaves one history under two keys, and only the later key shows that.
+  // Refuse if another unknown key may need these packs: a rotation leaves one history under two keys, and
+  // only the later key shows that.
   const unnamed = [...manifests.keys()].map(keyIdOf).find((id) => !keys.epochOf(id) && !named.includes(id));
   if (unnamed !== undefined && namesIn('packs').length > 0)
     fail('not-allowed', `the snapshots of the key ${unnamed} may need this data: name that key too`, {

@@ -19,7 +19,8 @@ interface Policy {
 function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Health {
   const { keys, inventory, expectedRivals } = catalogue;
   async function isWhole(entry: Entry): Promise<boolean> {
-    // Attack if earlier keys counted: just after a rotation, the thief adds snapshots that push out the real ones.
+    // Only snapshots under the current key count. (Attack: just after a rotation, the thief adds snapshots
+    // that push out the real ones.)
     const extents = keys.isCurrent(entry.id) ? await read.extentsOf(entry) : undefined;
     return (
       extents !== undefined &&
@@ -29,7 +30,8 @@ function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Hea
   return {
     opens: async (entry) => (await read.extentsOf(entry)) !== undefined,
     isWhole,
-    // A record below the floor may have come so late that another prune is deleting its manifest.
+    // A snapshot below the floor is not good: its record may have arrived so late that another prune is
+    // deleting its manifest.
     isGood: async (entry) =>
       (!catalogue.isBelowFloor(entry.id) || expectedRivals.includes(entry.id)) && isWhole(entry),
   };
@@ -44,15 +46,22 @@ export async function chooseRemoval(
   const health = healthIn(catalogue, read);
   const { isGood } = health;
   const daily = await lastOfEachDay(catalogue, keepDays, health);
-  // Another snapshot may continue a held one, and be continued itself.
+  // Spare the held snapshots explicitly: one may have a descendant on another line, which would let it
+  // expire.
   const held = heldBy(catalogue, ancestry.heads);
   const spared = new Set([...daily, ...held, ...pins.map(({ snapshot }) => snapshot)]);
-  /** One with marks goes only when the app says so. One whose record does not open may have marks. */
+  /**
+   * Decide which conflicting snapshots the limit applies to. One with marks is removed only if the app passes
+   * `keepRivals`, and one whose record does not open may have marks.
+   */
   const isBounded = (entry: Entry): boolean =>
     keepRivals !== undefined || (entry.record ? markOf(entry) === undefined : !entries.some(markOf));
-  /** The good snapshots so far, and all that they continue. */
+  /** The good snapshots so far, and all their ancestors. */
   const continued = new Set<string>();
-  /** One that an earlier prune has kept is a rival, even if its record does not open just now. */
+  /**
+   * Untrusted and broken snapshots can expire. But one that an earlier prune has kept is a conflicting
+   * snapshot, even if its record does not open just now.
+   */
   const isWorthless = ({ id, status }: Entry): boolean =>
     status === 'untrusted' ||
     (status !== 'ok' && !expectedRivals.includes(id) && !(keys.isCurrent(id) && catalogue.isBelowFloor(id)));

@@ -1,6 +1,7 @@
 /**
- * A key that this device does not know may be a later one, even if the vault calls the device's key current: a stale
- * tablet can store its old key after the account was deleted. Snapshots of a later key name packs of this one.
+ * Protects packs that manifests under unknown keys may need. A key that this device does not know may be a
+ * later one, even if the vault calls the device's key current: a stale tablet can store its old key after the
+ * account was deleted. Snapshots of a later key name packs of this one.
  */
 import type { Catalogue } from '../catalogue.ts';
 import { digestOfIds } from '../format/epoch.ts';
@@ -14,7 +15,10 @@ const recordedFor = ({ entries }: Catalogue, manifests: string): Lineage['shared
     .map(({ status, record }) => (status === 'ok' ? record?.content.lineage?.shared : undefined))
     .find((shared) => shared?.manifests === manifests);
 
-/** No manifest names a pack that was made after it. So a record notes the last pack when it first sees such manifests. */
+/**
+ * Returns what a new record notes about manifests under unknown keys: the last pack at the time when they
+ * were first seen. No manifest names a pack that was made after it.
+ */
 export function describeSharing(catalogue: Catalogue): Pick<Lineage, 'shared'> {
   const { keys, inventory } = catalogue;
   const foreign = foreignManifests(catalogue);
@@ -24,7 +28,10 @@ export function describeSharing(catalogue: Catalogue): Pick<Lineage, 'shared'> {
   return { shared: recordedFor(catalogue, manifests) ?? { manifests, lastPack } };
 }
 
-/** @returns whether a manifest of an unknown key may name a pack */
+/**
+ * Finds the packs that a prune must not delete.
+ * @returns a function that tells whether a manifest of an unknown key may name a pack
+ */
 export function sharedPacks(catalogue: Catalogue): (pack: string) => boolean {
   const lastPack = describeSharing(catalogue).shared?.lastPack;
   return (pack) => Boolean(lastPack && !catalogue.keys.isBefore(lastPack, pack));

@@ -11,15 +11,20 @@ import { element } from '../storage/xml.ts';
 
 /** Where a bucket is, and the server's credentials for it. */
 export interface BucketOptions extends TransportOptions {
-  /** With the bucket's name in its host or its path. Devices must reach it too. */
+  /** The bucket's URL, with its name in the host or the path. Devices must be able to reach it too. */
   readonly url: string;
-  /** By default `us-east-1`. */
+  /** The bucket's region. Default: `us-east-1`. */
   readonly region?: string | undefined;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
-  /** For temporary credentials. All three are read at each use, so they may be getters. */
+  /**
+   * The token of temporary credentials. All three credentials are read at each use, so they may be getters.
+   */
   readonly sessionToken?: string | undefined;
-  /** Whether the bucket keeps old versions. By default the server asks it, which a key for objects alone may not. */
+  /**
+   * Whether the bucket keeps old versions. By default the server asks the bucket. Set it if the access key
+   * may only handle objects.
+   */
   readonly isVersioned?: boolean | undefined;
 }
 
@@ -27,7 +32,10 @@ type Query = Readonly<Record<string, string | undefined>>;
 const FORBIDDEN = 403;
 const NOT_IMPLEMENTED = 501;
 
-/** Garage verifies the path as it was sent, and the signature has these letters encoded too. */
+/**
+ * Percent-encodes a part of a path, including `!'()*`. The signature encodes those too, and Garage verifies
+ * the path as it was sent.
+ */
 const encodeStrictly = (part: string): string =>
   encodeURIComponent(part).replace(
     /[!'()*]/g,
@@ -55,7 +63,7 @@ export class Bucket {
     this.#options = options;
   }
 
-  /** The store refuses a request whose headers differ from these. */
+  /** Signs the URL of a request. The store refuses the request if its headers differ from `headers`. */
   async presign(
     method: string,
     key: string,
@@ -103,13 +111,16 @@ export class Bucket {
         error.evidence['status'] !== FORBIDDEN
       )
         throw error;
-      // Wrong credentials get the same answer.
+      // Wrong credentials also get 403, so try a listing to tell the two apart.
       await this.#send('GET', '', { ...listQuery(prefix, undefined), 'max-keys': '1' });
       return undefined;
     }
   }
 
-  /** Deletes earlier versions too. @throws `configuration` if it cannot tell that none stays */
+  /**
+   * Deletes all objects under a prefix, including their earlier versions.
+   * @throws `configuration` if it cannot find out whether the bucket keeps versions
+   */
   async deleteAll(prefix: string): Promise<void> {
     const isVersioned =
       (await this.isVersioned(prefix)) ??

@@ -32,7 +32,8 @@ export interface HistoryHandler {
    * @param request the POST that `serverStorage` sent, with its body unread
    * @param user who your login says has sent it: any id that never changes. Without one the answer is 401.
    * @returns the response to send
-   * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is no text, or too long
+   * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is not a string, or
+   * too long
    */
   handle(request: Request, user: string | null | undefined): Promise<Response>;
 
@@ -54,12 +55,17 @@ export interface HistoryHandler {
 }
 
 const BODY_BYTES_MAX = 100_000;
-/** MinIO keeps each part of a key as a file name. */
+/** The longest name, because MinIO stores each part of a key as a file name. */
 const NAME_LENGTH_MAX = 255;
-/** A backup that drops items must write before a prune can delete them. */
+/**
+ * How far a backup that drops items may exceed the quota. It must be written before a prune can delete them.
+ */
 const RESERVE_FACTOR = 1.1;
 
-/** Stores disagree about `+` and `%` in keys, so all else becomes `~` and hex digits. No two ids share a folder. */
+/**
+ * Turns a user's id into a unique folder name. Stores disagree about `+` and `%` in keys, so unsafe
+ * characters become `~` and hex digits.
+ */
 function escapeId(user: string): string {
   const folder = user.replace(/^\.|[^\w.@-]/gu, (letter) => toHex(utf8(letter)).replace(/../g, '~$&'));
   if (folder.length > NAME_LENGTH_MAX)
@@ -91,7 +97,10 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
     return `${folder}/`;
   }
 
-  /** @returns the puts for which the quota has no room */
+  /**
+   * Reserves quota for the puts among the requests.
+   * @returns the puts for which the quota has no room
+   */
   async function reserve(user: string, requests: readonly SigningRequest[]): Promise<SigningRequest[]> {
     const prefix = prefixOf(user);
     const puts = requests.filter(({ operation }) => operation === 'put');
@@ -128,7 +137,8 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
       const requests = await readBatch(request).catch((error: Error) => error.message);
       if (typeof requests === 'string') return respond(400, { error: requests });
       try {
-        // In doubt, devices must not tell anybody that deleted data is gone.
+        // If unsure, report the bucket as versioned, so that devices never tell anybody that deleted data is
+        // gone.
         if (Date.now() - versioning.atMs > URL_LIFETIME_MS)
           versioning = { isOn: (await bucket.isVersioned(prefixOf(user))) ?? true, atMs: Date.now() };
         const refused = await reserve(user, requests);

@@ -3,11 +3,14 @@ import { inTurn } from '../../vault/call-queue.ts';
 import { URL_LIFETIME_MS } from '../storage/signing-api.ts';
 import type { Bucket } from './bucket.ts';
 
-/** A prune writes an empty object for each one that it deletes, however full the quota is. So only their number is limited. */
+/**
+ * How many empty markers a user may store beyond two for each other object. A prune must write one for each
+ * object that it deletes, even with a full quota, so only their number is limited.
+ */
 const SPARE_MARKERS = 10_000;
-/** No history has a smaller object that is not empty. */
+/** The least size that an object is charged with. No history has a smaller object that is not empty. */
 const OBJECT_BYTES_MIN = 1024;
-/** So long, uploads that another process has signed stay unnoticed. */
+/** How long a count is reused. For that long, uploads that another process has signed stay unnoticed. */
 const RECOUNT_MS = 60_000;
 
 interface Account {
@@ -25,9 +28,9 @@ interface Upload {
   readonly limitBytes: number;
 }
 
-/** Counts the upload if it fits. */
+/** Charges an upload to the account if it fits, and tells whether it did. */
 function admit({ storedBytes, markersLeft, signed }: Account, { key, size, limitBytes }: Upload): boolean {
-  // The URL of an earlier request for this name stays valid.
+  // Charge the larger size, because the URL of an earlier request for this name stays valid.
   const bytes = Math.max(charged(size), signed.get(key)?.bytes ?? 0);
   let total = storedBytes + bytes;
   for (const [name, put] of signed) if (name !== key) total += put.bytes;
@@ -38,14 +41,17 @@ function admit({ storedBytes, markersLeft, signed }: Account, { key, size, limit
 
 export class Quotas {
   readonly #bucket: Bucket;
-  /** By prefix, in the order of their last count. */
+  /** The accounts by prefix, in the order of their last count. */
   readonly #accounts = new Map<string, Account>();
 
   constructor(bucket: Bucket) {
     this.#bucket = bucket;
   }
 
-  /** Lists the folder at most once. @returns the uploads that do not fit */
+  /**
+   * Reserves quota for uploads. It lists the folder at most once.
+   * @returns the uploads that do not fit
+   */
   reserve<U extends Upload>(prefix: string, uploads: readonly U[]): Promise<U[]> {
     return inTurn(`quota of ${prefix}`, async () => {
       const known = this.#accounts.get(prefix);
@@ -68,7 +74,8 @@ export class Quotas {
       const put = signed.get(name);
       if (put?.bytes !== charged(bytes)) continue;
       signed.delete(name);
-      // A record comes last. What was signed before it and is not listed has failed, or was deleted again.
+      // A backup writes its record last. So an upload that was signed earlier and is not listed has failed,
+      // or was deleted again.
       if (name.startsWith(`${prefix}snapshots/`)) settledAtMs = Math.max(settledAtMs, put.atMs);
     }
     for (const [name, { atMs }] of signed) if (atMs < settledAtMs) signed.delete(name);

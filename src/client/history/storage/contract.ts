@@ -30,7 +30,7 @@ export async function testStorage(storage: HistoryStorage, objects = 1010): Prom
   try {
     await testContent(storage, large);
     await mapConcurrently(empty, (name) => storage.put(name, new Uint8Array(), {}));
-    // Two devices may write the same marker.
+    // Put one object twice, because two devices may write the same marker.
     for (const name of empty.slice(0, 1)) await storage.put(name, new Uint8Array(), {});
     const written = [`${large} ${PACK_BYTES}`, ...empty.map((name) => `${name} 0`)];
     expectThat(
@@ -49,7 +49,7 @@ export async function testStorage(storage: HistoryStorage, objects = 1010): Prom
 
 async function testContent(storage: HistoryStorage, name: string): Promise<void> {
   const content = new Uint8Array(PACK_BYTES).map((_, at) => at % 251);
-  // A part of a buffer, as packs are.
+  // Pass a view into a larger buffer, as packs are.
   const given = new Uint8Array(PACK_BYTES + 2).subarray(1, -1);
   given.set(content);
   await storage.put(name, given, {});

@@ -1,4 +1,4 @@
-/** One HTTP request of a storage, and what its failure means. */
+/** Sends one HTTP request to a storage, and maps its failure to an error code. */
 import { type Code, fail, HoldfastError, isBytes, readAtMost, whyFetchFailed } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
 import { fetchOf } from '../../transport/platform-fetch.ts';
@@ -24,22 +24,28 @@ export interface Answer {
 
 export interface Sending extends CallOptions {
   readonly init: RequestInit;
-  /** Begins each message. */
+  /** The start of each error message. */
   readonly failure: string;
   readonly bytesMax?: number;
-  /** Statuses that are no failure, apart from those of success. */
+  /** Further statuses that count as success, besides 2xx. */
   readonly expected?: readonly number[];
   readonly traffic?: Traffic;
   readonly isRetry?: boolean;
 }
 
 const DOCUMENT_BYTES_MAX = 8 << 20;
-/** A URL expires while the system suspends the app. Each store has another message for that. */
+/**
+ * Matches the messages of stores for an expired URL, as after the system has suspended the app. Each store
+ * words it differently.
+ */
 const EXPIRED = /expired|too old|TooSkewed|TokenRefreshRequired/i;
 const BROKEN_TRANSFER = /RequestTimeout|IncompleteBody|(Bad|Invalid)Digest|ChecksumMismatch|OperationAborted/;
 const NO_ROOM = /QuotaExceeded|quota is reached|StorageFull/;
 
-/** Errors never quote the URL, which is a credential. Their evidence `mayArrive` says that the outcome is unknown. */
+/**
+ * Sends a request, and throws unless it succeeds. Errors never quote the URL, which is a credential. Their
+ * evidence `mayArrive` says that the outcome is unknown.
+ */
 export async function exchange(options: TransportOptions, url: string, sending: Sending): Promise<Answer> {
   const { failure, expected = [], signal } = sending;
   const lost = (why: string): never => fail('unreachable', `${failure}: ${why}`, { mayArrive: true });
@@ -59,14 +65,15 @@ export async function exchange(options: TransportOptions, url: string, sending: 
   const why = `HTTP ${status}${name === null ? '' : ` (${name[0]})`}`;
   const refused = (code: Code): never => fail(code, `${failure}: ${why}`, { status });
   if (status === 507 || NO_ROOM.test(text)) refused('disk-full');
-  // A proxy also answers 503 when it has passed the request on.
+  // Only these answers prove that the request had no effect. A 503 does not: a proxy may have passed the
+  // request on.
   if (status === 429 || name?.[0] === 'SlowDown' || (status < 500 && EXPIRED.test(text)))
     refused('unreachable');
   if (status >= 500 || status === 408 || BROKEN_TRANSFER.test(text)) lost(why);
   return refused('configuration');
 }
 
-/** Need not be UTF-8. */
+/** Returns the start of a body as a string. The body need not be UTF-8. */
 export const startOf = (body: Uint8Array): string => String.fromCharCode(...body.subarray(0, 512));
 
 async function transfer(
@@ -87,7 +94,8 @@ async function transfer(
     if (!controller.signal.aborted) watch.noteArrival();
   };
   signal?.addEventListener('abort', abort);
-  // React Native imitates this option with a query parameter, which would break the signature.
+  // Set `cache` only where it is native. React Native imitates it with a query parameter, which would break
+  // the signature.
   const hasCache = typeof Request !== 'undefined' && 'cache' in Request.prototype;
   const request: RequestInit = { ...init, signal: controller.signal, ...(hasCache && { cache: 'no-store' }) };
   try {

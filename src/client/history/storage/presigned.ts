@@ -95,7 +95,10 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
   };
 }
 
-/** The login page of a network, or half an answer, must not pass for damage or for a storage with fewer objects. */
+/**
+ * Detects an answer that is a network's login page, or is truncated. Neither may pass for damage, or for a
+ * storage with fewer objects.
+ */
 function flawOf({ operation }: StorageRequest, { status, body, header }: Answer): string | undefined {
   if (operation === 'list')
     return startOf(body.subarray(-512)).includes('</ListBucketResult>')
@@ -106,7 +109,10 @@ function flawOf({ operation }: StorageRequest, { status, body, header }: Answer)
   return status === 206 && body.length <= Number(last) - Number(first) ? 'the answer ends early' : undefined;
 }
 
-/** @returns the objects of all pages of a ListObjectsV2, with their whole keys */
+/**
+ * Reads all pages of a ListObjectsV2.
+ * @returns the objects, with their full keys
+ */
 export async function listPages(
   prefix: string,
   readPage: (continuationToken: string | undefined) => Promise<string>,

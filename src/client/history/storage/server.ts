@@ -17,7 +17,10 @@ export interface ServerStorageOptions extends TransportOptions {
   readonly sha256?: (data: Uint8Array) => Uint8Array | Promise<Uint8Array>;
 }
 
-/** Of each listing, a night reads or deletes only the newest few, and the oldest day. */
+/**
+ * How many objects of each listing get their URLs signed ahead. A scheduled backup reads or deletes only the
+ * newest few, and the oldest day.
+ */
 const SIGNED_AHEAD = { newest: 16, oldest: 2 };
 
 async function webSha256(data: Uint8Array): Promise<Uint8Array | undefined> {
@@ -42,7 +45,8 @@ export function serverStorage(options: ServerStorageOptions): HistoryStorage {
   const batcher = new UrlBatcher(async (requests, signal) => {
     const { urls, versioned, prefix } = await askServer(options, requests, signal);
     firstPrefix ??= prefix;
-    // Half of a backup would land in each person's part of the bucket.
+    // Stop if the user has changed. Otherwise half of a backup would land in each person's part of the
+    // bucket.
     if (prefix !== firstPrefix)
       fail('pass-refused', 'somebody else is logged in now: connect again for that account');
     isVersioned = versioned;
@@ -94,7 +98,7 @@ async function askServer(
   try {
     return decodeText(signedSchema, fromUtf8(body), 'its answer');
   } catch (error) {
-    // Such as the login page of a network.
+    // Something else answered, such as the login page of a network.
     return fail('unreachable', `${failure}: the answer is not that of historyHandler`, {}, error);
   }
 }

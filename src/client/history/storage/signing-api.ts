@@ -10,13 +10,15 @@ export interface SigningRequest {
   readonly name: string;
   readonly continuationToken?: string;
   readonly bytes?: number;
-  /** In base64. */
+  /** The checksum of an upload, in base64. */
   readonly sha256?: string;
   readonly freesSpace?: boolean;
 }
 
 export interface SignedBatch {
-  /** In the order of the requests. Empty for a put that exceeds the quota. */
+  /**
+   * The signed URLs, in the order of the requests. An empty string stands for a put that exceeds the quota.
+   */
   readonly urls: readonly string[];
   readonly versioned: boolean;
   /** The user's part of the bucket. */

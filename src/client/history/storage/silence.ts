@@ -1,15 +1,23 @@
-/** Finds the requests on which nothing arrives any more, as after a change from Wi-Fi to mobile data. */
+/**
+ * Detects stalled requests, on which nothing arrives any more, as after a change from Wi-Fi to mobile data.
+ */
 
-/** `fetch` does not show how far an upload has come, so it gets the time that it takes at 64 kbit/s. */
+/**
+ * The assumed upload rate, 64 kbit/s. `fetch` does not show an upload's progress, so its timeout is based on
+ * this.
+ */
 const UPLOAD_BYTES_PER_MS = 8;
 
-/** What the requests of one storage know of each other. */
+/** The state that all requests of one storage share. */
 export class Traffic {
-  /** How often something has arrived. */
+  /** How often data has arrived on any request. */
   arrivals = 0;
   /** False once an answer has come without a stream: then nothing shows until a whole download has ended. */
   showsProgress = true;
-  /** The last upload to end was overdue. The link may be slower than assumed, so the next one is not cut for that. */
+  /**
+   * True if the last upload was overdue. The link may be slower than assumed, so the next one is not aborted
+   * for that.
+   */
   isUploadOverdue = false;
 }
 
@@ -17,7 +25,10 @@ interface Request {
   readonly traffic: Traffic;
   readonly idleMs: number;
   readonly uploadBytes: number;
-  /** It may only be waiting behind the others, as in a browser. So it stays as long as anything arrives for them. */
+  /**
+   * A retry is not aborted while data arrives for other requests. It may only be queued behind them, as in a
+   * browser.
+   */
   readonly isRetry: boolean;
 }
 

@@ -1,9 +1,9 @@
-/** What a history needs of the place where it is kept. contract.ts tests it. */
+/** Defines the interface of the storage that keeps a history. contract.ts tests an implementation. */
 import type { CallOptions } from '../../vault/results.ts';
 
 /** An object in a listing. */
 export interface StoredObject {
-  /** The whole name, with its prefix. */
+  /** The full name, with its prefix. */
   readonly name: string;
   readonly bytes: number;
 }
@@ -32,8 +32,8 @@ export interface PutOptions extends StorageCallOptions {
  */
 export interface HistoryStorage {
   /**
-   * Stores an object, which may be empty: durably, and whole or not at all. It must not repeat a request that may
-   * still arrive, because that could bring back an object that was deleted meanwhile.
+   * Stores an object, which may be empty: durably, and completely or not at all. It must not repeat a request
+   * that may still arrive, because that could bring back an object that was deleted meanwhile.
    */
   readonly put: (name: string, bytes: Uint8Array, options: PutOptions) => Promise<void>;
   /** Returns as much of the range as the object has, or undefined if there is no such object. */
@@ -52,7 +52,10 @@ export interface HistoryStorage {
   readonly keepsDeleted?: () => boolean;
 }
 
-/** In the order in which they are deleted: no record outlives its data, and no pack its markers. */
+/**
+ * The folders of a history, in the order in which they are deleted: no record outlives its data, and no pack
+ * its markers.
+ */
 export const FOLDERS = [
   'snapshots',
   'checkpoints',

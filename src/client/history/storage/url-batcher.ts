@@ -19,7 +19,7 @@ export class UrlBatcher {
   readonly #signAll: SignAll;
   readonly #signed = new Map<string, { readonly url: string; readonly atMs: number }>();
   readonly #expected = new Map<string, SigningRequest>();
-  /** By signal, because the abort of one call must not end another. */
+  /** The batches being collected, one for each signal, because the abort of one call must not end another. */
   readonly #gathering = new Map<AbortSignal | undefined, Batch>();
 
   constructor(signAll: SignAll) {

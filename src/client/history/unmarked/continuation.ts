@@ -1,4 +1,4 @@
-/** Finds out which snapshots a new one continues, and whether it becomes the default. */
+/** Finds out which snapshots a new one without marks descends from, and whether it becomes the default. */
 import type { Catalogue, Entry } from '../catalogue.ts';
 import type { Activity, Source } from '../device-state.ts';
 import { foldersOf, type Manifest } from '../format/manifest.ts';
@@ -33,7 +33,7 @@ export interface Candidate {
   readonly device: string;
   /** Items that are absent because they could not be read. The person has not deleted them. */
   readonly leftOut: ReadonlySet<string>;
-  /** Those, and the items that keep their last copy. */
+  /** All unreadable items: those in `leftOut`, and those that keep their last copy. */
   readonly unreadable: ReadonlySet<string>;
   readonly replaces: readonly string[];
   readonly sources: readonly Source[];
@@ -44,17 +44,23 @@ const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
 
 export interface SnapshotSuccession {
   readonly lineage: Lineage;
-  /** What stays a source beside it. */
+  /** The device's sources that remain besides the new snapshot. */
   readonly sources: readonly Source[];
-  /** The snapshots that are sources in its place if its record is damaged, the newest first. */
+  /** The snapshots that become sources if the new snapshot's record is damaged, newest first. */
   readonly standIns: readonly string[];
-  /** Awaited items of which it has only the last copy. The device may still lack them. */
+  /**
+   * Items that a restore has yet to bring, and of which the new snapshot has only the last copy. The device
+   * may still lack them.
+   */
   readonly awaited: ReadonlySet<string>;
-  /** Items of which it has only a last copy, and which the device may have with other content or not at all. */
+  /**
+   * Items of which the new snapshot has only a last copy, and which the device may have with other content or
+   * not at all.
+   */
   readonly doubtful: ReadonlySet<string>;
 }
 
-/** Gives undefined for a damaged one. */
+/** Reads a snapshot's manifest, or returns undefined if that is damaged. */
 export type ReadManifest = (entry: Entry) => Promise<Manifest | undefined>;
 
 export const deviceOf = (setup: Setup, activity: Activity): string => setup.device ?? activity.device;
@@ -62,7 +68,7 @@ export const deviceOf = (setup: Setup, activity: Activity): string => setup.devi
 const entryWith = (digest: string, entries: readonly Entry[]): Entry | undefined =>
   entries.find(({ status, record }) => status === 'ok' && record?.digest === digest);
 
-/** The device's sources that the storage still has, the latest first. */
+/** Returns the device's sources that the storage still has, the latest first. */
 export async function readSources(
   setup: Setup,
   { entries }: Catalogue,
@@ -76,7 +82,7 @@ export async function readSources(
     const id = [source.id, ...standIns].find((one) => statusOf(one) === 'ok');
     return id === undefined ? [] : [{ ...source, id }];
   });
-  // Release 0.5 remembered only this.
+  // Release 0.5 remembered only the device's last record, so use that as a source.
   const last = entryWith(own, entries);
   if (last !== undefined && last.record?.content.lineage === undefined)
     sources.push({ id: last.id, isNew: false });
@@ -99,7 +105,7 @@ class Comparisons {
     return this.#catalogue.entries.find((entry) => entry.id === id && entry.status === 'ok');
   }
 
-  /** Needs no manifest. */
+  /** Tells from the records alone whether the new snapshot is large enough to descend from this one. */
   mayContinue(id: string): boolean {
     const record = this.entryOf(id)?.record;
     return record !== undefined && hasHalfOf(this.#next, record.content);
@@ -110,9 +116,10 @@ class Comparisons {
     const holder = this.entryOf(defaultId)?.record?.content;
     const parent = this.entryOf(parentId)?.record?.content;
     if (holder === undefined || parent === undefined || parent.lineage?.isDefault === false) return false;
-    // Attack: just after a rotation, the thief makes a snapshot that no backup of the owner continues.
+    // The default has an earlier key. (Attack: just after a rotation, the thief makes a snapshot that no
+    // backup of the owner descends from.)
     if (!this.#catalogue.keys.isCurrent(defaultId)) return !this.#catalogue.keys.isCurrent(parentId);
-    // Release 0.5 got there by its size alone.
+    // A snapshot of release 0.5 became the default by its size alone, so one that is as large takes over.
     return holder.lineage === undefined && parent.lineage !== undefined && this.#next.bytes >= holder.bytes;
   }
 
@@ -125,7 +132,10 @@ class Comparisons {
     return this.#differences.get(id);
   }
 
-  /** If its manifest does not open, its nearest ancestor that does stands in for it. */
+  /**
+   * Compares the new snapshot with this one, or with its nearest readable ancestor if its manifest does not
+   * open.
+   */
   async withNearest(id: string): Promise<Difference | undefined> {
     for (const ancestor of this.#catalogue.ancestry.withAncestors([id])) {
       const difference = await this.with(ancestor);
@@ -140,7 +150,10 @@ class Comparisons {
     return false;
   }
 
-  /** If their snapshot is damaged, the names are unknown. If its record has not arrived, no snapshot has those copies. */
+  /**
+   * Returns a test for the items whose last copy is in doubt. If the copy's snapshot is damaged, every name
+   * is. If its record never arrived, none is.
+   */
   async #doubtfulCopies(): Promise<Past['hasDoubtfulCopy']> {
     const { sources } = this.#next;
     const found: Past['hasDoubtfulCopy'][] = [];
@@ -152,14 +165,20 @@ class Comparisons {
     return (name) => found.some((has) => has(name));
   }
 
-  /** Whether the new snapshot may lack items of this one against the person's will. Needs no manifest. */
+  /**
+   * Tells whether the new snapshot may lack items of this one that the person did not delete. It does not
+   * read this snapshot's manifest.
+   */
   async mayLack(id: string): Promise<boolean> {
     const { items = 0, bytes = 0 } = this.entryOf(id)?.record?.content ?? {};
     const isSmaller = this.#next.items < items || this.#next.bytes < bytes;
     return this.#next.leftOut.size > 0 || (isSmaller && (await this.#awaitsUnknownItems()));
   }
 
-  /** @param own the digest of the device's last record, or empty */
+  /**
+   * Compares the new snapshot with each source, and sums up what the device has had before.
+   * @param own the digest of the device's last record, or empty
+   */
   async pastOf(sources: readonly Source[], own: string): Promise<Past> {
     const origins: Origin[] = [];
     const isAnyPending = await this.#awaitsUnknownItems();
@@ -197,7 +216,7 @@ class Comparisons {
     return false;
   }
 
-  /** Whether the device's last snapshot opens. A backup that was cut may have made one after `own`. */
+  /** Whether the device's last snapshot opens. An interrupted backup may have made one after `own`. */
   async #opensLast(own: string): Promise<boolean> {
     const tried = this.#next.sources.filter(({ ranges }) => ranges === undefined).slice(-1)[0];
     for (const last of [tried, entryWith(own, this.#catalogue.entries)])
@@ -205,7 +224,10 @@ class Comparisons {
     return false;
   }
 
-  /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
+  /**
+   * Finds the head that is most like the new snapshot, or an ancestor of it: a former phone still has what
+   * the head has overwritten.
+   */
   async closest(heads: readonly string[]): Promise<string | undefined> {
     let found: { id: string; difference: Difference } | undefined;
     const consider = async (id: string, isHead: boolean): Promise<void> => {
@@ -252,7 +274,7 @@ export async function findSnapshotSuccession(
     const verdicts = [judgeBySources(difference, past)];
     if (!hasBackedUp || compare.entryOf(id)?.record?.content.lineage?.device === next.device)
       verdicts.push(judgeByLikeness(difference));
-    // Even without a state, a process knows what it has not restored or could not read.
+    // Even without saved state, a process knows which items it has not restored or could not read.
     const lacksKnowingly = [...difference.changes].some(
       ([name, { after }]) => !after && (source || isLeftOut(next, name)),
     );
@@ -260,7 +282,8 @@ export async function findSnapshotSuccession(
     return worst([best(verdicts), atMost]);
   }
 
-  // An unreadable item may be one that the app has merged from the replaced snapshot, under any name.
+  // Honour `replaces` fully only if all items were readable. The app may have merged an unreadable one from
+  // the replaced snapshot, under any name.
   const judgeReplaced = async (id: string): Promise<Verdict> =>
     next.unreadable.size === 0 ? 'continues' : best([await judge(id), 'resembles']);
 

@@ -7,26 +7,28 @@ import { chunksOf, type Manifest, rowsOf, type StoredItem } from '../format/mani
 /** An item of the earlier snapshot that the new one does not have as it was, under any name. */
 export interface Change {
   readonly before: StoredItem;
-  /** Undefined if it has vanished. */
+  /** The item in the new snapshot. Undefined if it has vanished. */
   readonly after: StoredItem | undefined;
-  /** Of its chunks that the new snapshot still has. */
+  /** The size of the item's chunks that the new snapshot still has. */
   readonly sharedBytes: number;
 }
 
 export interface Difference {
   readonly manifest: Manifest;
-  /** By name. */
+  /** The changed items, by name. */
   readonly changes: ReadonlyMap<string, Change>;
-  /** The least of the parts that are left of its items, of its bytes, and of the bytes of its databases. */
+  /**
+   * The smallest of three fractions that are left: of the items, of the bytes, and of the bytes in databases.
+   */
   readonly keptPart: number;
   readonly sharedBytes: number;
-  /** The same, of the items that are expected to change. */
+  /** Like `sharedBytes`, but only for the items that are expected to change. */
   readonly sharedMutableBytes: number;
 }
 
 export const isMutable = ({ inPlace, version }: StoredItem): boolean => inPlace || version === undefined;
 
-/** Whether both have this item with the same content. */
+/** Tells whether two manifests have this item with the same content. */
 export function haveSame(name: string, first: Manifest, second: Manifest): boolean {
   const item = first.items.get(name);
   const other = second.items.get(name);
@@ -37,7 +39,7 @@ export function haveSame(name: string, first: Manifest, second: Manifest): boole
     const chunk = first.chunks.get(item.firstRow + row);
     const otherChunk = second.chunks.get(other.firstRow + row);
     if (equalBytes(chunk.hash, otherChunk.hash)) continue;
-    // Hashes under two keys cannot be compared.
+    // Hashes under two keys cannot be compared, so then the version and the fingerprint decide.
     if (!hasSameLabels || keyIdOf(chunk.pack) === keyIdOf(otherChunk.pack)) return false;
   }
   return true;
@@ -87,7 +89,7 @@ export function differenceOf(earlier: Manifest, next: Manifest): Difference {
   return {
     manifest: earlier,
     changes,
-    // Photos would hide the loss of all messages.
+    // Measure the databases separately, because photos would hide the loss of all messages.
     keptPart: Math.min(
       partOf(keptItems, earlier.items.size),
       keptOf(() => true),

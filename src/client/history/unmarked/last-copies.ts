@@ -4,7 +4,10 @@ import type { Manifest } from '../format/manifest.ts';
 import type { Base } from '../lineage/rules.ts';
 import { itemsOfSource } from './sources.ts';
 
-/** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
+/**
+ * Returns the items of a source that may serve as last copies. From a snapshot that a thief may have made,
+ * only what this device has restored counts: it had those very bytes.
+ */
 function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {
   if (source.ranges === undefined) return isBelieved ? [manifest] : [];
   if (!isWhole) return [];
@@ -13,7 +16,8 @@ function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base):
 }
 
 /**
- * What the device has had comes first, because it may have read only a photo from a newer snapshot.
+ * Orders the manifests in which to look for a last copy. What the device has had comes first, because it may
+ * have read only a photo from a newer snapshot.
  * @param bases the newest first
  * @returns where to look for an item, in this order
  */
@@ -24,7 +28,8 @@ export function findLastCopies(
 ): Manifest[] {
   const sourcesOf = ({ id }: Base): Source[] => sources.filter((source) => source.id === id);
   const onDevice = bases.flatMap((base) => sourcesOf(base).flatMap((source) => itemsOnDevice(source, base)));
-  // A new phone may not have fetched its media yet. Reading a photo does not count, unless it cannot be told from the others.
+  // Also use snapshots that a restore began from, because a new phone may not have fetched its media yet.
+  // Reading one photo is no restore, unless a damaged manifest hides which item it was.
   const isRestoredFrom = (base: Base): boolean =>
     sourcesOf(base).some(({ restores }) => restores !== undefined || !base.isWhole);
   const others = bases.filter((base) => base.isBelieved && (base.isOwn || !hasState || isRestoredFrom(base)));

@@ -36,10 +36,10 @@ function complementOf(ranges: Ranges): Ranges {
 export const without = (some: Ranges, others: Ranges): Ranges =>
   complementOf(unionOf(complementOf(some), others));
 
-/** At most `count` ranges. Later positions are left out. */
+/** Shortens a set to at most `count` ranges, by dropping the later ones. */
 export const subsetOf = (ranges: Ranges, count: number): Ranges => ranges.slice(0, 2 * count);
 
-/** At most `count` ranges. Later gaps are filled. */
+/** Shortens a set to at most `count` ranges, by filling the later gaps. */
 export const supersetOf = (ranges: Ranges, count: number): Ranges =>
   ranges.length > 2 * count ? [...ranges.slice(0, 2 * count - 1), ...ranges.slice(-1)] : ranges;
 

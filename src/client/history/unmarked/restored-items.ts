@@ -6,7 +6,10 @@ import { isMutable } from './difference.ts';
 import { type Ranges, rangesOf, supersetOf, unionOf, without } from './ranges.ts';
 import { LIMITS, withSource } from './sources.ts';
 
-/** An app may have deleted its data to make room for a restore, which is then cut before it knows its snapshot. */
+/**
+ * Opens a snapshot, and notes on the device that this is in progress. An app may have deleted its data to
+ * make room for a restore, which is then interrupted before it knows its snapshot.
+ */
 export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T>): Promise<T> {
   const count = (step: number): Promise<void> =>
     activity.update(({ sources }) => ({
@@ -20,7 +23,7 @@ export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T
   return opened;
 }
 
-/** Only this process can tell a restore that runs from one that was killed. */
+/** The restores that are running. Only this process can tell them from those that were killed. */
 const runningRestores = new Set<{ readonly id: string }>();
 
 export const isBeingRestored = ({ id }: Source): boolean =>
@@ -33,7 +36,7 @@ export class RestoredItems {
   readonly #id: string;
   readonly #all: Ranges;
   readonly #manifest: Manifest;
-  /** Where a part of the manifest is lost, the positions of the items are unknown. */
+  /** True if a part of the manifest is lost. The positions of the items are then unknown. */
   readonly #isPartial: boolean;
   #positions: ReadonlyMap<string, number> | undefined;
 
@@ -57,7 +60,10 @@ export class RestoredItems {
     }
   }
 
-  /** Comes before the app compares its files, which can take minutes, because the process may be killed. */
+  /**
+   * Records the chosen items as pending. This comes before the app compares its files, which can take
+   * minutes, because the process may be killed.
+   */
   async #begin(chosen: readonly string[]): Promise<void> {
     if (chosen.length === 0) return;
     const ranges = this.#isPartial ? this.#all : this.#rangesOf(chosen);
@@ -81,7 +87,10 @@ export class RestoredItems {
     }));
   }
 
-  /** An app may restore its database now, and its media later. Fetching a few photos says nothing about the others. */
+  /**
+   * Tells whether a selection counts as a restore of the whole snapshot. An app may restore its database now
+   * and its media later, but fetching a few photos says nothing about the others.
+   */
   #isWhole(names: readonly string[]): boolean {
     return this.#hasMutable(names) || 2 * names.length > this.#manifest.items.size;
   }
@@ -95,7 +104,10 @@ export class RestoredItems {
     return rangesOf(names.map((name) => this.#positions?.get(name) as number));
   }
 
-  /** @param newsFor gives the ranges to add, and all that is pending now */
+  /**
+   * Updates this snapshot's source in the device's state.
+   * @param newsFor gives the ranges to add, and all that is pending now
+   */
   async #remember(newsFor: (known: Partial<Source>) => News): Promise<void> {
     const id = this.#id;
     await this.#setup.activity.update(({ sources }) => {
@@ -104,7 +116,8 @@ export class RestoredItems {
       const pending = supersetOf(news.pending, LIMITS.ranges);
       const missing = without(this.#all, unionOf(known?.ranges ?? [], news.ranges));
       const source: Source = { id, isNew: true, ...news, pending };
-      // Otherwise a prune of the snapshot would make all items awaited.
+      // Mark a complete restore as finished. Otherwise a prune of the snapshot would make all items look
+      // pending.
       const isFinished = pending.length === 0 && missing.length === 0;
       const earlier = news.restores ? sources.map(({ isAfterRestores: _, ...other }) => other) : sources;
       return { sources: withSource(earlier, isFinished ? { ...source, wholeRestore: 'finished' } : source) };

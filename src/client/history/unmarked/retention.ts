@@ -1,4 +1,4 @@
-/** What a prune concludes from the contents of snapshots. */
+/** Applies the rules without marks in a prune, which must judge snapshots by their contents. */
 import type { Catalogue, Entry } from '../catalogue.ts';
 import type { ReadManifest } from './continuation.ts';
 import { differenceOf } from './difference.ts';
@@ -9,8 +9,9 @@ interface Manifests {
 }
 
 /**
- * Release 0.5 did not say what a snapshot continues, so the content must show it.
- * @param continued the later good snapshots, and all that they continue
+ * Tells whether a later snapshot of release 0.5 descends from this one. That release recorded no lineage, so
+ * the content must show it.
+ * @param continued the later good snapshots, and all their ancestors
  */
 export async function isContinuedInContent(
   { ancestry, entries }: Catalogue,
@@ -28,12 +29,15 @@ export async function isContinuedInContent(
 
 interface Survivors {
   readonly rivals: readonly Entry[];
-  /** All that have not expired, the newest first. */
+  /** All snapshots that have not expired, newest first. */
   readonly remaining: readonly Entry[];
   isGood(entry: Entry): Promise<boolean>;
 }
 
-/** @returns the ids of the rivals, the most valuable first */
+/**
+ * Ranks the conflicting snapshots by how much data their removal would lose.
+ * @returns the ids of the rivals, the most valuable first
+ */
 export async function rankRivals(
   catalogue: Catalogue,
   { rivals, remaining, isGood }: Survivors,
@@ -52,11 +56,17 @@ export async function rankRivals(
 
 interface SizedRival {
   readonly entry: Entry;
-  /** Of a near copy, as doubt about a small database leaves it, only those that its device's next snapshot lacks. */
+  /**
+   * The snapshot's size. For a near copy of its device's next snapshot, as doubt about a small database
+   * leaves, only the bytes that differ.
+   */
   readonly bytes: number;
 }
 
-/** @param entries the newest first */
+/**
+ * Finds the next snapshot that the same device made.
+ * @param entries the newest first
+ */
 function nextOfDevice(entry: Entry, entries: readonly Entry[]): Entry | undefined {
   const device = entry.record?.content.lineage?.device;
   if (device === undefined) return undefined;
@@ -70,7 +80,10 @@ async function bytesInCommon(earlier: Entry, later: Entry, read: Manifests): Pro
   return before && after ? differenceOf(before, after).sharedBytes : 0;
 }
 
-/** Former defaults take turns with the others: many near copies of one must not push out a lost phone's only snapshot. */
+/**
+ * Orders conflicting snapshots by size, alternating between former defaults and the others. Many near copies
+ * of one default must not push out a lost phone's only snapshot.
+ */
 function byWorth({ ancestry }: Catalogue, rivals: readonly SizedRival[]): string[] {
   const counts = { formerDefault: 0, other: 0, continued: rivals.length };
   const kindOf = ({ id, record }: Entry): keyof typeof counts => {

@@ -18,7 +18,10 @@ import {
   withSource,
 } from './sources.ts';
 
-/** A restore that has gone on must be judged again. An older source must not come back because `open` has marked it. */
+/**
+ * Identifies a source, to tell whether a backup has judged it. A restore that has advanced must be judged
+ * again. An older source must not come back just because `open` has marked it.
+ */
 const identityOf = (source: Source): string => (source.isNew ? JSON.stringify(source) : source.id);
 
 export class UnmarkedRules implements LineageRules {
@@ -26,10 +29,16 @@ export class UnmarkedRules implements LineageRules {
   readonly #replaces: readonly string[];
   /** The new sources when the backup began. */
   readonly #restored: readonly Source[];
-  /** Without those whose restore was running. It may yet delete files that this backup has, so it is judged again. */
+  /**
+   * The new sources whose restore had ended. A running restore may yet delete files that this backup has, so
+   * it is judged again.
+   */
   readonly #ended: readonly Source[];
 
-  /** @param sources as the backup begins. What a restore brings later is not among the items, although nobody has deleted it. */
+  /**
+   * @param sources the device's sources as the backup begins. What a restore brings later is not among the
+   * items, although nobody has deleted it.
+   */
   constructor(session: Session, sources: readonly Source[], replaces: readonly string[]) {
     this.#replaces = replaces;
     this.#session = session;

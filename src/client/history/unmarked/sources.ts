@@ -3,10 +3,16 @@ import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
 
-/** What is forgotten beyond these makes a rival, and loses nothing. */
+/**
+ * Limits of the device's state. Forgetting what exceeds them only creates a conflicting snapshot, and loses
+ * no data.
+ */
 export const LIMITS = { ranges: 2000, sources: 8 };
 
-/** Such a source keeps missing items from counting as deleted, so it must not be forgotten. */
+/**
+ * Tells whether a source's restore is unfinished. Such a source keeps missing items from counting as deleted,
+ * so it must not be forgotten.
+ */
 export const mayAwaitItems = ({ wholeRestore, pending = [] }: Source): boolean =>
   wholeRestore === 'begun' || pending.length > 0;
 
@@ -32,15 +38,25 @@ function itemsIn(ranges: Ranges, { items }: Manifest): (name: string) => boolean
   return (name) => names.has(name);
 }
 
-/** @returns whether the device has had the item of a name */
+/**
+ * Returns a test for the items that the device has had from a source.
+ * @returns a function of the item's name
+ */
 export const itemsOfSource = ({ ranges }: Source, manifest: Manifest): ((name: string) => boolean) =>
   ranges ? itemsIn(ranges, manifest) : (name) => manifest.items.has(name);
 
-/** @returns whether a restore has chosen the item of a name, and not brought it */
+/**
+ * Returns a test for the items that a restore has selected and not yet delivered.
+ * @returns a function of the item's name
+ */
 export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((name: string) => boolean) =>
   itemsIn(pending, manifest);
 
-/** @returns whether the copy of a name is in doubt. That ends when the device restores it from this snapshot. */
+/**
+ * Returns a test for the items whose copy is in doubt. The doubt ends when the device restores the item from
+ * this snapshot.
+ * @returns a function of the item's name
+ */
 export function doubtfulCopiesOf(
   { id, doubtfulCopies = [] }: Source,
   all: readonly Source[],
@@ -50,15 +66,15 @@ export function doubtfulCopiesOf(
   return itemsIn(without(doubtfulCopies, brought), manifest);
 }
 
-/** What stays of a source once a backup has judged it. It awaits nothing. */
+/** Returns what remains of a source once a backup has judged it. It no longer awaits any item. */
 export function judgedSource(source: Source): Source {
   const { wholeRestore, pending, doubtfulCopies, restores, ...lasting } = source;
   return { ...lasting, isNew: false };
 }
 
 /**
- * A backup may lack what was restored after it had begun, so those items do not count as restored. But what a restore
- * has asked for meanwhile is awaited.
+ * Adds the restores that began during a backup to its sources. A backup may lack what was restored after it
+ * had begun, so those items do not count as restored. But what a restore has asked for meanwhile is awaited.
  */
 export function withRestoresSince(atStart: readonly Source[], now: readonly Source[]): readonly Source[] {
   return now.filter(mayAwaitItems).reduce((sources, source) => {
@@ -67,24 +83,27 @@ export function withRestoresSince(atStart: readonly Source[], now: readonly Sour
   }, atStart);
 }
 
-/** Reading a photo does not count. */
+/** Tells whether a restore has begun or advanced since the backup started. Reading a photo does not count. */
 export const hasRestoredSince = (atStart: readonly Source[], now: readonly Source[]): boolean =>
   now.some(({ id, isNew, restores }) => isNew && restores !== atStart.find((one) => one.id === id)?.restores);
 
-/** Each backup whose record does not arrive leaves a source. */
+/** Limits the sources that failed backups have left: each backup whose record does not arrive leaves one. */
 export function withFewAttempts(sources: readonly Source[], hasRecord: (id: string) => boolean): Source[] {
   const attempts = sources.filter(({ id, ranges }) => ranges === undefined && !hasRecord(id));
   const forgotten = attempts.slice(0, -LIMITS.sources);
   return sources.filter((source) => !forgotten.includes(source));
 }
 
-/** @returns at least the positions of these items */
+/**
+ * Returns ranges that cover these items.
+ * @returns at least the positions of these items
+ */
 export function positionsIn({ items }: Manifest, names: ReadonlySet<string>): Ranges {
   const positions = [...items.keys()].flatMap((name, at) => (names.has(name) ? [at] : []));
   return supersetOf(rangesOf(positions), LIMITS.ranges);
 }
 
-/** Makes the device await these items of its new snapshot. */
+/** Returns a source that marks these items of the device's new snapshot as pending. */
 export function sourceAwaiting(id: string, manifest: Manifest, names: ReadonlySet<string>): Source {
   return { id, isNew: true, ranges: [], pending: positionsIn(manifest, names) };
 }

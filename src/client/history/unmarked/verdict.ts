@@ -1,11 +1,17 @@
-/** The rules by which a new snapshot continues an earlier one (docs/reference/history-without-marks.md, "Lineage"). */
+/**
+ * The rules that decide whether a new snapshot without marks descends from an earlier one
+ * (docs/reference/history-without-marks.md, "Lineage").
+ */
 import type { Source } from '../device-state.ts';
 import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from './difference.ts';
 
-/** `resembles`: the new snapshot takes the other's place as the default, but a prune keeps both. */
+/**
+ * How a new snapshot relates to an earlier one. `continues`: it descends from it. `resembles`: it becomes the
+ * default in its place, but a prune keeps both. `differs`: the two conflict.
+ */
 export type Verdict = 'continues' | 'resembles' | 'differs';
 
-/** No day's messages change nearly every chunk of so large a database. */
+/** From this size on, one day's messages never change nearly every chunk of a database. */
 export const LARGE_DATABASE_BYTES = 256 << 10;
 const NEARLY_ALL = 0.9;
 
@@ -13,7 +19,7 @@ const NEARLY_ALL = 0.9;
 export interface Origin {
   readonly source: Source;
   readonly difference: Difference;
-  /** With its own id. */
+  /** The source's id, and the ids of its ancestors. */
   readonly ancestors: ReadonlySet<string>;
   had(name: string): boolean;
   isPending(name: string): boolean;
@@ -22,11 +28,14 @@ export interface Origin {
 /** What the device has had before the new snapshot. */
 export interface Past {
   readonly origins: readonly Origin[];
-  /** It has backed up, but its last snapshot is pruned or damaged. So nothing tells what it had beside the origins. */
+  /**
+   * True if the device has backed up, but its last snapshot is pruned or damaged. Nothing then tells what it
+   * had besides the origins.
+   */
   readonly hadUnknownData: boolean;
-  /** It may have gone back to an earlier snapshot, which no longer opens. */
+  /** True if the device may have gone back to an earlier snapshot, which no longer opens. */
   readonly hasRestoredLostAncestor: boolean;
-  /** An earlier backup has kept a copy of this item that the device may never have used. */
+  /** Tells whether an earlier backup has kept a copy of this item that the device may never have used. */
   hasDoubtfulCopy(name: string): boolean;
 }
 
@@ -39,24 +48,34 @@ export const worst = (all: readonly Verdict[]): Verdict =>
 export const losesMost = ({ keptPart }: Difference): boolean => keptPart < 0.5;
 const hasShrunk = (change: Change): boolean => keptBytesOf(change) < change.before.bytes;
 
-/** It is another database, or the same one encrypted anew. */
+/**
+ * Tells whether a large database shares almost no chunks with its earlier state: it is another one, or was
+ * encrypted anew.
+ */
 const isRewritten = ({ before, sharedBytes }: Change): boolean =>
   before.inPlace && before.bytes >= LARGE_DATABASE_BYTES && sharedBytes < (1 - NEARLY_ALL) * before.bytes;
 
-/** A database that is gone, or has begun anew. */
+/** Tells whether a database is gone, or has been recreated. */
 const isReset = (change: Change): boolean =>
   change.before.inPlace &&
   (2 * keptBytesOf(change) < change.before.bytes || (change.sharedBytes === 0 && hasShrunk(change)));
 
-/** A new one would have most pages in common with it, because they are empty. */
+/**
+ * Tells whether a database is so small that a new one would share most pages with it, because they are empty.
+ */
 const isSmallDatabase = ({ before }: Change): boolean =>
   before.inPlace && before.bytes < LARGE_DATABASE_BYTES;
 
-/** Its content cannot rule out that it is a new item of that name, or one that a restore has half written. */
+/**
+ * Tells whether a changed item could be a new one of the same name, or one that a restore has half written.
+ */
 const mayBeNew = (change: Change): boolean =>
   !change.before.inPlace || isSmallDatabase(change) || isRewritten(change) || hasShrunk(change);
 
-/** The restores that still await an item. The state may outlive the data, so such an item was not deleted. */
+/**
+ * Returns the restores that still await an item. The state may outlive the data, so such an item was not
+ * deleted.
+ */
 function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
   const isRestored = all.some((origin) => hasRestored(origin, name));
   return all.filter(
@@ -74,7 +93,7 @@ export function isKnownCopy(name: string, past: Past): boolean {
   if (past.hadUnknownData || past.hasRestoredLostAncestor || past.hasDoubtfulCopy(name)) return false;
   const agrees = ({ had, difference }: Origin): boolean => had(name) && !difference.changes.has(name);
   if (past.origins.some((origin) => origin.source.isAfterRestores && agrees(origin))) return true;
-  // Reading a few other items from a snapshot says nothing about this one.
+  // Ignore a snapshot from which the device only read a few other items: it says nothing about this one.
   const relevant = past.origins.filter(
     ({ source, had }) => !source.ranges || (source.isNew && (source.wholeRestore || had(name))),
   );
@@ -84,7 +103,10 @@ export function isKnownCopy(name: string, past: Past): boolean {
 const hasRestored = ({ source, had }: Origin, name: string): boolean =>
   source.ranges !== undefined && had(name);
 
-/** Only the lack of a whole restore keeps a backup from being the default, unless another snapshot has brought the item. */
+/**
+ * Judges a missing item that restores may await. Only an unfinished whole restore keeps the backup from
+ * becoming the default, and only if no other snapshot has brought the item.
+ */
 function judgeGone(name: string, all: readonly Origin[]): Verdict {
   const judge = (restore: Origin): Verdict =>
     restore.source.wholeRestore === 'begun' &&
@@ -94,13 +116,19 @@ function judgeGone(name: string, all: readonly Origin[]): Verdict {
   return worst(restoresAwaiting(name, all).map(judge));
 }
 
-/** The app may have deleted the item to make room for that snapshot, whether or not the restore has finished. */
+/**
+ * Tells whether the app may have deleted the item to make room for the restore of a snapshot that lacks it,
+ * finished or not.
+ */
 const isDisplacedByRestore = (name: string, all: readonly Origin[]): boolean =>
   all.some(
     ({ source, difference }) => source.wholeRestore !== undefined && !difference.manifest.items.has(name),
   );
 
-/** The person may have deleted the device's earlier item of that name, and never have used the restored one. */
+/**
+ * Tells whether the device had another item of this name before the restore. The person may have deleted that
+ * one, and never used the restored one.
+ */
 const hadOtherContent = (name: string, { difference }: Origin, all: readonly Origin[]): boolean =>
   all.some(
     (other) =>
@@ -109,7 +137,10 @@ const hadOtherContent = (name: string, { difference }: Origin, all: readonly Ori
       !haveSame(name, difference.manifest, other.difference.manifest),
   );
 
-/** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
+/**
+ * Judges whether the app made this change to the origin's item, and not to another item of the same name that
+ * it had.
+ */
 function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verdict {
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
@@ -132,30 +163,33 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
       change.sharedBytes - (other.difference.changes.get(name)?.sharedBytes ?? Number.POSITIVE_INFINITY);
     const isLater = origin.ancestors.has(other.source.id);
     const isAncestorRestored = isLater && other.source.isNew;
-    // The person may have gone back. Shared chunks do not rule that out: two days can give SQLite the same header.
+    // The person may have gone back to the restored ancestor. Shared chunks do not rule that out: SQLite can
+    // have the same header on two days.
     if (isAncestorRestored && !isNew && !isAfterRestores) return 'resembles';
     if (lead > 0 || (lead === 0 && isLater && isAfterRestores)) return 'continues';
     if (isAncestorRestored) return 'resembles';
     return lead === 0 ? inDoubt : 'differs';
   });
-  // The app may have read the item only to show it.
+  // Doubt a restored database that was rewritten or reset: the app may have read it only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
-  // It may have deleted its own item to make room for a restore that was then cut.
+  // The app may have deleted its own item to make room for a restore that was then interrupted.
   const isRestoreCut =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
-  // Not every cut leaves a mark in the state.
+  // Doubt a small database that has shrunk, because not every interruption leaves a trace in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);
 }
 
 /**
- * The SDK does not see where an app puts an item. If most of those that are new to the device miss its backup, the app
- * has only shown them, or put them into another folder.
+ * Lists the restored items that the app does not seem to use. The SDK does not see where an app puts an item.
+ * If most of those that are new to the device miss its backup, the app has only shown them, or put them into
+ * another folder.
  */
 function unusedItemsOf({ difference, had }: Origin, { origins, hadUnknownData }: Past): string[] {
   const { manifest, changes } = difference;
-  // Its own database, with other messages, would pass for the restored one after a day of use.
+  // Doubt all changed items. The device's own database, with other messages, would pass for the restored one
+  // after a day of use.
   if (hadUnknownData) return [...changes.keys()].filter(had);
   const older = origins.filter(({ source }) => !source.isNew);
   const gained = [...manifest.items.keys()].filter(
@@ -164,7 +198,8 @@ function unusedItemsOf({ difference, had }: Origin, { origins, hadUnknownData }:
   const missing = gained.filter((name) => {
     const change = changes.get(name);
     if (change === undefined) return false;
-    // Two devices can give one name to different items.
+    // An item with mostly other content counts as missing too, because two devices can give one name to
+    // different items.
     return change.after === undefined || (older.length > 0 && 2 * change.sharedBytes <= change.before.bytes);
   });
   return 2 * missing.length > gained.length ? missing : [];
@@ -180,7 +215,10 @@ const isUseInDoubt = (difference: Difference, past: Past): boolean =>
   (past.hasRestoredLostAncestor && difference.changes.size > 0) ||
   [...difference.changes.keys()].some(past.hasDoubtfulCopy);
 
-/** Each item must be unchanged, or have been on this device. */
+/**
+ * Judges an earlier snapshot by the device's sources: each of its items must be unchanged, or have been on
+ * this device.
+ */
 export function judgeBySources(earlier: Difference, past: Past): Verdict {
   if (losesMost(earlier)) return 'differs';
   const { origins } = past;
@@ -195,7 +233,10 @@ export function judgeBySources(earlier: Difference, past: Past): Verdict {
   return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
 }
 
-/** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
+/**
+ * Tells whether a later backup may still descend from this source, as when a restore finishes or a memory
+ * card is put back.
+ */
 export const staysSource = (origin: Origin, past: Past): boolean =>
   !isUseInDoubt(origin.difference, past) &&
   [...origin.difference.changes].every(([name, change]) => {
@@ -204,24 +245,31 @@ export const staysSource = (origin: Origin, past: Past): boolean =>
     return !origin.had(name) || (!isLost && judgeChange(name, origin, past.origins) === 'continues');
   });
 
-/** Equal versions promise equal content, so the earlier one was wrong. A thief can have made it. */
+/**
+ * Tells whether an item's content has changed under the same version. Equal versions promise equal content,
+ * so the earlier copy was wrong. A thief may have made it.
+ */
 const isRepaired = ({ before, after }: Change): boolean =>
   !isMutable(before) && before.version === after?.version && before.fingerprint === after?.fingerprint;
 
-/** For a device that may have got its data in another way, such as from the former phone. */
+/**
+ * Judges by whether all changed items have only grown. This serves a device that got its data in another way,
+ * such as from the former phone.
+ */
 export function judgeByLikeness(earlier: Difference): Verdict {
   const hasGrown = (change: Change): boolean =>
     !hasShrunk(change) && (2 * change.sharedBytes > change.before.bytes || isRepaired(change));
   return [...earlier.changes.values()].every(hasGrown) ? 'resembles' : 'differs';
 }
 
-/** For a device that remembers nothing, and the snapshot that is most like the new one. */
+/** Judges the most similar snapshot by content alone. This serves a device that has no saved state. */
 export function judgeByContent(earlier: Difference): Verdict {
   if (losesMost(earlier)) return 'differs';
   const verdicts = [...earlier.changes.values()].map((change): Verdict => {
     const { before, after } = change;
     if (!before.inPlace) return 'continues';
-    // A former phone has an earlier state of the same pages, whereas VACUUM moves them.
+    // A smaller database with mostly the same pages is a former phone's earlier state. VACUUM would have
+    // moved the pages.
     if (after && after.bytes < NEARLY_ALL * before.bytes && 2 * change.sharedBytes > after.bytes)
       return 'differs';
     return hasShrunk(change) || isRewritten(change) ? 'resembles' : 'continues';

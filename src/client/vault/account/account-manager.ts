@@ -1,4 +1,7 @@
-/** The calls behind a full settings screen, as the command and the web client have it. */
+/**
+ * Provides `AccountManager`: the calls behind a full settings screen, such as those of the CLI and the web
+ * client.
+ */
 
 import type { Id } from '#protocol/base';
 import type { Conflict, Owner } from '#protocol/client';
@@ -18,13 +21,16 @@ import type { AccountReading, ReadOptions } from './reading.ts';
 import { type Resumed, resume } from './resume.ts';
 
 /**
- * Shows and manages a whole account with a login, and with the backup key or only its owner key. Its calls take
- * turns with those of the vault, and throw the same errors.
+ * Shows and manages a whole account with a login, and with the backup key or only its owner key. Its calls
+ * share one queue with those of the vault, and throw the same errors.
  * @example
  * const { methods, waiting } = await vault.account.overview();
  */
 export class AccountManager {
-  /** Names the account in all fleets: the id of its passcode's slot. Store it with a backup. */
+  /**
+   * The account's id, which is the same in all fleets. It is the id of the passcode's slot. Store it with a
+   * backup.
+   */
   readonly id: Id;
   readonly #connection: Connection;
 
@@ -74,7 +80,7 @@ export class AccountManager {
   /**
    * Reads one recovery method in this vault's fleet, with a single request.
    * @param method such as `PASSCODE`
-   * @returns the registration in force, locked or not; undefined if there is none
+   * @returns the active registration, locked or not; undefined if there is none
    * @throws `record-lost`
    * @example
    * const hasPasscode = (await vault.account.registration(PASSCODE)) !== undefined;
@@ -94,7 +100,8 @@ export class AccountManager {
   }
 
   /**
-   * Asks before an unattended backup whether the owner could get its key back. It uses no guess.
+   * Checks whether the owner could recover the backup key. Call it before an unattended backup. It uses no
+   * guess.
    * @param owner as for `checkOwner`. Without one, only a rotation counts as a replacement of the key.
    * @returns what opens the key, and what is announced
    * @throws only as every call
@@ -137,7 +144,8 @@ export class AccountManager {
   }
 
   /**
-   * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
+   * Asks whether any part of the account still belongs to the given key. Ask before you discard a saved
+   * `newKey`.
    * @param owner the backup key, or the public part of its owner key
    * @returns true if a slot in any fleet names it, or has lost its record
    * @throws `no-quorum` if any fleet is unreachable
@@ -204,10 +212,11 @@ export class AccountManager {
   }
 
   /**
-   * Objects to all that is announced, in all fleets that answer.
+   * Cancels all announced changes, in all fleets that answer.
    * @param owner the backup key, or its owner key
    * @param options further keys, for other fleets that do not have this one
-   * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.
+   * @returns the outcome of each cancellation. Unlike `Vault.cancel`, it does not throw just because one was
+   * late.
    * @throws `not-allowed` for another owner key
    * @example
    * const done = await vault.account.cancel(key);
@@ -229,7 +238,8 @@ export class AccountManager {
    * Deletes the account in all fleets, or announces that. If it throws or something waits, call it again.
    * @param options who approves it
    * @returns one item for each recovery method, and one for the secrets
-   * @throws `cancelled` if the owner has objected; `stale-generation` if a passcode was stored during the call
+   * @throws `cancelled` if the owner has cancelled the deletion; `stale-generation` if a passcode was stored
+   * during the call
    * @example
    * const isGone = (await vault.account.delete()).every(({ secondsLeft }) => secondsLeft === undefined);
    */

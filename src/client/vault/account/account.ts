@@ -1,4 +1,7 @@
-/** What the calls of a `Vault` work with, and the checks that they share. */
+/**
+ * Provides `Account`, the context that every call of a `Vault` works with, and the checks that those calls
+ * share.
+ */
 
 import { equalBytes, fail, type HoldfastError, type Id, type Secret } from '#protocol/base';
 import { type ClientCrypto, type Deposited, failInDoubt, failWithCause, ownerOf } from '#protocol/client';
@@ -17,10 +20,10 @@ export interface VaultPolicy extends Partial<Policy> {
 }
 
 export interface Account {
-  /** Bound to the signal of the call. */
+  /** The low-level client, bound to the abort signal of the call. */
   readonly client: PasskeyClient;
   readonly fleet: Fleet;
-  /** What the entry says of the fleet. */
+  /** This fleet's item in the fleet entry. */
   readonly listed: EntryFleet;
   /** Whether the fleet takes registrations. */
   readonly isActive: boolean;
@@ -33,20 +36,25 @@ export interface Account {
   readonly clock: () => number;
   readonly signal: AbortSignal | undefined;
   readonly onUnreached: ((fleet: Id, error: HoldfastError) => void) | undefined;
-  /** The account in the other fleets that are in one of these states. */
+  /** Returns the same account in each other fleet that is in one of these states. */
   elsewhere(...states: readonly ('active' | 'retiring')[]): readonly Account[];
-  /** The account in the active fleet that has it, or in which it would begin. */
+  /**
+   * Finds the account's home fleet: the active fleet that has the account, or in which it would be created.
+   */
   home(): Promise<Account>;
 }
 
-/** This account, and then the same one in the other fleets that may keep keys. */
+/** Lists the account in this fleet, and then in each other fleet that may keep keys. */
 export const inAllFleets = (account: Account): readonly Account[] => [
   account,
   ...account.elsewhere('active'),
   ...account.elsewhere('retiring'),
 ];
 
-/** As `ignoreFleetFailure`, and tells the app that this fleet is left out. */
+/**
+ * Returns an error handler that ignores a fleet failure, and tells the app through `onUnreached` that this
+ * fleet was skipped.
+ */
 export const skipFleet =
   ({ fleet, onUnreached }: Account) =>
   (error: unknown): undefined => {
@@ -56,7 +64,7 @@ export const skipFleet =
 
 export type BackupKey = Secret<Uint8Array>;
 
-/** A number would have lost its leading zeros. */
+/** Rejects input that is not a string. A PIN passed as a number would have lost its leading zeros. */
 export const textOf = (typed: string): string =>
   typeof typed === 'string' ? typed : fail('malformed', 'a passcode, a code or a name must be a string');
 
@@ -66,12 +74,16 @@ export const keeps = (registration: Registration | undefined, key: BackupKey): b
 export const refuseKey = (): never =>
   fail('not-allowed', 'the vault does not have this key: store it under a passcode first');
 
-/** @returns the policy of the passcode @throws `not-allowed` unless the passcode keeps this key */
+/**
+ * Checks that the account's passcode protects this key.
+ * @returns the policy of the passcode. Throws `not-allowed` for another key.
+ */
 export async function requireKey({ client }: Account, key: BackupKey): Promise<Policy> {
   const registration = await client.registration(PASSCODE);
   return registration !== undefined && keeps(registration, key) ? registration.core.policy : refuseKey();
 }
 
+/** Returns a successful deposit, and throws the fitting error for every other outcome. */
 export function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'deposited' }> {
   if (done.kind === 'deposited') return done;
   if (done.kind !== 'waiting') {

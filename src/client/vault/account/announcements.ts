@@ -1,4 +1,4 @@
-/** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
+/** Lists and cancels announced changes in all fleets of the account. `Vault` documents these calls. */
 import { equalBytes, type HoldfastError, type Id, requireRecord, unlessLost } from '#protocol/base';
 import { type Objector, type Owner, ownerOf } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
@@ -14,7 +14,7 @@ import type { CallOptions } from '../results.ts';
 import { readEarlierKeys } from '../rotation/earlier-keys.ts';
 import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
 
-/** A change that still waits, in another fleet where the account has only other keys. */
+/** An announced change that could not be cancelled, because the account has only other keys in that fleet. */
 export interface SkippedChange extends PendingChange {
   readonly outcome: 'skipped';
   /** The id of that fleet. */
@@ -26,19 +26,22 @@ export type CancelResult = Cancellation | SkippedChange;
 
 /** Options of `Vault.cancel`. */
 export interface CancelOptions extends CallOptions {
-  /** Gets each change that neither this key nor an earlier one can stop. `announced` goes on listing it. */
+  /**
+   * Called for each change that neither this key nor an earlier one can cancel. `announced` goes on listing
+   * it.
+   */
   readonly onSkipped?: (change: SkippedChange) => void;
 }
 
 const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
   results.filter((result) => result.outcome !== 'skipped');
 
-/** For a fleet that a rotation did not reach. */
+/** Loads the owner keys of earlier backup keys. They are needed in a fleet that a rotation did not reach. */
 type EarlierOwners = () => Promise<readonly Owner[]>;
 
 export async function announced(account: Account): Promise<readonly PendingChange[]> {
   const { results, errors } = await despiteFailures(inAllFleets(account), (at) => announcedIn(at, account));
-  // An empty list would say that all is well.
+  // Throw if a fleet failed and nothing was found, because an empty list would say that all is well.
   if (results.length === 0 && errors.length > 0) throw errors[0];
   return results;
 }
@@ -52,7 +55,8 @@ export async function cancelAll(
     cancelIn(at, account, owner, earlierOwners),
   );
   if (errors.length === 0) return results;
-  // The next try would no longer list what was late.
+  // Report first the changes that took effect before they could be cancelled: a retry would no longer list
+  // them.
   failIfLate(objectionsIn(results));
   throw errors[0];
 }
@@ -70,7 +74,10 @@ export async function cancelWithKey(
   return done.length;
 }
 
-/** A fleet or a slot that fails must not hide what waits in the others, or hold up an objection. */
+/**
+ * Runs `work` for each item, and collects fleet failures instead of throwing them. One failing fleet or slot
+ * must not hide the announcements in the others, or delay a cancellation.
+ */
 async function despiteFailures<Item, T>(
   items: readonly Item[],
   work: (item: Item) => Promise<readonly T[]>,
@@ -92,11 +99,12 @@ async function announcedIn(at: Account, account: Account): Promise<readonly Pend
   const { client } = at;
   try {
     const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
-    // What was announced in a fleet that the account has left cannot come into force.
+    // Ignore announcements in a fleet that the account has left: they can never take effect.
     return at !== account && waiting.length > 0 && (await client.hasOwner()) === false ? [] : waiting;
   } catch (error) {
     if (at === account || !isFleetFailure(error)) throw error;
-    // Accounts move only out of retiring fleets, and the outage of one active fleet must not reach all users.
+    // Report the skipped fleet only if one of the two is retiring. Accounts move only out of retiring fleets,
+    // and an outage of one active fleet must not affect the users of the others.
     if (!at.isActive || !account.isActive) skipFleet(at)(error);
     return [];
   }
@@ -120,7 +128,7 @@ async function cancelIn(
   const own = objectorsOf(owner);
   const objectors = own.length > 0 || at === account ? own : (await earlierOwners()).flatMap(objectorsOf);
   if (objectors.length > 0) return objectWithAny(at, waiting, objectors);
-  // The key may be the right one, and its only record out of reach.
+  // Prefer the fleet's error to "wrong key": the key may be right, and its only record unreachable.
   if (errors.length > 0) throw errors[0];
   if (at !== account) return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
   requireRecord(await at.client.status(PASSCODE));
@@ -132,7 +140,10 @@ async function registrationIn({ client }: Account, method: RecoveryMethodId): Pr
   return registration === undefined ? [] : [registration];
 }
 
-/** Any method of a key can object, but a node takes only one whose record it has. */
+/**
+ * Tries to cancel the changes with each recovery method in turn. Any method of the key may cancel, but a node
+ * accepts only a method whose record it has.
+ */
 async function objectWithAny(
   { client }: Account,
   waiting: readonly PendingChange[],
@@ -147,6 +158,6 @@ async function objectWithAny(
       errors.push(error);
     }
   }
-  // The next call would no longer list what was late.
+  // Prefer the error that says a change took effect first, because a retry would no longer list that change.
   throw errors.find(({ code }) => code === 'stale-generation') ?? errors[0];
 }

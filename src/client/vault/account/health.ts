@@ -20,11 +20,14 @@ import { type Account, inAllFleets } from './account.ts';
 import { announced } from './announcements.ts';
 import { methodsIn, readMethods } from './overview.ts';
 
-/** What gives a backup key back. */
+/** How the owner could recover a backup key. */
 export type KeyAccess =
-  /** The passcode does. `isLow`: half of its guesses are used, or more. */
+  /** The passcode recovers the key. `isLow` means that at least half of its guesses are used. */
   | { readonly kind: 'passcode'; readonly guesses: GuessCounts; readonly isLow: boolean }
-  /** `spare` is another recovery method of this key. An app that keeps secrets under it may have the key too. */
+  /**
+   * The passcode is locked or missing. `spare` is another recovery method of this key. With `hasSecrets`, an
+   * app that keeps secrets under the key may have the key too.
+   */
   | {
       readonly kind: 'locked' | 'no-passcode';
       readonly spare: RecoveryMethodId | undefined;
@@ -42,15 +45,21 @@ export interface AccountHealth {
   /** The id of the fleet whose answer decides. */
   readonly fleet: Id;
   readonly access: KeyAccess;
-  /** What waits for the owner's objection, in all fleets. It is read only if the account has this key. */
+  /**
+   * The announced changes that the owner can still cancel, in all fleets. They are read only if the account
+   * has this key.
+   */
   readonly waiting: readonly PendingChange[];
-  /** Of that fleet, the newest first. */
+  /** The account's events in that fleet, newest first. */
   readonly events: readonly SeenEvent[];
   /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
   readonly conflicts?: readonly Conflict[];
 }
 
-/** The newest fleet decides, because a rotation may have failed to delete the stolen key in an earlier one. */
+/**
+ * Reports how the key could be recovered, according to the newest fleet that knows the account. Older fleets
+ * do not count, because a rotation may have failed to delete the stolen key there.
+ */
 export async function readHealth(account: Account, ownerKey: Uint8Array | undefined): Promise<AccountHealth> {
   const fleets = inAllFleets(account.isActive ? account : await account.home());
   for (const at of fleets) {
@@ -62,7 +71,7 @@ export async function readHealth(account: Account, ownerKey: Uint8Array | undefi
     if (access.kind === 'nothing') continue;
     const health = { fleet: at.fleet.id, access, events, ...(await conflictsIn(at)) };
     if (access.kind === 'replaced' || access.kind === 'record-lost') return { ...health, waiting: [] };
-    // With one fleet the events say it all, which saves each backup a request.
+    // With a single fleet, derive the announced changes from the events. That saves one request per backup.
     const waiting = await (fleets.length > 1 ? announced(at) : pendingChanges(at.client, events));
     return { ...health, waiting };
   }
@@ -99,7 +108,8 @@ async function accessIn(
     if (!isStandIn(passcode) && !status.locked && guesses.guessesLeft > 0)
       return { kind: 'passcode', guesses, isLow: 2 * guesses.guessesLeft <= passcode.core.policy.guesses };
   }
-  // Without a passcode here, each older fleet answers for itself.
+  // Without a passcode in this fleet, read only this fleet's methods. The caller checks the older fleets
+  // next.
   const all = await (passcode ? readMethods(at) : methodsIn(at));
   const methods = all.filter(({ registration }) => isOwn(registration)).map(({ method }) => method);
   if (passcode === undefined && methods.length === 0) return { kind: 'nothing' };
@@ -110,7 +120,10 @@ async function accessIn(
   };
 }
 
-/** Finds this device's `store` with `replace`, while that is announced. */
+/**
+ * Finds the key replacement that this device requested with `store` and `replace`, while it is still
+ * announced.
+ */
 async function pendingReplacement(
   { client, fleet, pendingStore }: Account,
   inForce: Registration,

@@ -9,13 +9,19 @@ import type { Slot } from './slots.ts';
 /** A recovery method of an account, or its secrets or earlier keys. */
 export interface AccountItem {
   readonly kind: RecoveryMethodId['kind'];
-  /** Of a passkey, or of a contact if a known key opens the list. Show it as text: a thief may have chosen it. */
+  /**
+   * The name of a passkey, or of a contact if a known key opens the contact list. Show it as plain text: a
+   * thief may have chosen it.
+   */
   readonly name?: string;
   /** The id of the fleet that has it, or had it. */
   readonly fleet: Id;
 }
 
-/** @param keys to open the names of contacts @returns one item for each slot, or for each contact */
+/**
+ * Describes slots to an app: one item for each slot, or for each contact.
+ * @param keys used to decrypt the names of contacts
+ */
 export function itemsOf(slots: readonly Slot[], keys: readonly BackupKey[]): readonly AccountItem[] {
   return slots.flatMap((slot) => {
     const item = { kind: slot.method.kind, fleet: slot.at.fleet.id };

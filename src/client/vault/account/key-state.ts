@@ -23,7 +23,10 @@ export const checkKey = (account: Account, key: BackupKey, options?: CheckKeyOpt
 export const checkOwner = (account: Account, ownerKey: Uint8Array): Promise<KeyState> =>
   stateOf(account, ({ core }) => equalBytes(core.ownerKey, ownerKey));
 
-/** The passcode in an active fleet decides: what a retiring one still has is older. */
+/**
+ * Compares the caller's key with the account's passcode. A passcode in an active fleet decides, because one
+ * in a retiring fleet is older.
+ */
 async function stateOf(
   account: Account,
   isOwn: (passcode: Registration) => boolean,
@@ -42,7 +45,7 @@ async function stateOf(
 export async function usesOwner(account: Account, ownerKey: Uint8Array): Promise<boolean> {
   const mayName = ({ registration, isLost }: Slot): boolean =>
     isLost || (registration !== undefined && equalBytes(registration.core.ownerKey, ownerKey));
-  // In the direction of a move, so that none can carry the key past this reading.
+  // Read the retiring fleets first. A concurrent move goes in the same direction, so it cannot hide the key.
   const fleets = [...inAllFleets(account)].sort((a, b) => Number(a.isActive) - Number(b.isActive));
   for (const at of fleets) if ((await readSlots(at)).some(mayName)) return true;
   return false;

@@ -18,25 +18,34 @@ export interface RecoveryMethod extends ActiveMethod {
 
 /** An account as its nodes report it. */
 export interface Overview {
-  /** With the report of each node. With `lost`, the account has a passcode, and the nodes cannot open it now. */
+  /**
+   * The passcode's status, with the report of each node. `lost` means that the account has a passcode which
+   * the nodes cannot open now.
+   */
   readonly passcode: SlotStatus;
-  /** Absent without a passcode. `waitMs`: time until the next guess is counted. */
+  /**
+   * The passcode's guess counts, absent without a passcode. `waitMs` is the time until the next guess is
+   * allowed.
+   */
   readonly guesses?: GuessCounts & { readonly waitMs: number };
-  /** Those of this fleet, and then those that are only in a retiring one. */
+  /** The recovery methods in this fleet, followed by those that are only in a retiring fleet. */
   readonly methods: readonly RecoveryMethod[];
-  /** What waits for the owner's objection, also in retiring fleets. */
+  /** The announced changes that the owner can still cancel, including those in retiring fleets. */
   readonly waiting: readonly PendingChange[];
-  /** Of this fleet, the newest first. `method` is undefined for a slot that this release does not know. */
+  /**
+   * The account's events in this fleet, newest first. `method` is undefined for a slot that this release does
+   * not know.
+   */
   readonly events: readonly (SeenEvent & AboutMethod<RecoveryMethodId | undefined>)[];
   /** Other fleets that are retiring, and still have something of the passcode's key. */
   readonly unmoved: readonly Id[];
-  /** Retiring fleets that did not answer. What they have is missing above. */
+  /** Retiring fleets that did not answer. The other fields lack what those fleets have. */
   readonly unreached: readonly Id[];
   /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
   readonly conflicts?: readonly Conflict[];
 }
 
-/** Leaves out what opens nothing because its record is lost. */
+/** Lists the recovery methods in one fleet. A method whose record is lost opens nothing, and is left out. */
 export async function methodsIn({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
   const statuses = await readAll(ALL_METHODS, (method) => client.status(method).catch(unlessLost));
   return ALL_METHODS.flatMap((method, i) => {
@@ -73,7 +82,7 @@ export async function readOverview(account: Account): Promise<Overview> {
     readFleet(account),
     ...retiring.map((at) => readFleet(at).catch(skipFleet(at))),
   ]);
-  // What was announced in a fleet that the account has left cannot come into force.
+  // Ignore a fleet that the account has left: its announcements can never take effect.
   const occupied = others.flatMap((there) => (there?.methods.length ? there : []));
   const left = occupied.flatMap(({ methods }) => methods);
   const ownerKey = passcode.registration?.core.ownerKey ?? new Uint8Array();

@@ -11,7 +11,10 @@ import { type Account, secretOf, skipFleet } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
 import { isCurrentOwner, isMadeWith, readCurrentPasscode, readSlots, type Slot } from './slots.ts';
 
-/** Also removes the original that a move has left. */
+/**
+ * Removes a recovery method from this fleet, and its original from any retiring fleet where a move has left
+ * it.
+ */
 export async function removeMethod(
   account: Account,
   method: ActiveMethod,
@@ -27,13 +30,14 @@ export async function removeMethod(
     fail('not-allowed', 'no other recovery method is certain to stay: add one first', {
       reason: 'last-method',
     });
-  // Two devices may each remove one of the last two methods. Each collects its votes, and then looks for votes in the
-  // other slot, so at least one gives up. Nothing is saved, because no later call would repeat that look.
+  // Guard against two devices that each remove one of the last two methods. Each device collects its votes
+  // and then checks the other slot for votes, so at least one gives up. The removal is not saved for
+  // resuming, because a later call would not repeat that check.
   const guard = key && { precondition: leavesOne, isTransient: true };
   const removeIn = async (at: Account): Promise<boolean> => {
     const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
     if (found === undefined) return false;
-    // After the method, so that a key that is current now was current for it.
+    // Read the passcode after the method, so that a key that is current now was also current for the method.
     const mayApprove = allowReplacedKey || isCurrentOwner(await readCurrentPasscode(account), owner);
     const options = { replaces: found.registration.digest, ...(mayApprove && { owner }), ...guard };
     await changeMethod(at, found.method, () => at.client.remove(found.method, options));
@@ -41,7 +45,7 @@ export async function removeMethod(
   };
   let isRemoved = await removeIn(account);
   for (const at of account.elsewhere('retiring')) {
-    // A call that has removed nothing must not succeed.
+    // Tolerate an unreachable fleet only after a removal: a call that has removed nothing must not succeed.
     if (isRemoved) await removeIn(at).catch(skipFleet(at));
     else isRemoved = await removeIn(at);
   }

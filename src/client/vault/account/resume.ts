@@ -13,10 +13,11 @@ export interface Resumed extends AboutMethod<RecoveryMethodId> {
 
 export async function resume(account: Account): Promise<readonly Resumed[]> {
   const all: Resumed[] = [];
-  // The passcode last. A new one has another owner, and then the others would have to wait again.
+  // Resume the passcode last. A new passcode has another owner key, which would restart the wait of the other
+  // changes.
   for (const method of [...ALL_METHODS].reverse()) {
     try {
-      // First, because the app also hears of a change that fails here.
+      // Drop the note first, because the result tells the app about this change even if it fails.
       if (TYPED_METHODS.includes(method)) await dropNote(account, method);
       const outcome = await continueChange(account, method);
       if (outcome !== undefined) all.push(withOldMethodName({ method, outcome }));
@@ -35,7 +36,10 @@ async function continueChange(account: Account, method: RecoveryMethodId): Promi
   return undefined;
 }
 
-/** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */
+/**
+ * Drops the note that marks a change as interrupted. An app that calls `resume` tells people that changes
+ * continue, so the vault must neither set the change aside nor warn of it at the next guess.
+ */
 async function dropNote(account: Account, method: RecoveryMethodId): Promise<void> {
   const { begun, deposit: setAside } = await loadNote(account, method);
   if (begun !== undefined && setAside === undefined) await saveNote(account, method, {});

@@ -16,11 +16,11 @@ export async function finishSavedChange(
   const { client, pendingStore, fleet } = account;
   const { deposit } = await pendingStore.load(client.slot(method));
   if (deposit === undefined || deposit.told) return undefined;
-  // This also brings back what a restored fleet lacks, which the deposit may be based on.
+  // Reading the passcode also re-uploads records that a restored fleet lacks. The deposit may depend on them.
   const { registration: passcode } = await readSlot(account, PASSCODE);
   const { approval, replaces, votes, announced } = deposit;
   const approver = approval && decodeMessage('owner/approve', approval.bytes).signer;
-  // An announced tombstone has waited, whoever approved it in vain.
+  // An announced deletion has served its waiting time, so it does not matter which key approved it.
   const needsApproval = votes === undefined && !(announced && isTombstone(deposit, fleet));
   const isOfReplacedKey =
     replaces && approver && needsApproval && passcode && approver !== keyId(passcode.core.ownerKey);
@@ -33,7 +33,10 @@ export async function finishSavedChange(
   return client.finish(method, { precondition: preconditionOf(account, deposit.note) });
 }
 
-/** The same for a call that adds a recovery method. It must not carry out a deletion that this device has announced. */
+/**
+ * Finishes a saved deposit before a recovery method is added. Unlike `finishSavedChange`, it never carries
+ * out a deletion that this device has announced.
+ */
 export async function finishSavedDeposit(
   account: Account,
   method: RecoveryMethodId,

@@ -35,28 +35,37 @@ export interface Slot {
   readonly method: RecoveryMethodId;
   /** Undefined if the slot is empty, or its record is lost. */
   readonly registration: Registration | undefined;
-  /** The generation in force, also of a deletion. */
+  /** The active generation, which may be that of a deletion. */
   readonly generation: number;
-  /** What a write of this slot replaces. */
+  /** The version that a compare-and-swap on this slot must name. */
   readonly version: SlotVersion;
   /** The nodes count a registration whose record they have lost. */
   readonly isLost: boolean;
-  /** The nodes have settled a lock. */
+  /** Set if the nodes have agreed that the slot is locked. */
   readonly isLocked?: boolean;
   /** Set for a passcode from before the fleet was restored. */
   readonly fromSnapshot?: FromSnapshot | undefined;
-  /** It has a tombstone that is neither from a move nor only closes votes. */
+  /**
+   * True if the method was removed: the slot has a tombstone that neither stems from a move nor only closes
+   * votes.
+   */
   readonly isRemoved: boolean;
-  /** The id of the fleet that its tombstone names. */
+  /** The id of the fleet that the slot's tombstone points to. */
   readonly movedTo?: string | undefined;
-  /** Empty if the record is lost, or the nodes run a release without this slot. */
+  /** The status from each node. Empty if the record is lost, or the nodes run a release without this slot. */
   readonly reports: readonly Status[];
 }
 
-/** For a coordinator that has missed the latest registration. Each try goes through the next node. */
+/**
+ * Pauses between tries to read a slot whose coordinator missed the latest registration. Each try uses the
+ * next node.
+ */
 const CATCH_UP_PAUSES_MS = [0, 0, 500, 2000];
 
-/** @throws `no-quorum` unless a quorum signs that nothing later is in force than what is shown */
+/**
+ * Reads one slot, and retries through other nodes while their answers disagree.
+ * @throws `no-quorum` unless a quorum signs that no later registration is active
+ */
 export async function readSlot(
   at: Account,
   method: RecoveryMethodId,
@@ -98,14 +107,15 @@ export async function readSlot(
   return readSlot(at, method, later);
 }
 
-/** As `readSlot`. @throws `record-lost` */
+/** Reads a slot like `readSlot`, but throws `record-lost` if its record is lost. */
 export async function readRecord(at: Account, method: RecoveryMethodId): Promise<Slot> {
   const slot = await readSlot(at, method);
   return slot.isLost ? fail('record-lost', RECORD_LOST) : slot;
 }
 
 /**
- * Reads the passcode last. A rotation changes it first, so no slot of the result is of a later key.
+ * Reads all slots of an account in one fleet. It reads the passcode last: a rotation changes that first, so
+ * no other slot of the result can belong to a later key.
  * @returns all slots, the passcode first
  */
 export async function readSlots(at: Account): Promise<readonly Slot[]> {
@@ -114,7 +124,10 @@ export async function readSlots(at: Account): Promise<readonly Slot[]> {
   return [await readSlot(at, PASSCODE), ...others];
 }
 
-/** @param slots from `readSlots` */
+/**
+ * Picks one method's slot from the result of `readSlots`.
+ * @param slots all slots of one fleet
+ */
 export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =>
   slots.find((slot) => slot.method === method) as Slot;
 
@@ -124,8 +137,9 @@ export const isOccupied = ({ registration, isLost }: Slot): boolean => registrat
 export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
 
 /**
- * Tells whether an account looks like one whose rotation has ended in full tokens, which have no room for a history.
- * (Attack: the thief gets votes before the new passcode is active, and the rotation is interrupted right after that.)
+ * Tells whether a rotation is complete although the account has no key history, as happens when the HSMs are
+ * full. No slot may have open votes. (Attack: the thief gets votes before the new passcode is active, and the
+ * rotation is interrupted right after that.)
  * @param slots of one fleet, from `readSlots`
  */
 export function isSettledWithoutHistory(slots: readonly Slot[]): boolean {
@@ -137,7 +151,10 @@ export function isSettledWithoutHistory(slots: readonly Slot[]): boolean {
 export const namesOwner = ({ registration }: Slot, { publicKey }: Owner): boolean =>
   registration !== undefined && equalBytes(registration.core.ownerKey, publicKey);
 
-/** Tells whether a key is the one of the current passcode, or no passcode can tell. Nodes also obey a replaced key. */
+/**
+ * Tells whether an owner key is that of the current passcode. Without a passcode, every key counts. The
+ * client must check this, because nodes also obey a replaced key.
+ */
 export const isCurrentOwner = (current: Slot | undefined, owner: Owner): boolean =>
   current?.registration === undefined || namesOwner(current, owner);
 
@@ -147,7 +164,10 @@ export function currentPasscodeAmong(slots: readonly Slot[]): Slot | undefined {
   return passcodes.sort((a, b) => byAge(a.at, b.at))[0];
 }
 
-/** As `currentPasscodeAmong`. It asks an older fleet only if the newer ones have no passcode, or do not answer. */
+/**
+ * Reads the slot that `currentPasscodeAmong` would pick. It asks an older fleet only if the newer ones have
+ * no passcode, or do not answer.
+ */
 export async function readCurrentPasscode(account: Account): Promise<Slot | undefined> {
   for (const at of [...inAllFleets(account)].sort(byAge)) {
     const reading = readSlot(at, PASSCODE);
@@ -157,7 +177,11 @@ export async function readCurrentPasscode(account: Account): Promise<Slot | unde
   return undefined;
 }
 
-/** @throws `unreachable` if the account has moved to a fleet that this vault's entry lacks, and only looks empty */
+/**
+ * Checks that the account has not moved to a fleet that this vault's entry lacks. It would only look empty
+ * here.
+ * @throws `unreachable` if it has
+ */
 export function requireKnownFleets(slots: readonly Slot[]): void {
   const hasLeft = ({ at, method, movedTo }: Slot): boolean =>
     method === PASSCODE &&
@@ -171,7 +195,11 @@ export function requireKnownFleets(slots: readonly Slot[]): void {
 const byAge = (a: Account, b: Account): number =>
   a.isActive || b.isActive ? Number(b.isActive) - Number(a.isActive) : b.listed.since - a.listed.since;
 
-/** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
+/**
+ * Tells whether the account has no recovery method or secrets in this fleet. Reading the slots also
+ * re-uploads records that a restored fleet lacks.
+ * @throws `no-quorum` if the nodes cannot tell
+ */
 export async function isEmpty(account: Account): Promise<boolean> {
   for (const method of ALL_METHODS) if (isOccupied(await readSlot(account, method))) return false;
   return true;
@@ -181,15 +209,19 @@ export const isCodeSlot = ({ kind }: RecoveryMethodId): boolean =>
   kind === 'recovery-code' || kind === 'contacts';
 
 /**
- * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older fleets.
- * Secrets are never given up unseen, and a passkey has no fixed slot.
+ * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older
+ * fleets. This does not apply to secrets, which are never dropped unread, or to passkeys, which have no fixed
+ * slot.
  */
 export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.method) && slot.isRemoved;
 
 export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
   slots.flatMap(({ registration }) => registration ?? []);
 
-/** Tells whether somebody with this key made a registration. Anybody can name its public owner key. */
+/**
+ * Tells whether a registration was made by somebody who has this key. The owner key alone proves nothing,
+ * because anybody can name a public key.
+ */
 export function isMadeWith(
   registration: Registration | undefined,
   key: BackupKey,
@@ -198,7 +230,8 @@ export function isMadeWith(
   const { unlockKey, kdf, secret, kept } = registration.core;
   const opened = openKept(key, { slot: registration.slot, unlockKey, salt: kdf.salt, secret }, kept);
   if (opened === undefined || !keeps(registration, key)) return false;
-  // A thief may have encrypted bytes that are no scalars. Every later use of them would throw.
+  // Check that the decrypted bytes are valid scalars. A thief may have stored others, and every later use
+  // would throw.
   const [unlock, oprf] = [opened.unlock, opened.oprfKey].map(pointOf);
   return oprf !== undefined && unlock !== undefined && equalBytes(unlock, unlockKey);
 }
@@ -238,7 +271,8 @@ export function writeData(
 }
 
 /**
- * For a write that the caller can do without. One full token is enough, because the other nodes may be down.
+ * Awaits an optional write, and tolerates a full HSM. One such refusal is enough, because the other nodes may
+ * be down.
  * @returns undefined if the write has failed, and a node had no room for the slot
  */
 export async function unlessFull(writing: Promise<Deposited> | undefined): Promise<Deposited | undefined> {
@@ -247,7 +281,9 @@ export async function unlessFull(writing: Promise<Deposited> | undefined): Promi
   return refusals.some(({ refusal }) => refusal.refused === 'token-full') ? undefined : done;
 }
 
-/** Deals a registration again into this slot. What opened it before opens the copy. */
+/**
+ * Writes a copy of a registration into this slot, with new shares. The same passcode or code opens the copy.
+ */
 export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
     slot.at.client.depositAgain(slot.method, old, key, undefined, swapOf(slot)),
@@ -260,8 +296,9 @@ export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Pro
 }
 
 /**
- * Makes open votes worthless. It leaves the account's owner keys as they are, because nodes let none go while
- * another slot has open votes. The slot goes on working only if one of the keys made it, and the fleet is active.
+ * Overwrites a slot so that its open votes can no longer be activated. The account's owner keys stay the
+ * same, because nodes release none while another slot has open votes. The recovery method keeps working only
+ * if one of `keys` made it, and the fleet is active.
  */
 export function overwriteVotes(
   slot: Slot,
@@ -276,7 +313,7 @@ export function overwriteVotes(
   return writePlaceholder(slot, registration, ownerOf(approver));
 }
 
-/** Writes what names the owner key of a registration, and opens with nothing. */
+/** Writes a placeholder: a registration that names the same owner key, but that no input opens. */
 export function writePlaceholder(slot: Target, registration: Registration, owner: Owner): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
     slot.at.client.depositPlaceholder(old, { owner, ...swapOf(slot) }),

@@ -59,7 +59,7 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
     previous?.fingerprint === fingerprint && !isThorough
       ? previous
       : await readDetails(account, { events, keys, fingerprint }, options);
-  // Last, because the reading of a slot finds them.
+  // Load the conflicts last, because reading a slot is what detects them.
   const { conflicts } = await loadReconciled(pendingStore, client.slot(PASSCODE));
   return { ...details, readAtMs, conflicts };
 }
@@ -167,10 +167,16 @@ async function readDetails(
   };
 }
 
-/** A digest belongs to one fleet by itself. */
+/**
+ * Returns a version that differs between fleets. A digest already does; any other version gets the fleet's
+ * id.
+ */
 const versionOf = ({ at, version }: Slot): string => (isId(version) ? version : `${version} ${at.fleet.id}`);
 
-/** Finds the current key while no passcode names it: that of the last reading, unless the other slots contradict it. */
+/**
+ * Finds the current owner key of an account without a passcode. It prefers the key of the last reading,
+ * unless the other slots contradict it.
+ */
 function ownerWithoutPasscode(
   slots: readonly Slot[],
   previous: AccountReading | undefined,
@@ -212,7 +218,7 @@ async function readShares(
 
 async function readShare(at: Account, events: readonly SeenEvent[]): Promise<Share> {
   const slots = await readSlots(at);
-  // What was announced in a fleet that the account has left cannot come into force.
+  // Ignore announcements in a fleet that the account has left: they can never take effect.
   const waiting = slots.some(controlsAccount) ? await pendingChanges(at.client, events) : [];
   return { at, slots, events, waiting };
 }
@@ -256,7 +262,7 @@ async function describePasscode(
 
 const timeOf = ({ seen }: SeenEvent): number => medianTimeMs(seen.map(({ timeMs }) => timeMs));
 
-/** Lists a method once, although an unfinished move has it in two fleets. */
+/** Describes the recovery methods. Each is listed once, even if an unfinished move has it in two fleets. */
 function describeMethods(slots: readonly Slot[]): readonly AccountMethod[] {
   const methods = new Map<string, AccountMethod>();
   for (const { method, registration } of slots) {
@@ -272,7 +278,10 @@ function describeMethods(slots: readonly Slot[]): readonly AccountMethod[] {
   return [...methods.values()];
 }
 
-/** If the nodes that answer cannot tell what became of this device's reset, it counts as before while it is announced. */
+/**
+ * Lists the announced requests, and when this device's reset is due. If the nodes that answer cannot tell
+ * what became of that reset, it keeps its previous date while it is still announced.
+ */
 async function readRequests(
   account: Account,
   shares: readonly Share[],

@@ -2,8 +2,8 @@
  * Announces and finishes a deletion whose caller keeps nothing but a handle: a backend's, or a reset. To the nodes it
  * is an ordinary announcement. `AccountManager` documents the calls, and docs/integrate/delete-account.md their invariants.
  *
- * Only the nodes decide that a wait is over, and they vote for a tombstone that is sent then. So only the first slot
- * that is left is asked, after a look at the whole account.
+ * Only the nodes know whether a wait is over, and asking them deletes the slot if it is. So each round first
+ * checks the whole account, and then sends only the tombstone of the first remaining slot.
  */
 import { fail } from '#protocol/base';
 import { KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
@@ -22,15 +22,15 @@ import {
 import { inDeletionOrder, isSameSlot, mayReceiveMove, readAccount } from './plan.ts';
 import { type Announcement, isActive, isAtQuorum, readEvents, review } from './review.ts';
 
-/** How far an announced deletion is. All but `waiting` are final: store them, and call no more. */
+/** The state of an announced deletion. All but `waiting` are final: store them, and call no more. */
 export type DeletionState =
-  /** The owner can still cancel it. Call again after this time. */
+  /** The owner can still cancel the deletion. Call again after this time. */
   | { readonly kind: 'waiting'; readonly secondsLeft: number }
   /** No fleet has a recovery method or secrets of the account. */
   | { readonly kind: 'done' }
-  /** The owner has objected. */
+  /** The owner has cancelled the deletion. */
   | { readonly kind: 'cancelled' }
-  /** The account is no longer as it was at the announcement, or the nodes have forgotten that. */
+  /** The account has changed since the announcement, or the nodes have forgotten the announcement. */
   | { readonly kind: 'changed' };
 
 /** The result of `AccountManager.announceDeletion`. With `nothing`, no fleet has a key for this login. */
@@ -42,7 +42,8 @@ export async function announceDeletion(account: Account, requestId: string): Pro
   const slots = await readAccount(inAllFleets(account));
   requireKnownFleets(slots);
   const used = slots.filter(({ method, version }) => method !== KEY_HISTORY && version !== 'unused');
-  // The owner can set up any recovery method again, but may have no other copy of the secrets.
+  // Delete the secrets last. The owner can set up any recovery method again, but may have no other copy of
+  // them.
   const ordered = inDeletionOrder(used.filter(isOccupied), ({ method }) => method === SECRETS);
   const empty = used.filter((slot) => !isOccupied(slot));
   const handle = await makeHandle(account, 'deletion', requestId, [...empty, ...ordered]);
@@ -59,7 +60,11 @@ export async function finishDeletion(account: Account, text: string): Promise<De
   return runDeletion(account, plannerFor(account, handle, { mayDelete: true }));
 }
 
-/** @param slots in the order of their deletion */
+/**
+ * Builds the handle of a request. It records each slot's current version, and the generation of its
+ * tombstone.
+ * @param slots in the order of their deletion
+ */
 export async function makeHandle(
   { client }: Account,
   purpose: Handle['purpose'],
@@ -70,7 +75,8 @@ export async function makeHandle(
   const eventsAt = await readEvents(slots);
   const records: SlotRecord[] = [];
   for (const slot of slots) {
-    // A repeated request keeps its tombstone, although votes may have raised the slot's next generation.
+    // A repeated request reuses its announced tombstone, although votes may have raised the slot's next
+    // generation.
     const announced = eventsAt(slot).events.find(
       (event) =>
         (event.kind === 'announced' || event.kind === 'cancelled') &&
@@ -85,7 +91,12 @@ export async function makeHandle(
   return { purpose, account: client.slot(PASSCODE), requestId, slots: records };
 }
 
-/** @param mayAnnounce false if a tombstone that no node knows ends the deletion: its cancellation may be lost too */
+/**
+ * Returns the planner of a deletion by handle. Each round compares the account with the handle, and announces
+ * the tombstones that a quorum lacks. Once all are announced and due, it deletes the first remaining slot.
+ * @param mayAnnounce if false, a tombstone that no node knows ends the deletion, because its cancellation may
+ * have been lost too
+ */
 export const plannerFor =
   (account: Account, handle: Handle, { mayAnnounce = false, mayDelete = false }): Planner<DeletionState> =>
   async (results) => {
@@ -97,7 +108,8 @@ export const plannerFor =
       results.filter((result) => isSameSlot(result.slot, slot)).pop()?.kind;
     const unlisted = seen.left.filter((one) => one.state !== 'listed' && resultOf(one) !== 'due');
     const unknown = unlisted.filter(({ state }) => state === 'unknown');
-    // Its generation is used up, and not by a second call with this handle.
+    // A conflict means that another change took the tombstone's generation, unless a second call with this
+    // handle did.
     const isOvertaken = seen.left.some((one) => resultOf(one) === 'conflict' && !isActive(one));
     if (isOvertaken || (unknown.length > 0 && !mayAnnounce)) return { result: { kind: 'changed' } };
     if (unlisted.some((one) => resultOf(one) !== undefined))
@@ -106,7 +118,8 @@ export const plannerFor =
     const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];
     if (toAnnounce.length > 0) return toAnnounce.map((one) => ({ ...one, action: 'announce' }));
 
-    // The nodes' answer for the first slot says nothing of one that was announced again later.
+    // Check the other slots' dates here. The nodes' answer for the first slot says nothing about a slot that
+    // was announced again later.
     const [first] = seen.left;
     const later = seen.left.filter(
       (one) => !resultOf(one) && (!mayDelete || one.dueMs > (first?.dueMs ?? 0)),
@@ -116,7 +129,7 @@ export const plannerFor =
       ...later.map(({ dueMs }) => Math.ceil((dueMs - account.clock()) / 1000)),
     ]);
     if (state.secondsLeft > 0 || !mayDelete) return { result: state };
-    // The votes of a move would undo the deletion, or keep a new key out.
+    // First close the open votes of a move. They could undo the deletion, or keep a new key out.
     const moving = seen.slots.find((slot) => mayReceiveMove(slot, results));
     if (moving && (first?.dueMs ?? 0) <= account.clock()) {
       const generation = await moving.at.client.nextGeneration(PASSCODE);

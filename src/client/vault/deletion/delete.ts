@@ -33,7 +33,7 @@ export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
    * them controls the account, the deletion is announced and waits.
    */
   readonly owners?: readonly OwnerOrKey[];
-  /** The tenant's order to reset the account. It names the first of `owners`. */
+  /** The tenant's order to reset the account. The order names the first of `owners`. */
   readonly resetOrder?: ResetOrder;
   /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
@@ -43,12 +43,15 @@ export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
 
 type Approval = Omit<DeleteOptions, 'owners'> & { readonly owners: readonly Owner[] };
 
-/** What became of one slot. */
+/** The outcome of the deletion of one slot. */
 export interface Deletion extends AboutMethod<RecoveryMethodId> {
   readonly fleet: Id;
   /** Set if the deletion must wait. Call again after this time. */
   readonly secondsLeft?: number;
-  /** Set if it waits without being announced, as after a restore. Only a new call carries it out. */
+  /**
+   * Set if the deletion waits without being announced, as after a fleet restore. Only a new call carries it
+   * out.
+   */
   readonly onHold?: true;
 }
 
@@ -107,7 +110,10 @@ function deleteAll(
   });
 }
 
-/** Tells a new passcode from those of the first reading, their copies in another fleet, and this call's placeholder. */
+/**
+ * Tells whether a slot has a passcode that was stored during the deletion. The passcodes of the first
+ * reading, their copies in another fleet, and this call's placeholder do not count.
+ */
 function isNewPasscode(slot: Slot, first: readonly Slot[], results: readonly StepResult[]): boolean {
   const unlockKeyOf = ({ registration }: Slot) => registration && toHex(registration.core.unlockKey);
   const isOurs = (result: StepResult): boolean =>
@@ -118,9 +124,14 @@ function isNewPasscode(slot: Slot, first: readonly Slot[], results: readonly Ste
   );
 }
 
-/** @returns the slots of a fleet, unless one quorum has all of them as they are shown, and no later vote */
+/**
+ * Returns the slots of a fleet that still need checking. The list is empty once one quorum has all slots as
+ * they were read, and no later vote.
+ * @returns all slots that count, or none
+ */
 function unsettledIn(at: Account, slots: readonly Slot[], results: readonly StepResult[]): readonly Slot[] {
-  // Votes that this key cannot close are for a tombstone, or for the first passcode of another key.
+  // Skip slots whose votes this key could not close. Those are for a tombstone, or for the first passcode of
+  // another key.
   const answered = results.filter(({ kind }) => kind === 'not-found' || kind === 'waiting');
   const counted = slots
     .filter((slot) => slot.at === at && slot.method !== KEY_HISTORY && slot.reports.length > 0)
@@ -128,7 +139,10 @@ function unsettledIn(at: Account, slots: readonly Slot[], results: readonly Step
   return isSettled(at.fleet, counted, counted) ? [] : counted;
 }
 
-/** The current passcode goes last: while it is active, the status shows that the deletion is not done. */
+/**
+ * Plans one round: first close open votes, then delete the slots. The current passcode goes last, so that the
+ * status shows an unfinished deletion as long as anything is left.
+ */
 function planSteps(
   slots: readonly Slot[],
   withVotes: readonly Slot[],
@@ -145,17 +159,20 @@ function planSteps(
     const owner = (order ? undefined : approverAt(slot)) ?? owners[0];
     return { slot, action, by: { ...(owner && { owner }), ...(order && { resetOrder: order }) } };
   };
-  // In an empty slot, votes could bring the key back. In an occupied one, they keep another key's last method there.
+  // Choose the votes to close. In an empty slot they could bring the key back. In an occupied slot they block
+  // the removal of another key's last method.
   const toClose = withVotes
     .filter((slot) => approverAt(slot) !== undefined || heldBeside(slot).length === 0)
     .filter((slot) => !isOccupied(slot) || new Set(heldBeside(slot).map(ownerIdOf)).size > 1);
-  // Nodes give an account to another key only if no votes are open.
+  // Also delete empty slots with open votes where needed: nodes give an account to another key only if none
+  // are open.
   const hasVotesToWaitFor = (slot: Slot): boolean =>
     resetOrder || keepPasscode ? hasOpenVote(slot) : owners.length === 0 && mayReceiveMove(slot, results);
   const targets = slots
     .filter(({ method }) => method !== KEY_HISTORY && !(keepPasscode && method === PASSCODE))
     .filter((slot) => isOccupied(slot) || hasVotesToWaitFor(slot));
-  // A key approves only while a registration names it. The earlier keys need an approval, so they go first.
+  // A key can approve only while a registration names it. Deleting the key history needs an approval, so it
+  // goes first.
   const approving = targets.filter((slot) => {
     const approver = resetOrder?.statementsFor(slot.at.fleet.id) ? undefined : approverAt(slot);
     return approver !== undefined && namesOwner(slot, approver);
@@ -163,7 +180,7 @@ function planSteps(
   const histories = slots.filter(
     (slot) => slot.method === KEY_HISTORY && isOccupied(slot) && approving.some(({ at }) => at === slot.at),
   );
-  // Nodes take a tenant's order for a passcode only after all other methods.
+  // Nodes accept a tenant's reset order for the passcode only after all other methods are deleted.
   const ordered = inDeletionOrder(targets, (slot) =>
     resetOrder ? slot.method === PASSCODE : slot === currentPasscodeAmong(slots),
   );
@@ -174,7 +191,10 @@ function planSteps(
   ];
 }
 
-/** Finds the answer that this slot must wait. A hold concerns all slots of its fleet. */
+/**
+ * Returns how long the nodes said that this slot must wait, if they did. A hold applies to all slots of its
+ * fleet.
+ */
 function waitOf(
   slot: Slot,
   results: readonly StepResult[],

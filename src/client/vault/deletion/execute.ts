@@ -20,19 +20,31 @@ export interface Step {
 type Outcome =
   | { readonly kind: 'done'; readonly generation: number }
   | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
-  /** `due`: the wait is over, and the step only announces. The last two are refusals to close votes. */
+  /**
+   * `due` means that the wait is over, but the step only announces. `token-full` and `not-found` are refusals
+   * of the nodes that do not stop the deletion.
+   */
   | { readonly kind: 'due' | 'conflict' | 'token-full' | 'not-found' };
 
 export type StepResult = Step & Outcome;
 
-/** Reads the account, and returns the next steps or the result. Without either, it is called again after a pause. */
+/**
+ * Reads the account, and returns the next steps or the result. If it returns no steps, it is called again
+ * after a pause.
+ */
 export type Planner<T> = (results: readonly StepResult[]) => Promise<readonly Step[] | { result: T }>;
 
-/** Rounds in a row that write nothing. Their pauses add up to the time in which a node catches up. */
+/**
+ * The limit of consecutive rounds that write nothing. Their pauses add up to the time that a node needs to
+ * catch up.
+ */
 const IDLE_ROUNDS_MAX = 6;
 const PAUSE_MS = 400;
 
-/** @throws with the evidence `mayBeInForce` once anything may be deleted */
+/**
+ * Asks the planner for steps and sends them, until the planner returns a result.
+ * @throws with the evidence `mayBeInForce` once anything may be deleted
+ */
 export async function runDeletion<T>({ signal }: Account, plan: Planner<T>): Promise<T> {
   const results: StepResult[] = [];
   let hasWritten = false;
@@ -66,14 +78,16 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
     kind: 'done',
     generation: requireDeposited(done).generation,
   });
-  // A copy of the registration would give a passcode its guesses back.
+  // Close votes with a placeholder, because a copy of the registration would give a passcode its guesses
+  // back.
   if (action === 'close-votes' && registration && by.owner)
     return doneBy(await writePlaceholder(slot, registration, by.owner));
   if (action === 'close-votes') return doneBy(await client.remove(method, { ...by, ...swapOf(slot) }));
   if (tombstone === undefined)
     return doneBy(await changeMethod(at, method, () => client.remove(method, { ...by, replaces })));
 
-  // Given a saved tombstone, the client sends that one, and deals no other in its place.
+  // Hand the tombstone to the client as a saved deposit, so that it sends exactly this one and makes no new
+  // one.
   const pendingStore = memoryPendingStore();
   await pendingStore.save(client.slot(method), { deposit: tombstone });
   let isDue = false;
@@ -85,13 +99,16 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
   return isDue ? { kind: 'due' } : doneBy(done);
 }
 
-/** @throws the error, unless the deletion can go on */
+/**
+ * Converts the error of a step into an outcome that the planner can handle.
+ * @throws the error, unless the deletion can go on
+ */
 function outcomeOf({ slot, action, tombstone }: Step, error: HoldfastError): Outcome {
   const { code, evidence } = error;
   const secondsLeft = Number(evidence['secondsLeft']);
   if (code === 'cooling-off')
     return { kind: 'waiting', secondsLeft, ...(evidence['onHold'] === true && { onHold: true }) };
-  // The next look at a handle's account finds the cancellation.
+  // For a handle, a cancellation counts as a conflict: the next review of the account will find it.
   if (code === 'stale-generation' || (code === 'cancelled' && tombstone)) return { kind: 'conflict' };
   if (code === 'token-full' && action === 'close-votes') return { kind: code };
   if (code === 'not-found' && !isOccupied(slot)) return { kind: code };

@@ -1,7 +1,7 @@
 /**
- * The handle of an announced deletion or reset, and its tombstones. They follow from the id of the request and all
- * that was active. So a repeated call sends the same ones, and the owner's cancellation holds for it. But the time
- * that they have waited never counts against an account that has changed.
+ * Encodes the handle of an announced deletion or reset, and derives its tombstones from the request id and
+ * the versions of all slots. So a repeated call sends the same ones, and the owner's cancellation holds for
+ * it. A changed account gets other tombstones, so the time already waited never counts against it.
  *
  * A handle is a secret: with a login, it deletes the account at once when its wait is over.
  */
@@ -24,7 +24,7 @@ const slotRecord = v.strictObject({
   slot: id,
   /** The digest of the registration or tombstone that was active. */
   inForce: v.union([id, v.literal('lost')]),
-  /** That of the announced tombstone. Absent if the slot was deleted already. */
+  /** The generation of the announced tombstone. Absent if the slot was already deleted. */
   generation: v.exactOptional(v.int(1)),
   /** The random tombstone of a reset that release 0.7 announced, from `serialisePending`. */
   saved: v.exactOptional(v.string()),
@@ -33,24 +33,30 @@ const slotRecord = v.strictObject({
 const members = v.strictObject({
   account: id,
   requestId: v.nonEmptyText(REQUEST_ID_MAX),
-  /** In the order of their deletion, without the slots that were never used. */
+  /** The slots in the order of their deletion, without those that were never used. */
   slots: v.list(slotRecord, 0, 4096),
 });
 
 export type SlotRecord = v.Output<typeof slotRecord>;
 
-/** A `reset` is followed by a new key. It does not end when a recovery method is removed. */
+/**
+ * A parsed handle. A `reset` is followed by a new key, and unlike a `deletion` it stays valid when a recovery
+ * method is removed.
+ */
 export type Handle = v.Output<typeof members> & { readonly purpose: 'deletion' | 'reset' };
 
 export const encodeHandle = ({ purpose, ...value }: Handle): string =>
   `${purpose}1.${toBase64url(utf8(JSON.stringify(value)))}`;
 
-/** @throws `malformed`; `not-allowed` for the handle of another account */
+/**
+ * Parses a handle, and checks that it belongs to this account.
+ * @throws `malformed`; `not-allowed` for the handle of another account
+ */
 export function parseHandle({ client }: Account, purpose: Handle['purpose'], text: string): Handle {
   const prefix = `${purpose}1.`;
   let value: v.Output<typeof members>;
   try {
-    // Mail programs wrap long lines.
+    // Strip white space, because mail programs wrap long lines.
     const joined = text.replace(/\s/g, '');
     if (!joined.startsWith(prefix)) throw new Error(`it does not begin with ${prefix}`);
     value = v.parse(members, JSON.parse(fromUtf8(fromBase64url(joined.slice(prefix.length)))));
@@ -65,7 +71,10 @@ export function parseHandle({ client }: Account, purpose: Handle['purpose'], tex
   return { ...value, purpose };
 }
 
-/** @param slot one that has been used */
+/**
+ * Returns what a handle records about a slot.
+ * @param slot must have been written at least once
+ */
 export const recordOf = ({ at, method, version }: Slot): SlotRecord => ({
   fleet: at.fleet.id,
   slot: at.client.slot(method),
@@ -74,13 +83,14 @@ export const recordOf = ({ at, method, version }: Slot): SlotRecord => ({
 
 /** The deletion of one slot. */
 export interface SlotDeletion {
-  /** As it was last read. */
+  /** The slot as it was last read. */
   readonly slot: Slot;
   readonly generation: number;
   readonly digest: Id;
   readonly tombstone: PendingDeposit;
 }
 
+/** Derives a slot's tombstone from the handle. The same handle always gives the same bytes. */
 export function deletionOf(
   { requestId, slots }: Pick<Handle, 'requestId' | 'slots'>,
   slot: Slot,

@@ -16,10 +16,13 @@ export async function readAccount(fleets: readonly Account[]): Promise<readonly 
 export const isSameSlot = (slot: Slot, other: Slot): boolean =>
   slot.method === other.method && slot.at.fleet.id === other.at.fleet.id;
 
-/** Tells whether a move may hold the votes for a passcode here. If it activated them, the account would be back. */
+/**
+ * Tells whether an empty passcode slot may have the open votes of a move. If the move activated them, the
+ * account would be back.
+ */
 export function mayReceiveMove(slot: Slot, results: readonly StepResult[]): boolean {
   const { at, method, generation } = slot;
-  // The nodes say this if the votes are for a tombstone.
+  // The nodes answer `not-found` if the open votes are for a tombstone, which cannot bring the account back.
   const isHarmless = results.some((result) => result.kind === 'not-found' && isSameSlot(result.slot, slot));
   const isTarget =
     method === PASSCODE && !isOccupied(slot) && at.isActive && at.elsewhere('retiring').length > 0;
@@ -43,7 +46,7 @@ export const withLast = (slots: readonly Slot[], isChosen: (slot: Slot) => boole
 /**
  * Sorts occupied slots for their deletion. The longest wait comes first: once the nodes let that slot go, the others
  * are due too. Handles depend on this order, so it must not change.
- * @param occupied of equal slots, the later one stays longer
+ * @param occupied slots that rank equally keep this order
  * @param staysLongest chooses the slots that go last, whatever their wait
  */
 export function inDeletionOrder(
@@ -51,7 +54,7 @@ export function inDeletionOrder(
   staysLongest: (slot: Slot) => boolean = () => false,
 ): readonly Slot[] {
   const byMethod = withLast(occupied, ({ method }) => method === PASSCODE);
-  // When the last slot of an owner key goes, the nodes begin all other waits in that fleet again.
+  // Put the last slot of each owner key late: its deletion restarts all other waits in that fleet.
   const lastOfEachOwner = new Map(withLast(byMethod, staysLongest).map((slot) => [ownerIdOf(slot), slot]));
   const byOwner = withLast(byMethod, (slot) => lastOfEachOwner.get(ownerIdOf(slot)) === slot);
   const byWait = [...byOwner].sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a));

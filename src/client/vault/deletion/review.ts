@@ -11,18 +11,19 @@ import { waitSecondsOf } from './plan.ts';
 /** A tombstone that a quorum has not activated yet. */
 export interface Announcement extends SlotDeletion {
   /**
-   * `listed`: a quorum counts its wait, or it needs none. `undecided`: that depends on nodes that do not answer.
-   * `lapsed`: too few nodes count its wait, as after its expiry. `unknown`: no node has heard of it.
+   * How far the announcement has come. `listed`: a quorum counts its wait, or it needs none. `undecided`:
+   * that depends on nodes that do not answer. `lapsed`: too few nodes count its wait, as after its expiry.
+   * `unknown`: no node has heard of it.
    */
   readonly state: 'listed' | 'undecided' | 'lapsed' | 'unknown';
-  /** When a quorum's waits end at the earliest, by the nodes' clocks; 0 if they cannot tell. */
+  /** The earliest time at which the wait is over at a quorum, by the nodes' clocks; 0 if they cannot tell. */
   readonly dueMs: number;
 }
 
 export type Review =
   | { readonly kind: 'cancelled' }
   | { readonly kind: 'changed' }
-  /** `left` is in the order of deletion. `slots` are all that were read. */
+  /** `left` has the remaining tombstones, in the order of deletion. `slots` has all slots that were read. */
   | { readonly kind: 'unchanged'; readonly left: readonly Announcement[]; readonly slots: readonly Slot[] };
 
 /** Reads the events in the fleets of these slots. @returns a function that gives those of a slot's fleet */
@@ -33,18 +34,27 @@ export async function readEvents(slots: readonly Slot[]): Promise<(slot: Slot) =
   return ({ at }) => byFleet.get(at.fleet.id) as AccountEvents;
 }
 
-/** @throws `no-quorum` also if only a node that does not answer could tell whether the account has changed */
+/**
+ * Reviews a deletion in four steps:
+ * 1. Read all slots, and compare them with the versions in the handle.
+ * 2. Return `cancelled` if any node has a cancellation of a remaining tombstone.
+ * 3. Return `changed` if a slot differs, or has votes for another change.
+ * 4. Otherwise return the state of each remaining tombstone's announcement.
+ * @throws `no-quorum` also if only a node that does not answer could tell whether the account has changed
+ */
 export async function review(account: Account, handle: Handle): Promise<Review> {
   const { slots, deletions, isChanged } = await compareSlots(account, handle);
   const eventsAt = await readEvents(deletions.map(({ slot }) => slot));
   const seenAs = (kind: SeenEvent['kind'], { slot, digest }: SlotDeletion): SeenEvent['seen'] =>
     eventsAt(slot).events.find((event) => event.kind === kind && event.digest === digest)?.seen ?? [];
 
-  // One node's word is enough: of the quorum that took a cancellation, only one may be among those that answer.
+  // One node's report of a cancellation is enough: only one node of the quorum that accepted it may be
+  // answering.
   if (deletions.some((deletion) => !isActive(deletion) && seenAs('cancelled', deletion).length > 0))
     return { kind: 'cancelled' };
 
-  // A deletion gets votes strictly in its order. Any others are for a change that the owner has begun.
+  // Find the tombstones that were not sent yet. Tombstones get votes strictly in order, so votes in these
+  // slots must be for a change that the owner has begun.
   const next = deletions.findIndex((deletion) => !mayHaveVotes(deletion));
   const notYetSent = next < 0 ? [] : deletions.slice(next);
   const isOvertaken = deletions.some((deletion) => hasOtherVotes(deletion, seenAs('announced', deletion)));
@@ -60,6 +70,10 @@ export async function review(account: Account, handle: Handle): Promise<Review> 
   return { kind: 'unchanged', left, slots };
 }
 
+/**
+ * Reads all slots, derives the handle's tombstones for them, and tells whether any slot has an unexpected
+ * version.
+ */
 async function compareSlots(
   account: Account,
   handle: Handle,
@@ -68,7 +82,8 @@ async function compareSlots(
     handle.slots.findIndex(({ fleet, slot }) => fleet === at.fleet.id && slot === at.client.slot(method));
   const addresses = inAllFleets(account).flatMap((at) => ALL_METHODS.map((method) => ({ at, method })));
   const slots: Slot[] = [];
-  // Against the order of deletion, so that the progress of an overlapping call never shows as a gap.
+  // Read in reverse order of deletion, so that the progress of an overlapping call never looks like a skipped
+  // slot.
   for (const { at, method } of addresses.sort((a, b) => positionOf(b) - positionOf(a)))
     slots.push(await readSlot(at, method));
 
@@ -85,19 +100,25 @@ async function compareSlots(
   return { slots, deletions, isChanged };
 }
 
-/** Tells whether a slot was emptied by the handle's closing of votes, or by anybody during a reset. */
+/**
+ * Tells whether a slot's change is harmless: it is empty, and either the handle closed its votes, or this is
+ * a reset.
+ */
 const isIgnored = (slot: Slot, handle: Handle): boolean =>
   !isOccupied(slot) &&
   (handle.purpose === 'reset' || isActive(deletionOf(handle, slot, slot.generation || 1)));
 
+/**
+ * Works out from the nodes' events whether a quorum counts a tombstone's waiting time, and when that ends.
+ */
 function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answering: number): Announcement {
   const { at, isLost } = deletion.slot;
   const { quorum, nodes } = at.fleet;
   const waitMs = 1000 * waitSecondsOf(deletion.slot);
   if (waitMs === 0 || isActive(deletion)) return { ...deletion, state: 'listed', dueMs: 0 };
   if (seen.length === 0) return { ...deletion, state: 'unknown', dueMs: 0 };
-  // A node that tells the kind of a change also tells its date, until it votes or begins the wait anew.
-  // The votes for a lost record are not reported.
+  // Decide which nodes still count the wait. A node that reports the kind of change also reports its due
+  // date, until it votes or restarts the wait. Votes for a lost record are not reported.
   const isCounting = ({ node, isExpired, change, readyTimeMs }: SeenEvent['seen'][number]): boolean =>
     !isExpired &&
     (isLost || change === undefined || readyTimeMs !== undefined || votersOf(deletion).includes(node));
@@ -113,7 +134,7 @@ function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answeri
 
 export const isActive = ({ slot, digest }: SlotDeletion): boolean => slot.version === digest;
 
-/** Tells whether a quorum has what the slot shows. */
+/** Tells whether a quorum of nodes has the slot's active generation. */
 export const isAtQuorum = ({ at, reports, generation }: Slot): boolean =>
   reports.filter((report) => report.generation >= generation).length >= at.fleet.quorum;
 
@@ -124,11 +145,17 @@ const votersOf = ({ slot, generation }: SlotDeletion): readonly Id[] =>
 const hasVotes = (deletion: SlotDeletion): boolean =>
   votersOf(deletion).length > maxFaulty(deletion.slot.at.fleet);
 
-/** The same, if the nodes that do not answer have voted too. A lost record has no reports. */
+/**
+ * Tells whether `hasVotes` would hold if the silent nodes had voted too. It is false for a lost record, which
+ * has no reports.
+ */
 const mayHaveVotes = ({ slot, generation }: SlotDeletion): boolean =>
   !slot.isLost && !isAtMost(slot.at, slot, 'voted', generation - 1);
 
-/** The same for the votes of another change. A node that has voted for the tombstone no longer counts its wait. */
+/**
+ * Tells whether the slot's votes are for another change. A node that voted for the tombstone stops counting
+ * its wait, so a voter that still counts has voted for something else.
+ */
 function hasOtherVotes(deletion: SlotDeletion, seen: SeenEvent['seen']): boolean {
   const voters = votersOf(deletion);
   const others = seen.filter(({ node, readyTimeMs }) => readyTimeMs !== undefined && voters.includes(node));

@@ -1,4 +1,7 @@
-/** Keeps the reset that this device has requested, where neither `resume` nor any other call finds it. */
+/**
+ * Saves the reset that this device has requested. It has a separate record, so that `resume` and other calls
+ * never carry it out.
+ */
 import { type Id, utf8 } from '#protocol/base';
 import type { PendingOperations } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
@@ -12,13 +15,16 @@ import { readAccount, waitSecondsOf } from './plan.ts';
 
 export interface SavedReset {
   readonly handle: Handle;
-  /** Absent until a quorum has the announcement. */
+  /** When the reset can be finished. Absent until a quorum has the announcement. */
   readonly untilMs?: number | undefined;
 }
 
 const storeKeyOf = ({ client }: Account): Id => hash(utf8(`start over at ${client.slot(PASSCODE)}`));
 
-/** Each fleet has its own store, and the next vault may connect to another fleet. So all of them keep it. */
+/**
+ * Saves the reset, or removes it, in the store of every fleet, because the next vault may connect to another
+ * fleet.
+ */
 export async function saveReset(account: Account, reset: SavedReset | undefined): Promise<void> {
   const record: PendingOperations = {
     ...(reset && { resetHandle: encodeHandle(reset.handle) }),
@@ -36,11 +42,14 @@ export async function loadReset(account: Account): Promise<SavedReset | undefine
   return undefined;
 }
 
-/** Release 0.7 saved a tombstone for each slot that must wait, and no handle. A slot that has changed is left out. */
+/**
+ * Builds a handle for a reset that release 0.7 announced. That release saved one tombstone for each slot that
+ * must wait, and no handle. A slot that has changed since is left out.
+ */
 async function handleOfOldReset(account: Account): Promise<Handle> {
   const slots: SlotRecord[] = [];
   const occupied = (await readAccount(inAllFleets(account))).filter(controlsAccount);
-  // In that release's order, because it may have begun to finish.
+  // Keep the order of deletion of 0.7, because that release may already have deleted some slots.
   for (const slot of occupied.sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a))) {
     const { client, pendingStore } = slot.at;
     const { deposit, begun } = await pendingStore.load(hash(utf8(`start over ${client.slot(slot.method)}`)));

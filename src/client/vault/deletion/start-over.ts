@@ -1,6 +1,9 @@
 /**
- * Resets the account of a person who can open nothing any more: a deletion by handle, and then a new key.
- * `Vault` documents these calls.
+ * Resets the account of a person who has lost all recovery methods. `Vault` documents these calls.
+ *
+ * 1. `startOver` announces the deletion of every slot, and saves its handle on this device.
+ * 2. The waiting time passes. The owner can cancel, and `pendingStartOver` reports the state.
+ * 3. `finishStartOver` deletes the slots, and stores the new key.
  */
 import { fail, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/base';
 import { failInDoubt, isAtMost } from '#protocol/client';
@@ -26,13 +29,15 @@ import { inDeletionOrder, readAccount, waitSecondsOf } from './plan.ts';
 import { type Announcement, review } from './review.ts';
 import { loadReset, type SavedReset, saveReset } from './saved-reset.ts';
 
+/** Announces a reset. If this device's earlier reset is still announced, it returns that one. */
 export async function startOver(account: Account): Promise<StartOverWithHandle> {
   const saved = await loadReset(account);
   const seen = saved && (await review(account, saved.handle));
   const left = seen?.kind === 'unchanged' ? seen.left : undefined;
   if (saved?.untilMs !== undefined && left?.every(isUnderWay))
     return confirm(account, saved, dateOf(saved, left, account.clock()));
-  // An announcement that was interrupted or has lapsed goes on. After any other end, this is a new request.
+  // Reuse the saved handle if its announcement was interrupted or has lapsed. After a cancellation or a
+  // change of the account, make a new request.
   const handle = saved && left ? saved.handle : await newHandle(account);
   await saveReset(account, { handle });
   const state = await runDeletion(account, plannerFor(account, handle, { mayAnnounce: true }));
@@ -45,6 +50,7 @@ async function newHandle(account: Account): Promise<SavedReset['handle']> {
   return makeHandle(account, 'reset', toHex(account.tools.random(32)), inDeletionOrder(slots));
 }
 
+/** Saves the reset with its due date, which marks it as announced, and returns it for the app. */
 async function confirm(
   account: Account,
   { handle }: SavedReset,
@@ -54,7 +60,10 @@ async function confirm(
   return { untilMs, handle: encodeHandle(handle) };
 }
 
-/** Returns the saved date, unless that is too late: the device's clock was ahead, or a node that was down is back. */
+/**
+ * Returns when the reset is due. That is the saved date, unless the nodes or the waiting time show it to be
+ * too late: the device's clock was ahead, or a node that was down is back.
+ */
 function dateOf({ untilMs }: SavedReset, left: readonly Announcement[], nowMs: number): number {
   const dueMs = Math.max(0, ...left.map((announcement) => announcement.dueMs));
   if (untilMs === undefined) return dueMs || nowMs;
@@ -62,17 +71,23 @@ function dateOf({ untilMs }: SavedReset, left: readonly Announcement[], nowMs: n
   return Math.min(untilMs, nowMs + 1000 * Math.max(0, ...left.map(({ slot }) => waitSecondsOf(slot))));
 }
 
-/** A node that does not answer has not lost the announcement. */
+/**
+ * Tells whether an announcement still counts. `undecided` does, because a silent node has probably not lost
+ * it.
+ */
 const isUnderWay = ({ state }: Announcement): boolean => state === 'listed' || state === 'undecided';
 
-/** @returns the reset of the given handle, or else the one that this device has announced */
+/**
+ * Finds the reset to work on.
+ * @returns the reset of the given handle, or else the one that this device has announced
+ */
 async function findReset(account: Account, { handle }: ResetHandleOptions): Promise<SavedReset | undefined> {
   if (handle !== undefined) return { handle: parseHandle(account, 'reset', handle) };
   const saved = await loadReset(account);
   return saved?.untilMs === undefined ? undefined : saved;
 }
 
-/** As `pendingStartOver`, with the digests of the announcements that still wait. */
+/** Returns what `pendingStartOver` does, plus the digests of the announcements that still wait. */
 export async function readPendingReset(
   account: Account,
   options: ResetHandleOptions,
@@ -95,32 +110,42 @@ export async function pendingStartOver(
   return reset && { untilMs: reset.untilMs, handle: reset.handle };
 }
 
+/**
+ * Finishes a reset in four steps:
+ * 1. Check that the new passcode is acceptable, and that the home fleet takes the new key.
+ * 2. Delete the old key's slots, unless an earlier call has.
+ * 3. Check that nothing of the old key has appeared meanwhile, and close open votes.
+ * 4. Store the new key, delete the old key history, and forget the saved reset.
+ */
 export async function finishStartOver(
   account: Account,
   passcode: string,
   key: BackupKey,
   { about = [], isStandIn = false, ...options }: FinishStartOverOptions,
 ): Promise<{ readonly fleet: Id }> {
-  // What can keep the new key out must fail before the old one is gone.
+  // Run every check that could refuse the new key before the old key is deleted.
   await choosePasscode(withoutInvisible(passcode), about, account.policy.pinDigits);
   const home = await account.home();
   home.client.requireRegistering();
 
-  // An interrupted call may have stored the new key already.
+  // Delete only if a slot of another key is left: an interrupted call may already have stored the new key.
   const isOld = (slot: Slot): boolean => controlsAccount(slot) && !isMadeWith(slot.registration, key);
   if ((await readAccount(inAllFleets(account))).some(isOld)) {
     await requireRoom(home, key);
     await deleteOldKey(account, options);
   }
   try {
-    // An old device may have added a recovery method during the deletions, or hold the votes for one.
+    // Read the account again. An old device may have added a recovery method during the deletion, or hold
+    // votes for one.
     for (const slot of await readAccount(inAllFleets(account))) {
       if (isOld(slot)) refuseAsCancelled();
       if (hasVotesForMethod(slot)) await deleteSlot(slot, key);
     }
-    // The old passcode, whose waiting time the tenant allowed, is gone by now.
+    // Adapt the policy to the tenant's limits: the old passcode, whose waiting time the tenant allowed, is
+    // gone.
     await store(home, passcode, key, { about, isStandIn, replace: false, adaptsPolicy: true });
-    // An earlier call may have stored the key from another device, which has the note of this history.
+    // Delete the old key history here. `store` does so only on the device that noted it, and an earlier call
+    // may have run on another.
     const history = await readSlot(home, KEY_HISTORY);
     if (isOccupied(history) && !isMadeWith(history.registration, key))
       requireDeposited(await deleteSlot(history, key));
@@ -131,6 +156,9 @@ export async function finishStartOver(
   return { fleet: home.fleet.id };
 }
 
+/**
+ * Checks that the reset is still announced and the account unchanged, and then deletes the handle's slots.
+ */
 async function deleteOldKey(account: Account, options: ResetHandleOptions): Promise<void> {
   const reset =
     (await findReset(account, options)) ??
@@ -142,22 +170,23 @@ async function deleteOldKey(account: Account, options: ResetHandleOptions): Prom
   if (seen.kind !== 'unchanged') refuseAsCancelled();
   else if (seen.left.some(({ state }) => state === 'unknown'))
     fail('not-allowed', 'the nodes no longer have the announcement, as after a repair: start over again');
-  // What this device began with the old account must not go on in the new one.
+  // Drop this device's unfinished changes of the old account, so that they do not continue in the new one.
   for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
   const plan = plannerFor(account, reset.handle, { mayDelete: true });
-  // The errors are thrown inside the plan, so that they say whether anything is deleted.
+  // Throw errors inside the planner, so that `runDeletion` marks them if anything is already deleted.
   await runDeletion(account, async (results) => {
     const next = await plan(results);
     if (!('result' in next) || next.result.kind === 'done') return next;
     if (next.result.kind !== 'waiting') return refuseAsCancelled();
     const { secondsLeft } = next.result;
     const untilMs = account.clock() + 1000 * secondsLeft;
-    // Nodes do not count the time while they are down, so the date can move.
+    // Save the new due date. It can move, because nodes do not count the time while they are down.
     if (options.handle === undefined) await saveReset(account, { ...reset, untilMs });
     return fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { secondsLeft, untilMs });
   });
 }
 
+/** Tells whether an empty slot may have open votes that could still add a recovery method. */
 const hasVotesForMethod = (slot: Slot): boolean =>
   !isOccupied(slot) &&
   slot.method !== PASSCODE &&

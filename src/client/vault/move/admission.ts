@@ -1,6 +1,7 @@
 /**
- * A fleet admits an account only if one key controls it in all other fleets (docs/spec/protocol.md, "Accounts that
- * exist in another fleet"). An unfinished rotation may have left an older fleet with only an earlier key.
+ * Prepares the admission of an account to a new fleet. A fleet admits an account only if one key controls it
+ * in all other fleets (docs/spec/protocol.md, "Accounts that exist in another fleet"). An unfinished rotation
+ * may have left an older fleet with only an earlier key.
  */
 import { Secret } from '#protocol/base';
 import { failWithCause, hasOpenVote, ownerOf } from '#protocol/client';
@@ -19,8 +20,9 @@ import {
 import { unopenedAmong } from '../rotation/consent.ts';
 
 /**
- * Makes this key an owner in those fleets, with a placeholder where the earlier passcode was. They cannot be
- * emptied yet: they may have the only copy of the secrets, and only the new fleet takes those.
+ * Makes this key an owner in the older fleets, by writing a placeholder over the earlier passcode. Those
+ * fleets cannot be emptied yet: they may have the only copy of the secrets, and only the new fleet accepts
+ * them.
  * @param slots of the other fleets, the newest first
  * @param keys all known keys
  * @param mayLoseUnopened whether a slot of an unknown key may be overwritten

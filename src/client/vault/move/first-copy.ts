@@ -1,6 +1,7 @@
 /**
- * Begins an account in a new fleet, unless it is deleted meanwhile. A deletion empties the old fleet, and then closes
- * the votes in the new one. This collects its votes, and then looks at the old fleet. So one of them sees the other.
+ * Creates an account in a new fleet, safely against a concurrent deletion. A deletion empties the old fleet,
+ * and then closes the votes in the new one. This code collects its votes, and then checks the old fleet. So
+ * one of the two sees the other.
  */
 import { fail } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
@@ -32,15 +33,15 @@ export async function beginFrom(
   };
   const done = await write({ ...swapOf(target), precondition: isUnchanged });
   if (latest.version === source.version) return done;
-  // Open votes would keep a new key waiting for an hour.
+  // If the account was deleted, close this call's votes. They would keep a new key waiting for an hour.
   const written = await readSlot(target.at, PASSCODE);
   if (latest.isRemoved && !isOccupied(written)) await deleteSlot(written, key).catch(ignoreFleetFailure);
   return fail('stale-generation', 'another device has changed or deleted the account meanwhile');
 }
 
 /**
- * Begins an account with a copy of its passcode. Votes for another first deposit make it wait for an hour, and
- * that time counts only for the same bytes. So then the device saves them.
+ * Creates the account in a new fleet with a copy of its passcode. If another first deposit has votes, the
+ * copy must wait an hour. That time counts only for identical bytes, so the device then saves the copy.
  */
 export function beginWithCopy(target: Slot, source: Slot, key: BackupKey): Promise<Deposited> {
   const { client, pendingStore } = target.at;
@@ -60,7 +61,11 @@ export function beginWithCopy(target: Slot, source: Slot, key: BackupKey): Promi
   });
 }
 
-/** @returns the precondition of a saved deposit, if it is such a copy: a retiring fleet still has its original */
+/**
+ * Returns the precondition for finishing a saved copy of a passcode: a retiring fleet must still have the
+ * original.
+ * @returns undefined for any other deposit
+ */
 export function preconditionOf(account: Account, note: string | undefined): SwapOptions['precondition'] {
   if (!note?.startsWith(COPY_NOTE)) return undefined;
   return async () => {

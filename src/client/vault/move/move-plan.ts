@@ -19,7 +19,8 @@ export async function planMove(account: Account): Promise<MovePlan> {
   const left: RecoveryMethod[] = [];
   for (const at of home.elsewhere('retiring')) left.push(...(await requireMethods(at)));
   const all = [...left, ...here];
-  // An interrupted move may have moved the passcode already.
+  // The passcode decides which key moves. Look in all fleets, because an interrupted move may have moved it
+  // already.
   const decisive = all.find(({ method }) => method === PASSCODE) ?? left[0];
   const isOwn = ({ registration }: RecoveryMethod): boolean =>
     decisive !== undefined && equalBytes(registration.core.ownerKey, decisive.registration.core.ownerKey);
@@ -29,7 +30,10 @@ export async function planMove(account: Account): Promise<MovePlan> {
   };
 }
 
-/** A fleet that is unreachable, or has lost a record, is never taken for empty. */
+/**
+ * Lists a fleet's recovery methods. It throws if the fleet is unreachable or has lost a record, so that
+ * neither looks empty.
+ */
 async function requireMethods({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
   return (await client.activeMethods()).map((method) => ({ ...method, fleet: fleet.id }));
 }

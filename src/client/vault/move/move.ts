@@ -1,6 +1,7 @@
 /**
- * Moves a whole account out of retiring fleets (docs/spec/protocol.md, "Moving without the passcode"). It copies
- * all before it deletes anything, and keeps no state: after a cut, the next call sees what is left.
+ * Moves a whole account out of retiring fleets (docs/spec/protocol.md, "Moving without the passcode"). It
+ * copies everything before it deletes anything, and keeps no state: after an interruption, the next call sees
+ * what is left.
  */
 
 import { equalBytes, fail, HoldfastError, type Id, RECORD_LOST } from '#protocol/base';
@@ -70,7 +71,8 @@ async function moveTo(
     sources.push(source);
     const occupied = source.filter(isOccupied);
     const isOwned = occupied.some(({ method }) => method !== KEY_HISTORY);
-    // A client of 0.4 leaves the history behind.
+    // Skip a fleet that the account has left, unless this key's history is there: clients of 0.4 leave it
+    // behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
     const done = await copyAccount(source, home, key, sources.slice(0, -1));
@@ -80,7 +82,7 @@ async function moveTo(
     superseded.push(...done.superseded);
     left.push(...occupied.filter((slot) => !unneeded.includes(slot)));
   }
-  // The key approves only while another slot names it, so the history goes first and the passcode last.
+  // Delete the key history first and the passcode last: the key can approve only while another slot names it.
   for (const slot of [...deletable].reverse()) {
     await beforeDeletion?.(slot.method.kind);
     requireDeposited(await deleteSlot(slot, key, home.fleet.id));
@@ -104,10 +106,12 @@ async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
 }
 
 /**
- * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
+ * Copies this key's slots from one fleet to the home fleet. If the key already has the same slot there, that
+ * one is newer and stays.
  * @param source from `readSlots`
  * @param between the slots of each retiring fleet that is newer than the source
- * @returns the slots of the source that are at home now, and those that a newer fleet has removed or replaced
+ * @returns the slots of the source that the home fleet has now, and those that a newer fleet has removed or
+ * replaced
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(
@@ -132,7 +136,7 @@ export async function copyAccount(
     target = target.map((other) => (other === slot ? written : other));
   };
 
-  // The tombstones of a deleted account say nothing about this one.
+  // Ignore fleets where the account was deleted: their tombstones belong to an earlier account.
   const newer = [target, ...between].filter((slots) => !slotOf(slots, PASSCODE).isRemoved).flat();
   const successorsOf = ({ method }: Slot): readonly Slot[] => newer.filter((slot) => slot.method === method);
   const made = source.filter(({ registration }) => isMadeWith(registration, key));
@@ -165,7 +169,10 @@ export async function copyAccount(
   return { copied: own.filter((slot) => !stay.includes(slot)), superseded };
 }
 
-/** A copy has the unlock key of its original. */
+/**
+ * Tells whether this key has stored a newer code or contact list in the other slot. A mere copy has the same
+ * unlock key as its original.
+ */
 function isReplacedBy(
   { method, registration }: Slot,
   { registration: other }: Slot,
@@ -175,7 +182,10 @@ function isReplacedBy(
   return !equalBytes(registration.core.unlockKey, other.core.unlockKey);
 }
 
-/** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */
+/**
+ * Chooses the slot for a copy in the new fleet. A passkey may need another slot, because one that was added
+ * there may have taken its own.
+ */
 function placeFor(
   { core }: Registration,
   same: Slot,
@@ -187,7 +197,8 @@ function placeFor(
   const copy = places.find(
     ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
   );
-  // A deletion does not say which passkey it removed. A copy, its deletion and another passkey take three generations.
+  // Do not copy a passkey that the owner may have removed: a deletion does not say which passkey it was. An
+  // occupied slot can hide one from generation 3 on (copy, deletion, another passkey).
   const mayBeRemoved = successors.some((slot) => (isOccupied(slot) ? slot.generation >= 3 : slot.isRemoved));
   return copy ?? (mayBeRemoved ? undefined : places.find((slot) => !isOccupied(slot)));
 }

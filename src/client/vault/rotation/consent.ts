@@ -1,4 +1,6 @@
-/** Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, law 3). */
+/**
+ * Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, invariant 3).
+ */
 import { fail } from '#protocol/base';
 import { KEY_HISTORY, SECRETS } from '#protocol/registration';
 import { type AppSecrets, mergeAppSecrets } from '../../attachments/app-secrets.ts';
@@ -7,8 +9,8 @@ import { isOccupied, type Slot } from '../account/slots.ts';
 import { secretsIn } from '../secrets.ts';
 
 /**
- * Returns the slots that may be the only way to a key or to secrets, and cannot come along.
- * @param slots of one or more fleets, those at home first
+ * Returns the slots that may be the only way to a key or to secrets, and that the rotation cannot carry over.
+ * @param slots of one or more fleets, those of the home fleet first
  */
 export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]): readonly Slot[] {
   const occupied = slots.filter(isOccupied);
@@ -20,14 +22,17 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
       carried = merged ?? carried;
       return merged === undefined;
     }
-    // What a client of 0.4 has left of a deleted account.
+    // Ignore a key history that is alone in its fleet. A client of 0.4 has left it of a deleted account.
     if (slot.method === KEY_HISTORY && !occupied.some((other) => other !== slot && other.at === slot.at))
       return false;
     return !keys.some((key) => keeps(slot.registration, key));
   });
 }
 
-/** @throws `not-allowed`, with the kinds of these slots in the evidence `unopened` */
+/**
+ * Stops the rotation if it would lose these slots without the person's consent.
+ * @throws `not-allowed`, with the kinds of these slots in the evidence `unopened`
+ */
 export function requireConsent(slots: readonly Slot[], hasConsent: boolean): void {
   if (slots.length === 0 || hasConsent) return;
   const unopened = [...new Set(slots.map(({ method }) => method.kind))].join(', ');

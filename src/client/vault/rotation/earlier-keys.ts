@@ -18,7 +18,10 @@ import {
 } from '../account/account.ts';
 import { isMadeWith, readSlot, registrationsOf, type Slot, unlessFull, writeData } from '../account/slots.ts';
 
-/** @returns the newest first @throws `not-allowed` unless this key has a passcode or a history */
+/**
+ * Reads the keys that this key has replaced, newest first.
+ * @throws `not-allowed` unless this key has a passcode or a history
+ */
 export async function readEarlierKeys(account: Account, key: BackupKey): Promise<readonly BackupKey[]> {
   const slots: Slot[] = [];
   const isOwn = ({ registration }: Slot): boolean => isMadeWith(registration, key);
@@ -29,7 +32,7 @@ export async function readEarlierKeys(account: Account, key: BackupKey): Promise
       if (!slots.some(isOwn)) throw error;
       skipFleet(at)(error);
     }
-    // The history has all of them.
+    // Stop at this key's history, which lists all earlier keys.
     if (slots.some((slot) => slot.method === KEY_HISTORY && isOwn(slot))) break;
   }
   const earlier = withEarlierKeys([key], registrationsOf(slots)).slice(1);
@@ -38,7 +41,10 @@ export async function readEarlierKeys(account: Account, key: BackupKey): Promise
   return slots.some(isOwn) ? [] : refuseKey();
 }
 
-/** @throws `not-allowed` unless the nodes know the slot */
+/**
+ * Checks that the nodes run a release that has the slot for the key history.
+ * @throws `not-allowed` unless the nodes know the slot
+ */
 export function requireKeyHistory({ reports, isLost }: Slot): void {
   if (reports.length === 0 && !isLost)
     fail(
@@ -83,9 +89,10 @@ export function carriesAll(passcode: Registration, key: BackupKey, keys: readonl
 }
 
 /**
- * Writes the history under the key that is about to be replaced. The next passcode cannot carry all earlier keys,
- * and the present one may be the only place that has the oldest.
- * @param slots all that this key may lead to. It gets no other keys, because a thief has it.
+ * Writes the key history under the key that is about to be replaced. The next passcode cannot carry all
+ * earlier keys, and the current passcode may be the only place that has the oldest.
+ * @param slots the slots to collect earlier keys from. The history gets only keys that this key already leads
+ * to, because a thief has this key.
  * @returns false if the tokens have no room for it
  */
 export async function beginHistory(

@@ -1,4 +1,7 @@
-/** Whoever has a key tests the passcodes that it was stored under without a limit. So a rotation refuses them. */
+/**
+ * Makes a rotation refuse the account's old passcodes. Whoever has a key can test, without a limit, the
+ * passcodes that it was stored under.
+ */
 
 import { fail, type Id, toHex, utf8 } from '#protocol/base';
 import { isInputOf } from '#protocol/client';
@@ -27,7 +30,8 @@ async function loadRemembered(at: Account): Promise<readonly Registration[]> {
 }
 
 /**
- * Call it before reading the passcode, which replaces the one that this device saw last.
+ * Saves a copy of the passcode registration that this device saw last. Call it before reading the passcode,
+ * which overwrites that registration.
  * @returns that one, and those of earlier tries of this rotation
  */
 export async function rememberPasscodes(at: Account): Promise<readonly Registration[]> {
@@ -55,19 +59,26 @@ function refuseOldPasscode(): never {
   });
 }
 
-/** @throws `weak-passcode` if the two differ only in their spelling */
+/**
+ * Refuses a new passcode that is the old one in another spelling.
+ * @throws `weak-passcode`
+ */
 export function requireOtherPasscode(old: string, passcode: string): void {
   if (canonicalPasscode(old) === canonicalPasscode(passcode)) refuseOldPasscode();
 }
 
-/** @throws `weak-passcode` if one of the keys made one of the registrations with this passcode */
+/**
+ * Refuses a passcode that one of the old keys was stored under.
+ * @throws `weak-passcode` if one of the keys made one of the registrations with this passcode
+ */
 export async function refuseExposed(
   account: Account,
   registrations: readonly Registration[],
   keys: readonly BackupKey[],
   passcode: string,
 ): Promise<void> {
-  // Each test takes one Argon2id. Copies have the same unlock key, and most registrations allow only one spelling.
+  // Skip repeated tests, because each costs one Argon2id. Copies have the same unlock key, and most
+  // registrations allow only one spelling.
   const tested = new Set<string>();
   for (const registration of registrations) {
     const key = keys.find((key) => isMadeWith(registration, key));
@@ -83,7 +94,10 @@ export async function refuseExposed(
   }
 }
 
-/** Each of these would open the new registration. An old one may have any, and not say which. */
+/**
+ * Lists the spellings of a passcode to test. Each would open the new registration, and an old registration
+ * may use any of them without saying which.
+ */
 function likelySpellings(passcode: string): readonly string[] {
   const plain = canonicalPasscode(passcode);
   const groupings = /^\d+$/.test(plain) ? PIN_GROUPS.map((group) => plain.match(group) ?? []) : [];

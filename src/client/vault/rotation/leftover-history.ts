@@ -7,14 +7,20 @@ import { type Account, type BackupKey, requireDeposited } from '../account/accou
 import { deleteSlot, isEmpty, isMadeWith, isOccupied, readSlot } from '../account/slots.ts';
 import { loadNote, saveNote } from '../interrupted.ts';
 
-/** Notes such a history before the first passcode is stored. Afterwards it looks like that of a replaced key. */
+/**
+ * Notes a leftover key history before the first passcode is stored. Afterwards it would look like the history
+ * of a replaced key.
+ */
 export async function noteLeftoverHistory(account: Account): Promise<void> {
   const history = await readSlot(account, KEY_HISTORY);
   if (isOccupied(history) && (await isEmpty(account)))
     await saveNote(account, KEY_HISTORY, { begun: { before: history.generation } });
 }
 
-/** Deletes the noted history, unless it has changed or is this key's. @param key the passcode's */
+/**
+ * Deletes the noted key history, unless it has changed or belongs to this key.
+ * @param key the key of the current passcode
+ */
 export async function deleteLeftoverHistory(account: Account, key: BackupKey): Promise<void> {
   const { begun } = await loadNote(account, KEY_HISTORY);
   if (begun === undefined) return;

@@ -1,4 +1,4 @@
-/** Takes all power from the old keys once a new one is in force: steps 4 to 8 of docs/spec/rotation.md. */
+/** Takes all power from the old keys once a new one is active: steps 4 to 8 of docs/spec/rotation.md. */
 import { fail } from '#protocol/base';
 import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
@@ -38,18 +38,23 @@ export interface Revocation {
 }
 
 const ROUNDS_MAX = 12;
-/** For a member to catch up. The pauses grow, and add up to more than its longest interval. */
+/**
+ * The pause that lets a node catch up. The pauses grow, and add up to more than a node's longest catch-up
+ * interval.
+ */
 const PAUSE_MS = 400;
 
 /** Another device wrote first, so the account must be read again. */
 class Overtaken extends Error {}
 
-/** Makes one write, if there is any. */
+/** Awaits one write, if there is any, and throws `Overtaken` if another device wrote first. */
 type Write = (writing: Promise<Deposited | undefined> | Deposited | undefined) => Promise<void>;
 
 /**
- * Needs no new slot. (Attack: the thief fills the tokens with new accounts, and so keeps the old key's power.)
- * @returns what ended
+ * Revokes the old keys in the home fleet: saves the key history, closes open votes, deletes the old keys'
+ * methods, re-encrypts the secrets, and cancels announced changes. It works without a free slot. (Attack: the
+ * thief fills the HSMs with new accounts, and so keeps the old key's power.)
+ * @returns the recovery methods that it ended
  */
 export async function revokeAtHome(revocation: Revocation): Promise<readonly AccountItem[]> {
   const { home, key, keys, secrets } = revocation;
@@ -75,7 +80,8 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
       mustRepeat =
         history.version !== 'unused' || !(revocation.dropOldestKeys || carriesAll(registration, key, keys));
     }
-    // A history that could not be replaced may be the only place of the oldest keys. It gives no authority.
+    // Keep a key history that could not be replaced. It may be the only copy of the oldest keys, and gives no
+    // authority.
     const mayChange = (slot: Slot): boolean => !(isFull && slot === history);
 
     const open = openVotes(home, slots, revocation).filter(mayChange);
@@ -87,15 +93,18 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     );
     const slot = slotOf(slots, SECRETS);
     for (const foreignSlot of foreign) if (foreignSlot !== slot) await write(deleteSlot(foreignSlot, key));
-    // This deletion is no removal: a fleet that does not answer may have further secrets.
+    // Name the home fleet in the tombstone, so that it does not count as a removal: a silent fleet may have
+    // more secrets.
     if (foreign.includes(slot))
       await write(addSecrets(slot, key, keys, secrets, policy) ?? deleteSlot(slot, key, home.fleet.id));
-    // Without room, the secrets stay in their fleet, which `emptyFleet` then cannot finish.
+    // If the home fleet has no room, the secrets stay in their old fleet, and `emptyFleet` cannot finish
+    // there.
     else if (slot.version === 'unused') await write(unlessFull(addSecrets(slot, key, keys, secrets, policy)));
     else if (!isOccupied(slot)) await write(addSecrets(slot, key, keys, secrets, policy));
     if (foreign.length > 0 || hasCancelled) return;
 
-    // Only once: what is announced later, a login alone has announced.
+    // Cancel only once. Whatever is announced later was announced with a login alone, and not with the old
+    // key.
     const { client } = home;
     const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
     await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
@@ -109,7 +118,10 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
   return ended;
 }
 
-/** Brings home what must stay, and deletes all in another fleet. @returns what ended */
+/**
+ * Copies what must be kept to the home fleet, and then deletes the account in another fleet.
+ * @returns the recovery methods that it ended
+ */
 export async function emptyFleet(at: Account, revocation: Revocation): Promise<readonly AccountItem[]> {
   const { home, key, keys } = revocation;
   const ended: AccountItem[] = [];
@@ -125,18 +137,22 @@ export async function emptyFleet(at: Account, revocation: Revocation): Promise<r
     for (const slot of open) await write(overwriteVotes(slot, keys, approver));
     if (open.length > 0 || owning.length === 0) return;
 
-    // The key approves only while a slot names it.
+    // Delete the approving key's slot last: the key can approve only while a slot names it.
     const last = owning.find(({ registration }) => keeps(registration, approver)) as Slot;
     const others = slots.filter((slot) => slot !== last && isOccupied(slot));
     for (const slot of [...others, last]) await write(deleteSlot(slot, approver, home.fleet.id));
   });
-  // (Attack: nodes say, unsigned, that their release has no slot for contacts. The old key would stay there.)
+  // Confirm that the account is gone. (Attack: nodes claim, unsigned, that their release has no slot for
+  // contacts. The old key would stay there.)
   if ((await at.client.hasOwner()) !== false)
     fail('no-quorum', 'too few nodes confirm that the account is gone from this fleet');
   return ended;
 }
 
-/** In an empty account, the old key may have begun a deposit. */
+/**
+ * Picks a known key that owns one of these slots. For an empty account it picks the old key, which may have
+ * begun a deposit there.
+ */
 function approverAmong(owning: readonly Slot[], { old, keys }: Revocation): BackupKey {
   if (owning.length === 0) return old;
   return (
@@ -148,7 +164,10 @@ function approverAmong(owning: readonly Slot[], { old, keys }: Revocation): Back
   );
 }
 
-/** @throws as `requireConsent` */
+/**
+ * Lists the items that the rotation ends, after checking the person's consent to lose the unopened ones.
+ * @throws as `requireConsent`
+ */
 function itemsToEnd(
   slots: readonly Slot[],
   unopened: readonly Slot[],
@@ -162,7 +181,10 @@ function itemsToEnd(
   return itemsOf(slots.filter(ends), keys);
 }
 
-/** Another fleet may run an earlier release with fewer slots, and its history no longer counts. */
+/**
+ * Returns the slots that must be settled. Outside the home fleet it skips the key history, which no longer
+ * counts, and slots that an earlier release lacks.
+ */
 function decisive(slots: readonly Slot[], { home }: Revocation): readonly Slot[] {
   return slots.filter(
     ({ at, method, reports }) => at === home || (method !== KEY_HISTORY && reports.length > 0),

@@ -70,7 +70,7 @@ export interface Rotated {
   readonly key: string;
   /** The id of the fleet that has the account now. */
   readonly fleet: Id;
-  /** True if an earlier call had put this key in force, and this one finished its work. */
+  /** True if an earlier call had activated this key, and this one finished its work. */
   readonly resumed: boolean;
   /** The recovery codes, passkeys and contacts that this call ended, and what it deleted unopened. */
   readonly ended: readonly AccountItem[];
@@ -80,7 +80,7 @@ export interface Rotated {
 
 /** The account before the call has changed anything. */
 interface Survey {
-  /** The slots of all fleets that answer, those at home first. */
+  /** The slots of all fleets that answer, those of the home fleet first. */
   readonly slots: readonly Slot[];
   /** The passcodes that this device had seen last. */
   readonly remembered: readonly Registration[];
@@ -149,7 +149,8 @@ export async function rotate(
   );
   await requireRoomForKeys(revocation, slots, approver, policy);
   try {
-    // Without a guess it is not known that the passcode in force is this one, and has guesses left.
+    // Register again if the key was passed as `newKey`. No guess was made then, so the active passcode may be
+    // another one, or locked.
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, replaced });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
@@ -178,7 +179,10 @@ async function surveyAccount(home: Account): Promise<Survey> {
   return { slots, remembered, failures };
 }
 
-/** @returns undefined if the account has none, but another slot of the old key */
+/**
+ * Finds the slot of the current passcode.
+ * @returns undefined if the account has no passcode, but has another slot of the old key
+ */
 function currentPasscode({ slots, failures }: Survey, old: BackupKey): Slot | undefined {
   const current = slots.find(
     ({ method, registration, isLost }) => method === PASSCODE && (registration || isLost),
@@ -193,7 +197,9 @@ function currentPasscode({ slots, failures }: Survey, old: BackupKey): Slot | un
   return isOwner ? undefined : refuseKey();
 }
 
-/** Gets the key that an interrupted rotation has put in force. */
+/**
+ * Recovers the new key that an interrupted rotation has activated. It may use one guess, but never the last.
+ */
 async function findSuccessor(
   { at, registration, reports }: Slot,
   old: BackupKey,
@@ -223,7 +229,10 @@ async function findSuccessor(
   });
 }
 
-/** @returns all known keys. Those that do not fit into the history come last, and are none of the given ones. */
+/**
+ * Lists all known keys for the key history. Those that do not fit come last, and the `given` keys always fit.
+ * @returns the latest keys first
+ */
 function keysToKeep(
   latest: readonly BackupKey[],
   given: readonly BackupKey[],
@@ -247,7 +256,8 @@ function keysToKeep(
 }
 
 /**
- * Closes the open votes at home. If the passcode is the old key's only slot, nodes replace it only while there are none.
+ * Closes the open votes in the home fleet. If the passcode is the old key's only slot, nodes replace it only
+ * while there are none.
  * @returns the slots afterwards
  */
 async function closeVotes(
@@ -264,7 +274,11 @@ async function closeVotes(
   return after;
 }
 
-/** (Attack: the thief sets the waiting time to nothing. Then a login alone deletes the new key at once.) */
+/**
+ * Returns the policy of the new passcode. Unless the app sets them, its waiting times are at least the
+ * defaults. (Attack: the thief sets the waiting time to zero. Then a login alone deletes the new key at
+ * once.)
+ */
 function cautiousPolicy(
   { policy: { pinDigits: _, ...asked } }: Account,
   before: Registration | undefined,
@@ -278,7 +292,10 @@ function cautiousPolicy(
   };
 }
 
-/** Gives the account a passcode of this key at home, unless it has one. @returns that slot */
+/**
+ * Gives the account a passcode of this key in the home fleet, unless it has one there.
+ * @returns that slot
+ */
 async function beginAtHome(
   slots: readonly Slot[],
   current: Slot | undefined,
@@ -292,7 +309,7 @@ async function beginAtHome(
     current ??
     slots.find((other) => other.method !== KEY_HISTORY && keeps(other.registration, key)) ??
     refuseKey();
-  // Never under the new passcode, which the old key would then reveal.
+  // Use a copy or a random input, never the new passcode: the old key would reveal it.
   const done = isMadeWith(current?.registration, key)
     ? await beginWithCopy(slot, source, key)
     : await beginFrom(slot, source, key, (options) =>
@@ -352,7 +369,7 @@ async function registerNewKey(
   );
   if (done.kind === 'waiting' && !done.onHold)
     fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
-  // If another write came between, the next reading shows which one is in force.
+  // If another write came between, the next reading shows which one is active.
   if (done.kind !== 'superseded') requireDeposited(done);
 }
 
@@ -361,7 +378,7 @@ async function revoke(
   survey: Survey,
 ): Promise<Pick<Rotated, 'ended' | 'unfinished'>> {
   const { home } = revocation;
-  // This device must not take up again what it began with the old key.
+  // Drop this device's unfinished changes, so that it never resumes what it began with the old key.
   for (const at of inAllFleets(home)) for (const method of TYPED_METHODS) await forgetChange(at, method);
   const ended = [...(await revokeAtHome(revocation))];
   const failures = new Map(survey.failures);
