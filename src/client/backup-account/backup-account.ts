@@ -1,4 +1,7 @@
-/** The backup key of one person on one device, for apps: one state to show, and a few actions. */
+/**
+ * Provides `BackupAccount`, which manages one person's backup key on one device: one state to show, and a few
+ * actions.
+ */
 import { fail, systemClock, systemRandom } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
 import { requireRequestGlobals } from '../transport/platform-fetch.ts';
@@ -29,9 +32,9 @@ import type { AccountAlert, AccountState } from './state/types.ts';
 
 /** The result of `BackupAccount.prepareBackup`. */
 export interface PreparedBackup {
-  /** 64 hex digits. If it is undefined, make no backup. */
+  /** The backup key, as 64 hex digits. If it is undefined, make no backup. */
   readonly key: string | undefined;
-  /** Show each as a system notification, also if there is a key. */
+  /** The urgent alerts. Show each as a system notification, even if there is a key. */
   readonly urgentAlerts: readonly AccountAlert[];
 }
 
@@ -75,7 +78,7 @@ export class BackupAccount {
     );
   }
 
-  /** @internal For `Backups`, which follows the account without making it refresh. */
+  /** @internal Returns the runner for `Backups`, which follows the account without making it refresh. */
   static runnerOf(account: BackupAccount): Runner {
     return account.#runner;
   }
@@ -115,7 +118,8 @@ export class BackupAccount {
   }
 
   /**
-   * Refreshes if that is due, and gives the key for a new backup. While the fleet is down, it goes by the last answer.
+   * Refreshes the state if that is due, and returns the key for a new backup. While the fleet is down, it
+   * uses the last answer.
    * @returns the key if backups may be made, and what the person must see
    * @example
    * const { key: backupKey, urgentAlerts } = await account.prepareBackup();
@@ -145,8 +149,8 @@ export class BackupAccount {
   }
 
   /**
-   * Gives the current key, to print or to show as a QR code. Whoever has it opens the backups without the fleet, so
-   * have the person pass the device's screen lock first. It sends no request.
+   * Returns the current key, to print or to show as a QR code. Whoever has it opens the backups without the
+   * fleet, so have the person pass the device's screen lock first. It sends no request.
    * @returns 64 hex digits; undefined unless `state.canBackUp`
    * @example
    * const printed = (await account.exportKey())?.replace(/.{4}(?!$)/g, '$& ');
@@ -221,7 +225,7 @@ export class BackupAccount {
 
   /**
    * Removes a recovery code, a passkey or the contacts.
-   * @param id of one of `state.methods`
+   * @param id the id of one of `state.methods`
    * @returns `done`, also if it is gone already; `refused` for the passcode, and for the last method
    * @example
    * const lost = account.state.methods.find(({ name }) => name === 'Work laptop');
@@ -309,7 +313,7 @@ export class BackupAccount {
 
   /**
    * Hides an alert whose `actions` allow it. For a restored fleet's conflicts, it accepts the account as it is.
-   * @param id of one of `state.alerts`
+   * @param id the id of one of `state.alerts`
    * @returns `done`
    * @example
    * for (const { id, actions } of account.state.alerts) if (actions.includes('dismiss')) await account.dismiss(id);

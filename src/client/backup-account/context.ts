@@ -1,4 +1,7 @@
-/** What a `BackupAccount` keeps between its calls: the device's records, the connection, and the last failure. */
+/**
+ * Holds what a `BackupAccount` keeps between its calls: the device's records, the connection, and the last
+ * failure.
+ */
 import { fail, type Id, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 import type { TextStorage } from '../device-state/versioned-json.ts';
@@ -11,19 +14,22 @@ import type { AccountProblem } from './state/types.ts';
 
 /** What a platform adds to the app's options. */
 export interface AccountPlatform {
-  /** With the contents of any files that it names. */
+  /** The profile, with the contents of any files that it names. */
   readonly profile: string | object;
   readonly storage: TextStorage | undefined;
   readonly keyStore: TextStorage | undefined;
   connect(options: ConnectOptions): Promise<Vault>;
 }
 
-/** A connection has judged the fleet's keys once, when it began. */
+/**
+ * How long a connection is reused. It is limited, because a connection verifies the fleet's keys only when it
+ * opens.
+ */
 const CONNECTION_LIFETIME_MS = 600_000;
 
 export class AccountContext {
   readonly options: BackupAccountOptions;
-  /** Changes when the app ships other fleet keys. */
+  /** A hash of the profile. It changes when the app ships other fleet keys. */
   readonly profile: Id;
   readonly keys: KeyRecord;
   readonly notes: NotesRecord;
@@ -49,8 +55,9 @@ export class AccountContext {
   }
 
   /**
-   * Connects, unless the last connection still serves.
-   * @param mayKeepKeys saves a refresh the requests for the fleet's keys. A change compares those of several nodes first.
+   * Returns the last connection if it is still usable, and otherwise connects.
+   * @param mayKeepKeys lets a refresh use the saved fleet keys, which saves requests. A change must first
+   * compare the keys of several nodes.
    */
   async vault(signal: AbortSignal | undefined, mayKeepKeys = false): Promise<Vault> {
     const last = this.#connection;

@@ -34,12 +34,15 @@ export class Device {
     return this.#notes;
   }
 
-  /** Undefined if the key store cannot be read. */
+  /** The device's keys. Undefined if the key store cannot be read. */
   get keys(): KeyList | undefined {
     return this.#keys;
   }
 
-  /** @throws the error of the key store */
+  /**
+   * Returns the device's keys.
+   * @throws the error of the key store
+   */
   requireKeys(): KeyList {
     if (this.#keys === undefined) throw this.#keyStoreError;
     return this.#keys;
@@ -57,7 +60,7 @@ export class Device {
     return {
       keys: this.#keys && publicPartsOf(underReport(this.#keys, this.#notes.report)),
       ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
-      // Another tab may have read the account since the failure.
+      // Show the last problem only while a refresh is due: another tab may have read the account since.
       problem: this.#keys ? (isDue ? this.context.problem : undefined) : problemOf(this.#keyStoreError),
       ...{ isInDoubt, givenOut, backedUpAtMs, interrupted, dismissed },
     };
@@ -97,7 +100,7 @@ export class Device {
     const notes = { ...this.#notes, ...change, isDue: true };
     const error = await this.context.notes.save(notes);
     if (error !== undefined) {
-      // The change is not made, so memory must not keep these notes either.
+      // Undo the notes in memory too, because the change will not be made.
       await this.context.notes.save(this.#notes);
       throw error;
     }

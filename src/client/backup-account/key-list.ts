@@ -6,17 +6,23 @@ import type { AccountReading } from '../vault/account/reading.ts';
 import type { DeviceKey } from './state/types.ts';
 
 export interface StoredKey extends Pick<DeviceKey, 'isExposed' | 'isUnfinished'> {
-  /** 64 hex digits. */
+  /** The backup key, as 64 hex digits. */
   readonly key: string;
-  /** An `earlier` key only opens backups. */
+  /** The key's status. An `earlier` key is used only to open backups. */
   readonly status: DeviceKey['status'] | 'earlier';
-  /** Of a key that this device has made: the versions of the passcode's slot that show it has never been in use. */
+  /**
+   * For a key that this device has made: the versions of the passcode's slot which show that it has never
+   * been in use.
+   */
   readonly unusedAt?: readonly string[] | undefined;
-  /** The keys before it have been copied from the fleet. */
+  /** True once this key's earlier keys have been copied from the fleet. */
   readonly hasEarlierKeys?: boolean | undefined;
 }
 
-/** The person has reported a lost device. It may have any key, except the one that this device has made since. */
+/**
+ * A report of a lost device. That device may have any key except `safeOwner`, which this device has made
+ * since.
+ */
 export interface LossReport {
   readonly safeOwner?: string;
 }
@@ -25,7 +31,7 @@ export type KeyList = readonly StoredKey[];
 
 export const ownerKeyOf = (key: string): string => toHex(ownerOf(secretOf(key)).publicKey);
 
-/** Tells whether the device may come to back up with this key without an unlock. */
+/** Tells whether this key can become the active one without an unlock. */
 export const isCandidate = ({ status }: StoredKey): boolean => status === 'pending' || status === 'active';
 
 export const currentIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
@@ -40,7 +46,10 @@ export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
     status === 'earlier' ? [] : { owner: ownerKeyOf(key), status, isExposed, isUnfinished },
   );
 
-/** Marks the keys that a reported device may have. This device may not even have seen the latest one yet. */
+/**
+ * Marks all keys that a lost device may have as exposed. This device may not even have seen the latest one
+ * yet.
+ */
 export function underReport(keys: KeyList, report: LossReport | undefined): KeyList {
   if (report === undefined) return keys;
   return keys.map((stored) =>
@@ -78,18 +87,19 @@ export function withEarlierKeys(keys: KeyList, key: string, earlier: readonly st
 }
 
 /**
- * Brings the statuses in line with a fresh reading.
+ * Updates the status of each key from a fresh reading.
  * @param isVerified whether the fleet's keys are known to be up to date. Otherwise an attacker may know the key.
  */
 export function reconcile(keys: KeyList, reading: AccountReading, isVerified: boolean): KeyList {
   const current = currentIn(keys, reading);
   if (current?.status === 'pending' && reading.methods.length > 0 && isVerified)
     return activate(keys, current.key);
-  // A restored fleet may get this device's key back, and a lost record may return.
+  // Change nothing yet: a restored fleet may get this device's key back, and a lost record may return.
   if (reading.conflicts.length > 0 || (!reading.isEmpty && reading.owner === undefined)) return keys;
   return keys.map((stored) => {
     if (stored.status === 'active' && stored !== current) return { ...stored, status: 'replaced' };
-    // It may have been in use unnoticed, and stolen. A rotation from the current key may still put it in force.
+    // Retire a pending key that may have been in use unnoticed, and so stolen. Keep it if the device has the
+    // current key, because a rotation may still activate it.
     const isOvertaken = stored.status === 'pending' && current === undefined && !isUnused(stored, reading);
     return isOvertaken ? { ...stored, status: 'earlier' } : stored;
   });

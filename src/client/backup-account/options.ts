@@ -1,4 +1,4 @@
-/** What an app passes to a `BackupAccount`. */
+/** Defines the options and arguments that an app passes to a `BackupAccount`. */
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import type { NewPasskey } from '../passkeys/passkey-client.ts';
 import type { ConnectOptions } from '../vault/connect.ts';
@@ -15,20 +15,23 @@ export interface BackupAccountOptions
    * never report that it is empty. With `memoryTexts()`, the keys are gone when the program ends.
    */
   readonly keyStore?: TextStorage;
-  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
+  /**
+   * Strings that an attacker knows about the person, such as the name. A passcode based on them is refused as
+   * weak.
+   */
   readonly about?: readonly string[];
   /** Your domain, and the person's name. Adding a passkey needs them. */
   readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'>;
 }
 
-/** A method besides the passcode. */
+/** A recovery method other than the passcode. */
 export type ExtraMethod =
-  /** From `newRecoveryCode`. Pass it only after the person has confirmed that they saved it. */
+  /** A code from `newRecoveryCode`. Pass it only after the person has confirmed that they saved it. */
   | { readonly recoveryCode: string }
   /** The person's name for a new passkey, such as "Work laptop". */
   | { readonly passkeyName: string };
 
-/** The first way to get a new key back. */
+/** The first recovery method of a new key. */
 export type FirstMethod = { readonly passcode: string } | ExtraMethod;
 
 /** What a person unlocks with. */
@@ -36,20 +39,20 @@ export type UnlockMethod =
   | { readonly passcode: string }
   | { readonly recoveryCode: string }
   | { readonly passkey: true }
-  /** From `exportKey`, typed or scanned. Spaces and dashes do not matter. */
+  /** The key from `exportKey`, typed or scanned. Spaces and dashes do not matter. */
   | { readonly key: string }
   /** The codes of recovery contacts. The first call begins a waiting time. */
   | { readonly contactCodes: readonly string[] };
 
 /** Options of the actions that can lose something. */
 export interface ConfirmOptions extends CallOptions {
-  /** The `losses` of a result `confirm`, once the person has agreed to its message. */
+  /** The `losses` that a `confirm` result listed. Pass them once the person has agreed to its message. */
   readonly accept?: readonly Loss[] | undefined;
 }
 
 /** Options of the actions that replace the key. */
 export interface RotationOptions extends ConfirmOptions {
-  /** The passcode until now, if the person has typed it. Then the new one may not be another spelling of it. */
+  /** The old passcode, if the person has typed it. Then the new one may not be another spelling of it. */
   readonly oldPasscode?: string | undefined;
   /**
    * Called with both keys before the new one is used; if it throws, nothing is sent. With a key store in memory, save the

@@ -20,7 +20,10 @@ const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
   ),
 });
 
-/** Errors have fixed messages, because those of a store or a parser may quote a key. */
+/**
+ * Reads and writes the device's keys. Its errors have fixed messages, because those of a store or a parser
+ * may quote a key.
+ */
 export class KeyRecord {
   readonly #store: TextStorage;
   readonly #name: string;
@@ -30,7 +33,10 @@ export class KeyRecord {
     this.#name = `holdfast.keys.${id}`;
   }
 
-  /** @throws `device-storage`, `device-storage-damaged`, `unrecognised` */
+  /**
+   * Loads the keys. The list is empty if there is no record.
+   * @throws `device-storage`, `device-storage-damaged`, `unrecognised`
+   */
   async load(): Promise<KeyList> {
     const text = await this.#use('read', () => this.#store.getItem(this.#name));
     if (text === undefined || text === null) return [];
@@ -64,11 +70,11 @@ export class KeyRecord {
 /** What a device remembers besides its keys. Without them it asks the fleet, and may show an alert again. */
 export interface Notes {
   readonly reading?: AccountReading | undefined;
-  /** The hash of the profile under which it was read. */
+  /** The hash of the profile under which the account was read. */
   readonly profile?: Id | undefined;
-  /** A refresh or an action has begun since, and has not ended with a new reading. */
+  /** True if a refresh or an action has begun since the reading, and has not ended with a new one. */
   readonly isDue?: boolean | undefined;
-  /** That action changes which key is current. */
+  /** True if that unfinished action changes which key is current. */
   readonly isInDoubt?: boolean | undefined;
   /** The latest time that the clock has shown. */
   readonly seenMs?: number | undefined;
@@ -91,7 +97,7 @@ const NOTES_VERSION = 1;
 export class NotesRecord {
   readonly #storage: TextStorage;
   readonly #name: string;
-  /** Set while the storage fails, so that a full disk hides no alert. */
+  /** Holds the notes in memory while the storage fails, so that a full disk hides no alert. */
   #unsaved: Notes | undefined;
 
   constructor(storage: TextStorage, id: Id) {
@@ -99,7 +105,7 @@ export class NotesRecord {
     this.#name = `holdfast.notes.${id}`;
   }
 
-  /** Takes notes that cannot be read for none. */
+  /** Loads the notes. Unreadable notes count as empty. */
   async load(): Promise<Notes> {
     try {
       const { version, ...notes } = propertiesOf(
@@ -111,7 +117,10 @@ export class NotesRecord {
     }
   }
 
-  /** @returns the error of the storage, if it fails */
+  /**
+   * Saves the notes, or keeps them in memory if the storage fails.
+   * @returns the error of the storage, if it fails
+   */
   async save(notes: Notes): Promise<HoldfastError | undefined> {
     try {
       await this.#storage.setItem(this.#name, JSON.stringify({ version: NOTES_VERSION, ...notes }));
@@ -119,7 +128,7 @@ export class NotesRecord {
       return undefined;
     } catch (error) {
       this.#unsaved = notes;
-      // A phone's storage says so once the app has closed the account.
+      // A phone's storage throws `aborted` once the app has closed the account.
       if (error instanceof HoldfastError && error.code === 'aborted') return error;
       return new HoldfastError('device-storage', 'the storage of this device fails', {}, error);
     }

@@ -1,4 +1,4 @@
-/** Reads the account afresh, and does what needs no decision of the person's. */
+/** Reads the account afresh, and does the upkeep that needs no decision by the person. */
 import { unlessLost } from '#protocol/base';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import type { AccountReading } from '../vault/account/reading.ts';
@@ -13,7 +13,7 @@ export interface Look {
   readonly device: Device;
   readonly vault: Vault;
   readonly reading: AccountReading;
-  /** The reading before it, from which the person has chosen the action. */
+  /** The previous reading, which the person saw when choosing the action. */
   readonly shown: AccountReading | undefined;
   readonly signal: AbortSignal | undefined;
 }
@@ -21,13 +21,16 @@ export interface Look {
 interface RefreshOptions {
   readonly signal: AbortSignal | undefined;
   readonly isThorough?: boolean;
-  /** Set if no change follows. */
+  /** Allows the saved fleet keys to be used. Set it only if no change follows. */
   readonly mayKeepKeys?: boolean;
 }
 
-/** @throws what keeps it from reading. That is then the state's problem, unless the app has aborted the call. */
+/**
+ * Reads the account, and moves it out of retiring fleets if that is safe.
+ * @throws the error of the reading. That becomes the state's problem, unless the app has aborted the call.
+ */
 export async function refresh(device: Device, options: RefreshOptions): Promise<Look> {
-  // First, so that a crash does not use up a push message.
+  // Mark the refresh as due first, so that it is repeated after a crash. A push message arrives only once.
   if (!device.notes.isDue) await device.note({ isDue: true });
   try {
     const look = await read(device, options);
@@ -66,7 +69,7 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
   return look;
 }
 
-/** Ends the notes that a reading has overtaken. */
+/** Clears the notes that the new reading has made obsolete. */
 function settledNotes({ device, reading, shown }: Look): Notes {
   const isReplaced =
     device.currentKey?.status === 'active' && device.notes.report?.safeOwner === reading.owner;
@@ -74,7 +77,10 @@ function settledNotes({ device, reading, shown }: Look): Notes {
   return { ...(isReplaced && { report: undefined }), ...(hasLaterPasscode && { settingUp: undefined }) };
 }
 
-/** An answer may bring newer fleet keys, and the account may be in a fleet that only those list. */
+/**
+ * Reads the account, and reads again if the answer brought newer fleet keys. The account may be in a fleet
+ * that only those list.
+ */
 async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<Look> {
   const vault = await device.context.vault(options.signal, options.mayKeepKeys);
   try {
@@ -93,7 +99,7 @@ async function readThrough(
   { signal, isThorough }: RefreshOptions,
 ): Promise<Look> {
   const { reading: last, ownChanges, resetHandle, interrupted = [] } = device.notes;
-  // Spreads a change that only some nodes have activated, so that the reading shows what will stay.
+  // First finish a change that only some nodes have activated, so that the reading shows the final state.
   if (interrupted.length > 0) await vault.status({ signal }).catch(unlessLost);
   const isSameAccount = last?.account === vault.account.id;
   const reading = await vault.account.read({
@@ -105,7 +111,11 @@ async function readThrough(
   return { device, vault, reading, shown: last, signal };
 }
 
-/** Copies them once, so that they outlive a reset, and open backups without the fleet. @returns false if it must be tried again */
+/**
+ * Copies the earlier keys to the device once, so that they outlive a reset, and open backups without the
+ * fleet.
+ * @returns false if it must be tried again
+ */
 async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promise<boolean> {
   const current = device.currentKey;
   if (current === undefined || current.hasEarlierKeys || reading.rotation === 'none') return true;

@@ -1,4 +1,6 @@
-/** The results of a `BackupAccount`'s actions, and which error of the lower layer becomes which. Pure. */
+/**
+ * Defines the results of a `BackupAccount`'s actions, and maps the errors of the lower layer to them. Pure.
+ */
 import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
 import type { AccountItem } from '../vault/account/items.ts';
 import { formatTime } from './state/messages.ts';
@@ -35,24 +37,24 @@ export type KeyLoss =
 export type ActionResult = { readonly message: string } & (
   | {
       readonly kind: 'done';
-      /** Of `unlock` and `cancelPendingChanges`: how many requests it cancelled. */
+      /** For `unlock` and `cancelPendingChanges`: how many requests were cancelled. */
       readonly cancelled?: number;
-      /** Of `requestReset`: a secret that lets another device finish the reset. */
+      /** For `requestReset`: a secret that lets another device finish the reset. */
       readonly handle?: string;
-      /** Of a rotation: the recovery methods that no longer work. */
+      /** For a rotation: the recovery methods that no longer work. */
       readonly ended?: readonly AccountItem[];
     }
   /** The passcode, code or passkey does not open the key. */
   | { readonly kind: 'wrong'; readonly guessesLeft?: number }
-  /** No guess is left at the passcode. */
+  /** All guesses at the passcode are used up. */
   | { readonly kind: 'locked' }
-  /** It is too early. Nothing goes on by itself: call again then. */
+  /** It is too early. Nothing continues by itself: call again at `untilMs`. */
   | { readonly kind: 'wait'; readonly untilMs: number }
   /** The input cannot be used, so the person must choose or enter another. */
   | { readonly kind: 'refused'; readonly reason: string }
   /** Nothing was done. Ask the person, and call again with `accept: losses`. */
   | { readonly kind: 'confirm'; readonly losses: readonly Loss[] }
-  /** It is not the current key. The device keeps it to open earlier backups. */
+  /** The recovered key is not the current one. The device keeps it to open earlier backups. */
   | { readonly kind: 'earlier-key' }
   /** The account is not as the screen showed it. Show the new state. */
   | { readonly kind: 'state-changed' }
@@ -97,7 +99,10 @@ export const askFor = (loss: KeyLoss, accepted: readonly Loss[] = []): ActionRes
   message: LOSS_MESSAGES[loss],
 });
 
-/** @throws the result `confirm` unless the person has accepted this loss */
+/**
+ * Stops an action.
+ * @throws the result `confirm` unless the person has accepted this loss
+ */
 export function requireAccepted(loss: KeyLoss, accepted: readonly Loss[] | undefined): void {
   if (!accepted?.includes(loss)) throw new Outcome(askFor(loss, accepted));
 }
@@ -144,7 +149,10 @@ const CONFLICT_CODES: readonly Code[] = [
   'wrong-passcode',
 ];
 
-/** @throws the error if it is for the developer */
+/**
+ * Converts an error into an action's result.
+ * @throws the error if it is for the developer
+ */
 export function resultOf(error: unknown, nowMs: number): ActionResult {
   if (error instanceof Outcome) return error.result;
   if (isForDeveloper(error)) throw error;

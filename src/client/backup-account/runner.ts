@@ -10,7 +10,7 @@ import { accountState } from './state/account-state.ts';
 import type { AccountState } from './state/types.ts';
 import { StatePublisher } from './state-publisher.ts';
 
-/** The clock's time is saved this often, so that a step back is noticed. */
+/** How often the clock's time is saved, so that the device notices if the clock is set back. */
 const CLOCK_NOTE_MS = 600_000;
 
 const SIGNED_OUT: AccountState = {
@@ -24,7 +24,10 @@ const SIGNED_OUT: AccountState = {
 
 let lastId = 0;
 
-/** For `catch`: a failed refresh is in the state, and is no error unless the developer must see it. */
+/**
+ * Ignores the error of a refresh, which the state already shows, unless it is for the developer. Pass it to
+ * `catch`.
+ */
 function unlessForDeveloper(error: unknown): void {
   if (isForDeveloper(error)) throw error;
 }
@@ -66,7 +69,10 @@ export class Runner {
     return device;
   }
 
-  /** @param then runs in the same turn @returns the device afterwards */
+  /**
+   * Refreshes the account in the call queue, and returns the device afterwards.
+   * @param then runs after the refresh, before any other call
+   */
   refresh(
     signal: AbortSignal | undefined,
     when: 'always' | 'if due' | 'unless failed',
@@ -88,7 +94,7 @@ export class Runner {
 
   /**
    * Runs an action between two readings.
-   * @param prepare needs no fleet, and runs first
+   * @param prepare a step that needs no fleet, and runs before the first reading
    */
   act<Prepared = undefined>(
     call: readonly unknown[],
@@ -99,7 +105,7 @@ export class Runner {
     return this.run(call, signal, async (device) => {
       const prepared = await prepare?.(device);
       const look = await refresh(device, { signal });
-      // Whatever becomes of the action, the next start asks the fleet.
+      // Mark a refresh as due, so that the next start asks the fleet whatever becomes of the action.
       await device.note({ isDue: true });
       const readAgain = (isThorough: boolean): Promise<unknown> =>
         refresh(device, { signal, isThorough }).catch(() => undefined);
@@ -108,7 +114,7 @@ export class Runner {
         await readAgain(false);
         return result;
       } catch (error) {
-        // A second wait for a fleet that is down would tell nothing new.
+        // Do not read again if the fleet is down: a second timeout would tell nothing new.
         if (isRemoteFault(error)) noteFailure(device, error);
         else await readAgain(!(error instanceof Outcome));
         throw error;
@@ -116,7 +122,10 @@ export class Runner {
     });
   }
 
-  /** Turns expected errors into results. Identical concurrent calls run once, so a double click costs one guess. */
+  /**
+   * Runs a call, and turns expected errors into results. Identical concurrent calls run once, so a double
+   * click costs one guess.
+   */
   run(
     call: readonly unknown[],
     signal: AbortSignal | undefined,
@@ -125,7 +134,8 @@ export class Runner {
     const toResult = (device: Device): Promise<ActionResult> =>
       work(device).catch((error: unknown) => resultOf(error, device.context.clock()));
     const text = JSON.stringify(call);
-    // A call that another one has followed is no twin any more: it must not take the place of a later one.
+    // Merge only with the latest call. Once a different call has followed, an earlier one must not stand in
+    // for this one.
     if (this.#lastCall?.text !== text) this.#lastCall = { text, name: `backup account call ${++lastId}` };
     const own = this.#lastCall;
     return once(
@@ -133,12 +143,12 @@ export class Runner {
       () => this.publisher.whileBusy(() => this.#inTurn(toResult, signal)),
       signal,
     ).finally(() => {
-      // Its text may have a passcode.
+      // Forget the call, because its arguments may include a passcode.
       if (this.#lastCall === own) this.#lastCall = undefined;
     });
   }
 
-  /** Call it in the turn that has signed out. */
+  /** Publishes the final state. Call it from the queued call that has signed out. */
   end(): void {
     this.publisher.end(SIGNED_OUT);
   }
@@ -157,7 +167,10 @@ export class Runner {
   }
 }
 
-/** Returns the state by the saved reading, except an old "off": the person would begin a setup that the fleet then refuses. */
+/**
+ * Returns the state according to the saved reading. An outdated "off" is not shown, because the person would
+ * begin a setup that the fleet then refuses.
+ */
 function savedStateOf(device: Device): AccountState {
   const { state } = device;
   return state.screen === 'off' && device.isRefreshDue ? device.stateBy(undefined) : state;

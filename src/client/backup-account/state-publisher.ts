@@ -1,9 +1,9 @@
 /** Tells subscribers of each new state, and keeps it up to date for as long as there are any. */
 import type { AccountState } from './state/types.ts';
 
-/** Timers stand still while a device sleeps, so none is set for long. */
+/** The longest timer. It is short, because timers stand still while a device sleeps. */
 const CHECK_INTERVAL_MS = 60_000;
-/** All open apps retry after an outage, so they must not do it often. */
+/** The pause between retries. It is long, because all open apps retry after an outage. */
 const RETRY_INTERVAL_MS = 300_000;
 
 type Listener = (state: AccountState) => void;
@@ -30,7 +30,7 @@ export class StatePublisher {
     this.#update = update;
   }
 
-  /** The same object until something changes, as React demands. */
+  /** The current state. It is the same object until something changes, as React requires. */
   get state(): AccountState {
     return this.#state;
   }
@@ -55,7 +55,7 @@ export class StatePublisher {
     if (JSON.stringify(state) === JSON.stringify(this.#state)) return;
     this.#state = state;
     this.#setTimer();
-    // Later, so that a listener that throws cannot interrupt an action.
+    // Notify asynchronously, so that a listener that throws cannot interrupt an action.
     for (const watcher of this.watchers.values()) void Promise.resolve().then(watcher);
     for (const subscription of this.#subscriptions)
       void Promise.resolve().then(
@@ -63,7 +63,7 @@ export class StatePublisher {
       );
   }
 
-  /** Publishes the last state. */
+  /** Publishes the final state, and stops all updates. */
   end(state: AccountState): void {
     this.publish(state);
     this.#isEnded = true;
@@ -81,7 +81,7 @@ export class StatePublisher {
     }
   }
 
-  /** A failure is in the state, so nobody needs its error. */
+  /** Updates the state in the background. Errors are ignored, because the state shows them. */
   #check(mayRetry: boolean): void {
     if (mayRetry) this.#retriedAtMs = this.#clock();
     const next = (): void => this.#setTimer();

@@ -1,4 +1,4 @@
-/** The backups of an app's folder and database, for apps: one state to show, and a few calls. */
+/** Provides `Backups`, which backs up an app's folder and database: one state to show, and a few calls. */
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../backup-account/backup-account.ts';
 import type { ActionResult } from '../backup-account/results.ts';
@@ -26,7 +26,10 @@ import { withDeleted } from './state/record.ts';
 import type { AnswerId, BackupResult, BackupsState } from './state/types.ts';
 import { BackupsPublisher } from './state-publisher.ts';
 
-/** @throws `configuration` */
+/**
+ * Validates the options of `openBackups`.
+ * @throws `configuration`
+ */
 function checkOptions({
   account,
   remote,
@@ -49,8 +52,9 @@ function checkOptions({
 }
 
 /**
- * Backs up an app's folder and SQLite database, and restores them. Its calls take turns, and each is safe to interrupt
- * and to repeat. Expected failures are results. What needs the person waits in `state.alerts`, also across restarts.
+ * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is
+ * safe to interrupt and to repeat. Expected failures are results. What needs the person waits in
+ * `state.alerts`, also across restarts.
  * @example
  * const { urgentAlerts } = await backups.backUp();
  */
@@ -92,7 +96,7 @@ export class Backups {
   async status({ signal }: CallOptions = {}): Promise<BackupsState> {
     const { store } = this.#setup;
     await this.#runner.load();
-    // A running call may not have read the record yet.
+    // Read the record directly while a call runs, because that call may not have read it yet.
     if (store.isBusy) await new Call(this.#setup, { signal }).update(() => ({})).catch(explainFileError);
     else await this.#run({ signal }, async () => undefined);
     return this.state;
@@ -123,7 +127,8 @@ export class Backups {
    */
   restore(options: BackupsRestoreOptions = {}): Promise<ActionResult> {
     const wasUnfinished = this.state.restoring === 'files';
-    // After a double tap, a second restore would replace the messages that have arrived since the first.
+    // Merge identical calls. After a double tap, a second restore would replace the messages that have
+    // arrived since the first.
     const name = JSON.stringify(['restore', this.#setup.layout.own, options.id, options.accept]);
     return once(
       name,
@@ -145,8 +150,8 @@ export class Backups {
 
   /**
    * Carries out an answer to an alert.
-   * @param alertId of one of `state.alerts`
-   * @param answerId of one of its `answers`
+   * @param alertId the id of one of `state.alerts`
+   * @param answerId the id of one of its `answers`
    * @param options what the person has accepted; a signal, and progress
    * @returns `confirm` first if it would lose anything; `state-changed` if the alert has changed; or as `restore`
    * @example
@@ -174,9 +179,9 @@ export class Backups {
   }
 
   /**
-   * Says that the app deletes these files on purpose, so that no alert asks about them and no restore still brings them.
-   * Name the database when the person deletes most of it. It waits for no backup.
-   * @param paths of files or folders: in the folder, or absolute
+   * Records that the app deletes these files on purpose, so that no alert asks about them and no restore
+   * still brings them. Name the database when the person deletes most of it. It waits for no backup.
+   * @param paths files or folders: relative to the app's folder, or absolute
    * @example
    * await backups.noteDeleted(['media/17.jpg']);
    */
@@ -189,7 +194,10 @@ export class Backups {
       .catch(explainFileError);
   }
 
-  /** Runs the work in its turn. A sign-out aborts it, because the app then deletes the data and changes the login. */
+  /**
+   * Runs the work after all earlier calls. A sign-out aborts it, because the app then deletes the data and
+   * changes the login.
+   */
   async #run<T>(
     { signal: given, onProgress }: HistoryCallOptions,
     work: (call: Call) => Promise<T>,

@@ -1,4 +1,7 @@
-/** One call of `Backups`: the device's files and record, the account, and the history under each key. */
+/**
+ * Provides `Call`, the context of one call of `Backups`: the device's files and record, the account, and the
+ * history under each key.
+ */
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../backup-account/backup-account.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
@@ -38,7 +41,7 @@ export class Call implements Setup {
   readonly layout: Layout;
   readonly store: RecordStore;
   readonly account: BackupAccount;
-  /** The signal and the progress. */
+  /** The call's abort signal and progress callback. */
   readonly control: HistoryCallOptions;
   readonly files: FileSystem;
   readonly database: Database | undefined;
@@ -64,9 +67,12 @@ export class Call implements Setup {
     return this.store.record;
   }
 
-  /** Saves a change, also after an abort. @param isOptional as for `RecordStore.update` */
+  /**
+   * Saves a change to the record, even after an abort.
+   * @param isOptional as for `RecordStore.update`
+   */
   async update(change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
-    // The app may be deleting the folder.
+    // Write nothing after a sign-out, because the app may be deleting the folder.
     if (this.account.state.screen === 'signed-out') fail('aborted', 'the person has signed out');
     await this.store.update(this.platform.files(), change, isOptional);
   }
@@ -98,7 +104,10 @@ export class Call implements Setup {
     );
   }
 
-  /** @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used */
+  /**
+   * Opens the history under a key.
+   * @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used
+   */
   async remoteOf(key: string, isCurrent = true): Promise<Remote> {
     const { remote: storage, device, retryDelaysMs } = this.options;
     const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
@@ -111,7 +120,10 @@ export class Call implements Setup {
   }
 }
 
-/** For `catch`: an outage of the app's login must stop a backup no more than one of the fleet. */
+/**
+ * Ignores a failure of the app's login, which must not stop a backup any more than a fleet outage does. Pass
+ * it to `catch`.
+ */
 function unlessLoginFailed(error: unknown): undefined {
   if (hasCode(error, 'aborted', 'configuration', 'alarm')) throw error;
 }

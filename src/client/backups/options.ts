@@ -1,4 +1,4 @@
-/** What an app passes to `Backups`. */
+/** Defines the options that an app passes to `Backups`. */
 import type { BackupAccount } from '../backup-account/backup-account.ts';
 import type { ConfirmOptions } from '../backup-account/options.ts';
 import type { HistoryStorage } from '../history/storage/storage.ts';
@@ -9,7 +9,7 @@ export type Query = (sql: string) => readonly object[] | Promise<readonly object
 
 /** The app's SQLite database. Only one process may have it open. */
 export interface AppDatabase {
-  /** Its file: a name in the folder, or an absolute path. */
+  /** The database's file: a name in the folder, or an absolute path. */
   readonly path: string;
   /**
    * Lends the app's connection: call `use`, and run nothing else on that connection until it has ended. In Node, a
@@ -22,17 +22,17 @@ export interface AppDatabase {
 
 /** Options of `openBackups`. */
 export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDelaysMs'> {
-  /** Keeps the key. */
+  /** The account that keeps the backup key. */
   readonly account: BackupAccount;
   /** Where the backups are, such as `serverStorage({ url, headers })`. */
   readonly remote: HistoryStorage;
   /** The app's data. All files below it are backed up. */
   readonly folder: string;
-  /** Without it, the folder may have no database that is open. */
+  /** The app's SQLite database. If you omit it, the folder must not contain an open database. */
   readonly database?: AppDatabase | undefined;
   /** How much a backup downloads once a week to verify contents. By default 10 MB. */
   readonly checkBytesPerWeek?: number | undefined;
-  /** After so many days without a backup there is an alert. By default 3. */
+  /** The number of days without a backup after which there is an alert. Default: 3. */
   readonly overdueDays?: number | undefined;
   /** `false` stores files uncompressed. The database is always compressed. */
   readonly compressFiles?: boolean | undefined;
@@ -43,6 +43,9 @@ export interface BackupsActionOptions extends ConfirmOptions, HistoryCallOptions
 
 /** Options of `Backups.restore`. */
 export interface BackupsRestoreOptions extends BackupsActionOptions {
-  /** A snapshot from `list`. By default the unfinished restore goes on, or else the latest backup is taken. */
+  /**
+   * The id of a snapshot from `list`. By default an unfinished restore continues, or else the latest backup
+   * is restored.
+   */
   readonly id?: string | undefined;
 }

@@ -5,7 +5,7 @@ import type { BackupRecord } from './state/record.ts';
 import type { BackupsState } from './state/types.ts';
 
 const OVERDUE_DAYS = 3;
-/** A backup becomes overdue without any event. */
+/** How often the state is recomputed, because a backup becomes overdue without any event. */
 const CHECK_INTERVAL_MS = 600_000;
 
 type Restoring = BackupsState['restoring'];
@@ -20,7 +20,7 @@ function stateOf(situation: Situation, restoring: Restoring): BackupsState {
   return {
     alerts: alertsOf(situation),
     ...(record.last && { lastBackupAtMs: record.last.timeMs }),
-    // A running backup has noted in advance that it was interrupted.
+    // Hide the problem while busy: a running backup has noted in advance that it was interrupted.
     ...(record.problem && !isBusy && { problem: record.problem }),
     ...(restoring && { restoring }),
     isBusy,
@@ -28,7 +28,7 @@ function stateOf(situation: Situation, restoring: Restoring): BackupsState {
 }
 
 export class BackupsPublisher {
-  /** What the note of a sample of release 0.7 says, until a call has taken that restore over. */
+  /** The state of a restore that a sample of release 0.7 began, until a call has taken it over. */
   oldRestore: Restoring;
   readonly #setup: Setup;
   readonly #clock: () => number;
@@ -51,7 +51,7 @@ export class BackupsPublisher {
     };
   }
 
-  /** The same object until something changes, as React demands. */
+  /** The current state. It is the same object until something changes, as React requires. */
   get state(): BackupsState {
     const { situation, oldRestore } = this;
     const inputs = [...Object.values(situation), oldRestore];
@@ -63,7 +63,10 @@ export class BackupsPublisher {
     return state;
   }
 
-  /** @param load reads the record */
+  /**
+   * Calls the listener now, and with each new state.
+   * @param load reads the record
+   */
   subscribe(listener: (state: BackupsState) => void, load: () => Promise<unknown>): () => void {
     const { options, store } = this.#setup;
     let reported = this.state;
@@ -72,7 +75,7 @@ export class BackupsPublisher {
       reported = this.state;
       listener(reported);
     };
-    // Later, so that a listener that throws cannot interrupt a backup.
+    // Notify asynchronously, so that a listener that throws cannot interrupt a backup.
     const onChange = (): void => void Promise.resolve().then(report);
     listener(reported);
     store.listeners.add(onChange);

@@ -15,7 +15,10 @@ export async function cancelPendingChanges(look: Look): Promise<ActionResult> {
   return { kind: 'done', cancelled, message: describeCancelled(cancelled) || 'Nothing is pending.' };
 }
 
-/** @returns the number of requests @throws unless none of them waits any more */
+/**
+ * Cancels all pending requests with this key. It throws if any of them still waits afterwards.
+ * @returns the number of requests
+ */
 export async function cancelWith({ device, vault, reading, signal }: Look, key: string): Promise<number> {
   const { requests } = reading;
   if (requests.length === 0) return 0;

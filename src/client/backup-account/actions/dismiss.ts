@@ -3,7 +3,7 @@ import type { Device } from '../device.ts';
 import { refresh } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 
-/** Far more than an account has at once. */
+/** How many dismissed alerts are remembered: far more than an account has at once. */
 const DISMISSED_MAX = 32;
 
 export async function dismiss(

@@ -1,4 +1,4 @@
-/** What the actions check and prepare before they change an account. */
+/** Checks and preparations that the actions share before they change an account. */
 import { HoldfastError } from '#protocol/base';
 import type { MethodKind } from '../../vault/account/reading.ts';
 import { generateKey } from '../../vault/vault.ts';
@@ -7,7 +7,10 @@ import type { Notes } from '../records.ts';
 import type { Look } from '../refresh.ts';
 import { Outcome, STATE_CHANGED } from '../results.ts';
 
-/** @returns the account's key @throws the result `state-changed` unless this device has it */
+/**
+ * Returns the account's current key.
+ * @throws the result `state-changed` unless this device has it
+ */
 export function requireCurrentKey({ device }: Look): string {
   device.requireKeys();
   const current = device.currentKey;
@@ -15,7 +18,10 @@ export function requireCurrentKey({ device }: Look): string {
   return current.key;
 }
 
-/** As `requireCurrentKey`, for a change that a retiring fleet would refuse. It throws what keeps the account there. */
+/**
+ * Returns the current key like `requireCurrentKey`, after moving the account out of a retiring fleet, which
+ * would refuse the change. It throws if the move fails.
+ */
 export async function requireMoved(look: Look): Promise<string> {
   const key = requireCurrentKey(look);
   if (look.reading.unmoved === 'passcode') await look.vault.move(key, { signal: look.signal });
@@ -23,14 +29,14 @@ export async function requireMoved(look: Look): Promise<string> {
 }
 
 /**
- * Returns a key for the account's next passcode: that of an interrupted try, because the nodes may hold votes for it.
- * A key that may have been in use is never taken again, because it may have been stolen since.
+ * Returns a key for the account's next passcode. It reuses the key of an interrupted try, because the nodes
+ * may hold votes for it. It never reuses a key that may have been in use, and so may have been stolen.
  */
 export function nextKey({ device, reading }: Look): string {
   return device.requireKeys().find((stored) => isUnused(stored, reading))?.key ?? generateKey();
 }
 
-/** Returns the note that a lost device cannot have this new key, if one was reported. */
+/** If a lost device was reported, returns the note that exempts this new key: that device cannot have it. */
 export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'report'> => ({
   report: device.notes.report && { safeOwner: ownerKeyOf(key) },
 });
@@ -41,7 +47,9 @@ export function isRefusedInput(error: unknown): boolean {
   return ['reason', 'unopened', 'earlierKeys'].some((name) => name in error.evidence);
 }
 
-/** Runs a change of one method. Unless it is certain what became of it, the alert `interrupted-change` stays. */
+/**
+ * Runs a change of one recovery method. If its outcome is uncertain, the alert `interrupted-change` remains.
+ */
 export async function changing(
   look: Look,
   method: MethodKind,

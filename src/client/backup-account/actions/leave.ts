@@ -13,7 +13,7 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
     requireAccepted('backups', accept);
     await device.noteBeforeChange({ isInDoubt: true });
     await vault.delete(key, { signal });
-    // The key may never have been active, and must not be taken for a later `turnOn`.
+    // Mark the key as an earlier one. It may never have been active, and a later `turnOn` must not reuse it.
     await device.updateKeys((keys) => withKey(keys, key, { status: 'earlier' }));
   }
   await device.updateKeys((keys) => activate(keys, undefined));
@@ -24,7 +24,8 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
 export async function signOut(device: Device, { accept, signal }: ConfirmOptions): Promise<ActionResult> {
   if (!accept?.includes('keys-on-device') && !(await hasOnlyCopies(device, signal)))
     requireAccepted('keys-on-device', accept);
-  // The notes first: they make a device that has lost its keys ask the fleet.
+  // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
+  // lost.
   const error = await device.context.notes.save({});
   if (error && device.keys === undefined) throw error;
   await device.context.keys.save([]);
@@ -41,7 +42,8 @@ async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): P
     const isChanging = requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined;
     const isInRotation = isExposed || isUnfinished;
     const current = isComplete && methods.length > 0 && !isChanging && !isInRotation ? key : undefined;
-    // During a rotation, an earlier key can still take its history away.
+    // Count the earlier keys only if the rotation is finished. Until then, an earlier key can still delete
+    // the key history.
     const earlier =
       current !== undefined && rotation === 'rotated' ? await vault.earlierKeys(current, { signal }) : [];
     return device
@@ -49,7 +51,7 @@ async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): P
       .every((stored) => stored.key === current || earlier.includes(stored.key) || isUnused(stored, reading));
   } catch (error) {
     if (signal?.aborted && isForDeveloper(error)) throw error;
-    // The app may have ended the login already.
+    // Treat any other failure as "not sure": the app may have ended the login already.
     return false;
   }
 }

@@ -15,11 +15,15 @@ const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
   passkey: 'Your passkey is saved.',
 };
 
-/** @throws `configuration` for what is no method; `malformed` for a mistyped recovery code */
+/**
+ * Validates a recovery method that the app has passed, and returns its kind.
+ * @throws `configuration` for an invalid method; `malformed` for a mistyped recovery code
+ */
 export function kindOf(method: FirstMethod): MethodKind {
   const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
   const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
-  // An undefined member counts too: the actions choose their branch by a member's name.
+  // Refuse extra members even if they are undefined, because the actions choose their branch by a member's
+  // name.
   if (Object.keys(propertiesOf(method)).length !== 1 || typeof given[0] !== 'string')
     fail(
       'configuration',
@@ -29,7 +33,10 @@ export function kindOf(method: FirstMethod): MethodKind {
   return passcode !== undefined ? 'passcode' : recoveryCode !== undefined ? 'recovery-code' : 'passkey';
 }
 
-/** The device has the key, so a passkey is never worse than no method. */
+/**
+ * Returns the options for a new passkey. It may be the only method: the device has the key, so a passkey is
+ * never worse than none.
+ */
 export function passkeyOptions({ device }: Look, name: string): NewPasskey {
   const given =
     device.context.options.passkeys ??
@@ -53,7 +60,8 @@ export async function storeMethod(
       signal,
     });
   else {
-    // Only a replacement may overwrite a lost record. The nodes know its owner key, and make any other wait.
+    // Pass `replace` to overwrite a lost record. The nodes still know its owner key, and make any other key
+    // wait.
     const overLost = reading.passcode?.isRecordLost && { replace: key };
     await vault.store(textOf(method.passcode), key, {
       about: device.context.options.about ?? [],
@@ -90,7 +98,8 @@ export async function removeMethod(look: Look, id: string): Promise<ActionResult
   const methods = kind === undefined ? [] : await vault.account.methods({ signal });
   const found = methods.find(({ registration }) => methodIdOf(registration) === id);
   if (found !== undefined) await vault.account.remove(found, key, { keepsOneOf: key, signal });
-  // The lower layer goes on without a retiring fleet, which may still have the method.
+  // Check that the method is gone. The lower layer skips an unavailable retiring fleet, which may still have
+  // it.
   const { reading: after } = await refresh(device, { signal });
   if (!after.isComplete || after.methods.some((method) => method.id === id))
     fail('unreachable', 'an earlier fleet does not answer, and may still have this recovery method');

@@ -14,7 +14,7 @@ export async function requestReset(
   given: string | undefined,
 ): Promise<ActionResult> {
   device.requireKeys();
-  // With the key, a new passcode needs no reset.
+  // A device with the key needs no reset: it can set a new passcode directly.
   if (reading.isEmpty || device.currentKey !== undefined) return STATE_CHANGED;
   const handle = given ?? (reading.resetAtMs === undefined ? undefined : device.notes.resetHandle);
   await device.noteBeforeChange(handle === undefined ? { resetHandle: undefined } : {});

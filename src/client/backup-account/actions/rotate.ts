@@ -16,8 +16,9 @@ const IS_UNFINISHED: ActionResult = {
 };
 
 /**
- * Stops backups before the fleet is asked, so that an outage does not undo the report.
- * @returns the report before it
+ * Notes that a device was reported lost, which stops backups. This comes before any request, so that an
+ * outage does not undo the report.
+ * @returns the previous report
  */
 export async function noteReport(device: Device): Promise<LossReport | undefined> {
   const { report } = device.notes;
@@ -26,8 +27,8 @@ export async function noteReport(device: Device): Promise<LossReport | undefined
 }
 
 /**
- * Always makes a new key. It never finishes an earlier rotation instead, because only the person knows whether a device
- * was lost since.
+ * Rotates to a new key. It never finishes an earlier rotation instead, because only the person knows whether
+ * a device was lost since.
  * @param earlier from `noteReport`. A refused passcode takes the report back, because the person may give up then.
  */
 export async function reportLostDevice(
@@ -52,7 +53,10 @@ export async function reportLostDevice(
   }
 }
 
-/** By the reading that the action began with: it has changed nothing. */
+/**
+ * Tells whether an interrupted rotation can be finished. It judges by the reading from the start of the
+ * action, which has changed nothing yet.
+ */
 const canFinish = (device: Device): boolean =>
   accountState(device.notes.reading, { ...device.facts, isInDoubt: false }, 0).actions.includes(
     'finishRotation',
@@ -66,7 +70,7 @@ export async function finishRotation(
   const { device, vault, signal } = look;
   const newKey = requireCurrentKey(look);
   if (!canFinish(device)) return STATE_CHANGED;
-  // The rotation stores the passcode again, so a typing error would become the passcode.
+  // Check the passcode first. The rotation stores it again, so a typing error would become the passcode.
   if (!(await vault.checkPasscode(passcode, newKey, { signal })))
     return {
       kind: 'wrong',
@@ -82,7 +86,10 @@ export async function finishRotation(
   };
 }
 
-/** Saves both keys, and rotates. @returns the recovery methods that have ended */
+/**
+ * Saves the old and the new key on the device, and rotates.
+ * @returns the recovery methods that have ended
+ */
 async function rotate(
   look: Look,
   { old, newKey, passcode }: { readonly old: string; readonly newKey: string; readonly passcode: string },
@@ -124,7 +131,10 @@ async function rotate(
   return ended;
 }
 
-/** Puts these keys back as they were. One that was not there has never been sent. */
+/**
+ * Restores the previous state of the changed keys. A key that was not there before has never been sent, and
+ * is dropped.
+ */
 const undo = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
   keys.flatMap((stored) =>
     changed.includes(stored.key) ? before.filter(({ key }) => key === stored.key) : stored,

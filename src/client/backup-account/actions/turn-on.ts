@@ -1,4 +1,7 @@
-/** Gives an account a new key: at first, or at the end of a reset. `BackupAccount` documents these actions. */
+/**
+ * Gives an account a new key, when backups are turned on or a reset ends. `BackupAccount` documents these
+ * actions.
+ */
 import { textOf } from '../../vault/account/account.ts';
 import { generateKey } from '../../vault/vault.ts';
 import { ownerKeyOf, withKey } from '../key-list.ts';
@@ -15,7 +18,8 @@ export async function turnOn(look: Look, method: FirstMethod): Promise<ActionRes
   const kind = kindOf(method);
   device.requireKeys();
   if (reading.isEmpty) return beginWithNewKey(look, method);
-  // An interrupted try has stored the key. The person expects the method that they have chosen last.
+  // An interrupted try may have stored the key. Then add the method, because the person expects the one that
+  // they chose last.
   const isRepeated = device.state.screen === 'off' || device.notes.settingUp === reading.owner;
   if (!isRepeated || device.currentKey === undefined) return STATE_CHANGED;
   const key = await requireMoved(look);
@@ -24,7 +28,10 @@ export async function turnOn(look: Look, method: FirstMethod): Promise<ActionRes
   return DONE;
 }
 
-/** @throws the result `state-changed` if the account has another recovery code, which only `addMethod` may replace */
+/**
+ * Tells whether an earlier try has already stored this method.
+ * @throws the result `state-changed` if the account has another recovery code, which only `addMethod` may replace
+ */
 async function isStored({ vault, reading, signal }: Look, method: FirstMethod): Promise<boolean> {
   if ('passkeyName' in method) return reading.methods.some(({ name }) => name === method.passkeyName);
   if ('passcode' in method || !reading.hasRecoveryCode) return false;
@@ -46,16 +53,17 @@ export async function finishReset(
 }
 
 /**
- * Saves a new key, and stores it under a passcode, because the nodes take no passkey first. Without one of the
- * person's, a random one stands in. A passkey is made before that: the person may dismiss the prompt, and other devices
- * would then have to reset an account that nothing opens.
+ * Saves a new key, and stores it under the chosen method. The nodes need a passcode first, so a random one
+ * stands in if the person chose none. A passkey is created before anything is stored: if the person dismissed
+ * its prompt later, nothing would open the account, and other devices would have to reset it.
  */
 async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionResult> {
   const { device, vault, reading, signal } = look;
   const created = 'passkeyName' in method ? await createPasskey(look, method.passkeyName) : undefined;
   const before = device.requireKeys();
   const key = nextKey(look);
-  // A reset's own deletion changes the slot too.
+  // List the slot versions under which the key is still unused. They include the tombstones of this device's
+  // reset.
   const unusedAt = [
     reading.version,
     ...reading.requests.flatMap(({ isOwn, digests }) => (isOwn ? digests : [])),
@@ -91,7 +99,10 @@ async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionR
   return DONE;
 }
 
-/** An authenticator would overwrite its passkey for the old key, which may still be needed if the reset fails. */
+/**
+ * Creates a passkey, and excludes the account's existing ones. An authenticator would overwrite its passkey
+ * for the old key, which is still needed if the reset fails.
+ */
 async function createPasskey(look: Look, name: string): ReturnType<Look['vault']['client']['createPasskey']> {
   const { vault, reading, signal } = look;
   const methods = reading.isEmpty ? [] : await vault.account.methods({ signal });

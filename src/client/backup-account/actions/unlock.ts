@@ -29,7 +29,8 @@ const wrong = (what: string): ActionResult => ({ kind: 'wrong', message: `${what
 export async function keepTypedKey(device: Device, method: UnlockMethod): Promise<void> {
   if (!('key' in method)) return;
   const key = parseKey(method.key);
-  // `unlock` saves it again, and reports a failure after it has cancelled.
+  // Ignore a failure here: `unlock` saves the key again, and reports a failure after it has cancelled pending
+  // requests.
   await device.updateKeys((keys) => withKey(keys, key)).catch(() => undefined);
 }
 
@@ -60,7 +61,8 @@ export async function unlock(first: Look, method: UnlockMethod): Promise<ActionR
   const { device, signal } = first;
   const key = await recover(first, method);
   const wasCurrent = device.currentKey?.key === key;
-  // Before any further request, because the key is back. A failing key store must not keep the owner from cancelling.
+  // Save the recovered key before any further request. Report a failure only later: it must not keep the
+  // owner from cancelling.
   const saving = device.updateKeys((keys) => withKey(keys, key));
   await saving.catch(() => undefined);
   // Another device may have replaced the key since the reading.
@@ -71,7 +73,8 @@ export async function unlock(first: Look, method: UnlockMethod): Promise<ActionR
     wasCurrent && !('key' in method) ? undefined : adopt(look, key, 'key' in method),
   );
   await adopting.catch(() => undefined);
-  // The key is here in any case, and the alert stays if the request does.
+  // Tolerate a failed cancellation. The device has the key anyway, and the alert stays as long as the request
+  // does.
   const cancelled = await cancelWith(look, key).catch((error: unknown) => {
     if (!(error instanceof Outcome) && isForDeveloper(error)) throw error;
     return undefined;
@@ -86,7 +89,10 @@ export async function unlock(first: Look, method: UnlockMethod): Promise<ActionR
   return { kind: 'done', cancelled, message: `Unlocked. ${describeCancelled(cancelled)}`.trim() };
 }
 
-/** A key from a fleet whose own keys may be outdated waits for a refresh. One from paper does not depend on them. */
+/**
+ * Makes a recovered key the active one. If the fleet's own keys may be outdated, it stays pending until a
+ * refresh. A typed key does not depend on them.
+ */
 async function adopt({ device, vault }: Look, key: string, isTyped: boolean): Promise<void> {
   const isVerified = isTyped || !vault.learned?.stale.length;
   if (device.currentKey?.key !== key) await device.note({ interrupted: [], resetHandle: undefined });
@@ -95,7 +101,10 @@ async function adopt({ device, vault }: Look, key: string, isTyped: boolean): Pr
   );
 }
 
-/** @returns the key @throws the result if there is none */
+/**
+ * Recovers the key with one method. If that fails, it throws the action's result as an `Outcome`.
+ * @returns the key
+ */
 async function recover(look: Look, method: UnlockMethod): Promise<string> {
   const { device, vault, signal } = look;
   if ('key' in method) return parseKey(method.key);
@@ -128,7 +137,8 @@ async function guess({ device, vault, reading, shown, signal }: Look, passcode: 
           },
     );
   if (state === 'lost') throw new Outcome(LOCKED);
-  // A restore leaves few guesses, and may have brought an earlier passcode back.
+  // Warn before the first guess after a fleet restore, which leaves few guesses and may have brought an
+  // earlier passcode back.
   if (reading.passcode?.fromSnapshot && !shown?.passcode?.fromSnapshot) throw new Outcome(RESTORED);
   const got = await vault.recover(passcode, { signal });
   switch (got.kind) {
@@ -167,7 +177,8 @@ async function askContacts(
       const added: Id[] = (await vault.announced({ signal }))
         .filter(({ method, digest }) => method.kind === 'contacts' && !known.includes(digest))
         .map(({ digest }) => digest);
-      // If somebody else asked at the same time, both count as a stranger's.
+      // Claim the new request only if there is exactly one. If somebody else asked at the same time, both
+      // count as a stranger's.
       if (added.length === 1) await device.note({ ownChanges: added });
       throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
     }

@@ -58,15 +58,17 @@ function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowM
   const { methods, resetAtMs } = reading;
   const key = currentKeyOf(reading, device);
   if (key !== undefined && (key.status === 'active' || methods.length > 0)) return 'on';
-  // A key without a method is from an interrupted `turnOn`. During an outage, another device may have turned backups on.
+  // Show "off" for an empty account, or for a key without a method, which an interrupted `turnOn` leaves. But
+  // not during an outage: another device may have turned backups on.
   if (key !== undefined || reading.isEmpty) return problem ? 'unavailable' : 'off';
   if (resetAtMs !== undefined) return resetAtMs > nowMs ? 'reset-pending' : 'reset-ready';
   return isPasscodeLocked(reading) || methods.length === 0 ? 'locked' : 'needs-unlock';
 }
 
 /**
- * A locked passcode does not stop backups: anybody with the login can lock it, and a new one opens all of them.
- * Without any method, the person may have begun to turn backups off.
+ * Tells whether the device may back up. A locked passcode does not stop backups: anybody with the login can
+ * lock it, and a new one opens them all. Having no method does, because the person may have begun to turn
+ * backups off.
  */
 function canBackUp(reading: AccountReading, device: DeviceFacts): boolean {
   const key = currentKeyOf(reading, device);

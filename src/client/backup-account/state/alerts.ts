@@ -12,7 +12,7 @@ interface Situation {
   readonly nowMs: number;
 }
 
-/** An alert without its text. `cause` tells one occurrence from the next. */
+/** An alert without its text. `cause` distinguishes one occurrence from the next. */
 interface Finding {
   readonly details: AlertDetails;
   readonly cause?: string | undefined;
@@ -20,7 +20,7 @@ interface Finding {
   readonly actions: readonly AccountAction[];
 }
 
-/** Among the urgent alerts, and among the others, this is the order. */
+/** The rules that find alerts, in the order in which they are shown. Urgent alerts come before all others. */
 const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
   pendingChanges,
   resetOrder,
@@ -53,7 +53,7 @@ export function alertsOf(
   return [...alerts.filter(({ isUrgent }) => isUrgent), ...alerts.filter(({ isUrgent }) => !isUrgent)];
 }
 
-/** Returns these actions if the device has the key, and otherwise the one that leads there. */
+/** Returns these actions if the device has the key, and otherwise the action that gets it the key. */
 function withKey(
   { screen, device }: Situation,
   ...actions: readonly AccountAction[]
@@ -105,7 +105,10 @@ function restoredFleet({ reading: { conflicts, passcode, version } }: Situation)
   ];
 }
 
-/** After a restore the fleet's key may be the older one, so the usual advice waits until the conflicts are dismissed. */
+/**
+ * Reports that the key was replaced or deleted. After a fleet restore the fleet's key may be the older one,
+ * so this waits until the conflicts are dismissed.
+ */
 function otherKey({ reading, device, screen }: Situation): readonly Finding[] {
   const used = device.keys?.find(({ status }) => status !== 'pending');
   if (used === undefined || ['on', 'unavailable', 'loading'].includes(screen) || reading.conflicts.length > 0)
@@ -117,7 +120,10 @@ function otherKey({ reading, device, screen }: Situation): readonly Finding[] {
   return [{ details: { kind: 'key-replaced' }, cause: used.owner, isUrgent: true, actions: ['unlock'] }];
 }
 
-/** A key store also fails while a phone is locked, so a failure counts only after days without a backup. */
+/**
+ * Reports that the device has lost its key. A key store also fails while a phone is locked, so a failure
+ * counts only after days without a backup.
+ */
 function missingKey(situation: Situation): readonly Finding[] {
   const { device, screen, nowMs } = situation;
   const { keys, problem, backedUpAtMs } = device;
@@ -151,7 +157,10 @@ function keyGivenOut(situation: Situation): readonly Finding[] {
   return [{ details: { kind: 'key-given-out' }, cause: givenOut, isUrgent: true, actions }];
 }
 
-/** A device without the key has the screen `locked` for this. */
+/**
+ * Reports a locked passcode or a lack of methods to a device that has the key. Without the key, the screen
+ * `locked` says it.
+ */
 function lockedOut({ reading, screen }: Situation): readonly Finding[] {
   if (screen !== 'on') return [];
   if (isPasscodeLocked(reading))
@@ -173,7 +182,10 @@ function lockedOut({ reading, screen }: Situation): readonly Finding[] {
   ];
 }
 
-/** People mistype on their other devices too. So it is urgent only once half of the guesses are used. */
+/**
+ * Reports wrong guesses on other devices. People mistype there too, so it is urgent only once half of the
+ * guesses are used.
+ */
 function wrongGuesses({ reading: { passcode }, device, screen }: Situation): readonly Finding[] {
   if (passcode?.state !== 'usable' || device.isInDoubt) return [];
   const { guessesUsed, guessesLeft, guessRun, lastGuessAtMs } = passcode;
@@ -182,7 +194,7 @@ function wrongGuesses({ reading: { passcode }, device, screen }: Situation): rea
   if (count <= 0) return [];
   return [
     {
-      // The nodes date only the latest guess, which may be this device's.
+      // Show the time only if this device made no guess: the nodes date only the latest one.
       details: { kind: 'wrong-guesses', count, ...(ownGuesses === 0 && lastGuessAtMs && { lastGuessAtMs }) },
       cause: `${guessRun} ${count}`,
       isUrgent: guessesUsed >= guessesLeft,

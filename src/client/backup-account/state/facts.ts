@@ -1,8 +1,11 @@
-/** Questions that both the screen and the alerts ask of a reading. Pure. */
+/** Helpers that both the screen and the alerts use to interpret a reading. Pure. */
 import type { AccountReading } from '../../vault/account/reading.ts';
 import type { DeviceFacts, DeviceKey } from './types.ts';
 
-/** Finds the account's key among the device's. One that was replaced once may be stolen, and counts only after an unlock. */
+/**
+ * Finds the account's key among the device's keys. A key that was replaced once may be stolen, and counts
+ * only after an unlock.
+ */
 export const currentKeyOf = (reading: AccountReading, { keys }: DeviceFacts): DeviceKey | undefined =>
   keys?.find(({ owner, status }) => owner === reading.owner && status !== 'replaced');
 

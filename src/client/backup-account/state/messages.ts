@@ -15,13 +15,16 @@ const METHOD_NAMES: Readonly<Record<MethodKind, string>> = {
   contacts: 'recovery contacts',
 };
 
-/** Such as `11 January`, in the device's time zone. The engines on phones have no `Intl`. */
+/**
+ * Formats a date such as `11 January`, in the device's time zone. It avoids `Intl`, which the engines on
+ * phones lack.
+ */
 export function formatDay(timeMs: number): string {
   const date = new Date(timeMs);
   return `${date.getDate()} ${MONTHS[date.getMonth()]}`;
 }
 
-/** Such as `11 January at 09:30`. */
+/** Formats a time such as `11 January at 09:30`. */
 export function formatTime(timeMs: number): string {
   const date = new Date(timeMs);
   const clock = [date.getHours(), date.getMinutes()].map((part) => String(part).padStart(2, '0')).join(':');

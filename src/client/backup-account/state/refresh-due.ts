@@ -3,7 +3,7 @@ import { DAY_MS } from '#protocol/base';
 import type { AccountReading } from '../../vault/account/reading.ts';
 
 const INTERVAL_MAX_MS = 2 * DAY_MS;
-/** The nodes decide within minutes whether a last guess was right. */
+/** The refresh interval after a last guess. The nodes decide within minutes whether it was right. */
 const LAST_GUESS_INTERVAL_MS = 60_000;
 
 /**

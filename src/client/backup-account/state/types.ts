@@ -4,11 +4,11 @@ import type { Conflict, FromSnapshot } from '#protocol/client';
 import type { PendingKind } from '../../low-level/pending-changes.ts';
 import type { AccountMethod, MethodKind } from '../../vault/account/reading.ts';
 
-/** What to show. */
+/** The screen that the app should show. */
 export type AccountScreen =
   /** Nothing is known yet. */
   | 'loading'
-  /** The fleet or the key store fails, and no earlier answer can stand in. `problem` says why. */
+  /** The fleet or the key store fails, and there is no usable earlier answer. `problem` says why. */
   | 'unavailable'
   /** Backups are not set up. */
   | 'off'
@@ -16,11 +16,11 @@ export type AccountScreen =
   | 'on'
   /** Backups are set up, and this device needs the key. `methods` lists what opens it. */
   | 'needs-unlock'
-  /** The same, but the passcode opens nothing. `methods` may be empty. */
+  /** Like `needs-unlock`, but the passcode no longer opens the key. `methods` may be empty. */
   | 'locked'
   /** This device has requested a reset, which waits until `resetAtMs`. Unlocking still works. */
   | 'reset-pending'
-  /** That wait is over. */
+  /** The reset's waiting time is over, so it can be finished. */
   | 'reset-ready'
   /** `signOut` has ended this object. */
   | 'signed-out';
@@ -73,7 +73,7 @@ export type AlertDetails =
   | { readonly kind: 'key-given-out' }
   /** The passcode opens nothing any more. */
   | { readonly kind: 'passcode-locked' }
-  /** The account has no passcode of the person's and no other method, so backups are paused. */
+  /** The account has neither a passcode that the person chose nor another method, so backups are paused. */
   | { readonly kind: 'no-recovery-method' }
   /** Wrong passcodes were entered on other devices since the last right one. */
   | { readonly kind: 'wrong-guesses'; readonly count: number; readonly lastGuessAtMs?: number }
@@ -83,18 +83,20 @@ export type AlertDetails =
   | { readonly kind: 'outdated-fleet-keys' }
   /** The account is in a fleet that will be shut down. A device with the key moves it. */
   | { readonly kind: 'fleet-retiring' }
-  /** One forgotten passcode or lost passkey would lose the backups. */
+  /**
+   * The account has only one recovery method. A forgotten passcode or a lost passkey would lose the backups.
+   */
   | { readonly kind: 'no-second-method' };
 
 /** Something that needs the person's attention. */
 export type AccountAlert = AlertDetails & {
-  /** The same for as long as the cause is. Use it to notify only once, and for `dismiss`. */
+  /** An id that stays the same while the cause does. Use it to notify only once, and for `dismiss`. */
   readonly id: string;
   /** Backups have stopped, or the key is at risk. Show it as a system notification too. */
   readonly isUrgent: boolean;
-  /** In English, with dates in the device's time zone. */
+  /** The message for the person: in English, with dates in the device's time zone. */
   readonly message: string;
-  /** Each of these resolves it. The best one comes first. */
+  /** The actions that resolve the alert, the best one first. */
   readonly actions: readonly AccountAction[];
 };
 
@@ -102,29 +104,29 @@ export type AccountAlert = AlertDetails & {
 export interface AccountProblem {
   /** The code of the error. */
   readonly code: Code;
-  /** For the person, in English. */
+  /** The message for the person, in English. */
   readonly message: string;
-  /** For your logs. */
+  /** The technical message, for your logs. */
   readonly detail: string;
 }
 
 /** The state of a `BackupAccount`. Times are milliseconds since 1970. */
 export interface AccountState {
-  /** What to show. */
+  /** The screen that the app should show. */
   readonly screen: AccountScreen;
-  /** The most urgent first. Show them on every screen. */
+  /** The alerts, most urgent first. Show them on every screen. */
   readonly alerts: readonly AccountAlert[];
   /** What the person can do on this screen. */
   readonly actions: readonly AccountAction[];
   /** Whether `prepareBackup` gives a key. If the screen is `on` and this is false, an alert says why. */
   readonly canBackUp: boolean;
-  /** What opens the current key now. A locked passcode is not among them. */
+  /** The recovery methods that open the current key now. A locked passcode is not among them. */
   readonly methods: readonly AccountMethod[];
-  /** Set exactly if `methods` has a passcode. It is at least 1. */
+  /** The guesses left at the passcode, at least 1. Set exactly if `methods` has a passcode. */
   readonly guessesLeft?: number;
-  /** Set while the next guess at the passcode must wait. */
+  /** When the next guess at the passcode is allowed. Set only while it must wait. */
   readonly retryAtMs?: number;
-  /** Set on the two screens of a reset: from when it can be finished. */
+  /** When the reset can be finished. Set on the screens `reset-pending` and `reset-ready`. */
   readonly resetAtMs?: number;
   /** When the fleet last answered. */
   readonly checkedAtMs?: number;
@@ -136,11 +138,12 @@ export interface AccountState {
 
 /** What a device knows of one of its keys, without the secret. */
 export interface DeviceKey {
-  /** Its public owner key, in hex. */
+  /** The key's public owner key, in hex. */
   readonly owner: string;
   /**
-   * `pending`: the device has made or recovered it, and has not yet seen that the person can get it back. `active`: it
-   * backs up with it. `replaced`: it did, until it saw that the account has another key or none.
+   * `pending`: the device has made or recovered the key, and has not yet seen that the person can get it
+   * back. `active`: the device backs up with it. `replaced`: it was active until the device saw that the
+   * account has another key or none.
    */
   readonly status: 'pending' | 'active' | 'replaced';
   /** The person has reported a lost device that has this key. */
@@ -151,7 +154,7 @@ export interface DeviceKey {
 
 /** What a device knows besides the fleet's answer. */
 export interface DeviceFacts {
-  /** Undefined if the key store cannot be read. */
+  /** The device's keys. Undefined if the key store cannot be read. */
   readonly keys: readonly DeviceKey[] | undefined;
   /** A change of the key began after the reading, so the reading no longer says which key is current. */
   readonly isInDoubt?: boolean | undefined;
@@ -165,6 +168,6 @@ export interface DeviceFacts {
   readonly interrupted?: readonly MethodKind[] | undefined;
   /** The ids of dismissed alerts. */
   readonly dismissed?: readonly string[] | undefined;
-  /** Why the last try to read failed. */
+  /** Why the last try to read the account failed. */
   readonly problem?: AccountProblem | undefined;
 }

@@ -27,7 +27,7 @@ import { beginRestore, finishRestore } from './restore.ts';
 type Accept = readonly Loss[] | undefined;
 type Handler = (call: Call, alert: DataAlert, accept: Accept) => Promise<ActionResult>;
 
-/** Far more than the snapshots that are kept. */
+/** How many dismissed ids are remembered: far more than the snapshots that are kept. */
 const DISMISSED_MAX = 256;
 
 const DONE: ActionResult = { kind: 'done', message: '' };
@@ -64,7 +64,7 @@ const verify: Handler = async (call) => {
 const restore: Handler = async (call, alert, accept) => {
   if (alert.kind === 'vanished-files') {
     const names = new Set(alert.names);
-    // The latest loss of a file has its latest content.
+    // Go through the losses newest first, because the latest loss of a file has its latest content.
     const groups = [...call.record.losses].reverse().map(({ snapshot, files }) => ({
       snapshot,
       files: files.filter(({ name }) => names.delete(name)),
@@ -76,12 +76,15 @@ const restore: Handler = async (call, alert, accept) => {
     await beginRestore(call, own?.entry.id, accept);
   }
   const result = await finishRestore(call);
-  // A new device then gets the restored data, and the alerts are up to date.
+  // Back up at once, so that a new device gets the restored data, and the alerts are up to date.
   await backUp(call);
   return result;
 };
 
-/** @returns what the person is asked, and what then changes */
+/**
+ * Plans the answer `give-up` for an alert.
+ * @returns the question for the person, and the change to the record
+ */
 function planGiveUp(alert: DataAlert): readonly [string, (record: BackupRecord) => Change] | undefined {
   switch (alert.kind) {
     case 'vanished-files':
@@ -119,7 +122,8 @@ const giveUp: Handler = async (call, alert, accept) => {
   await (await call.remoteForBackup()).confirmKey();
   await call.update(change);
   removePartialFiles(call);
-  // Only a snapshot tells other devices of the decision. If this one fails, the next does.
+  // Back up, because only a snapshot tells other devices of the decision. If this backup fails, the next one
+  // does it.
   await backUp(call);
   return DONE;
 };
@@ -172,7 +176,10 @@ const HANDLERS: Readonly<Record<AnswerId, Handler>> = {
   'delete-other-key-backups': deleteOtherKeyBackups,
 };
 
-/** @param alert undefined if it is gone, or now names other data */
+/**
+ * Carries out an answer, if the alert still offers it.
+ * @param alert undefined if it is gone, or now names other data
+ */
 export async function answer(
   call: Call,
   alert: DataAlert | undefined,

@@ -1,4 +1,7 @@
-/** A scheduled backup with all its routine. It asks nobody, and notes what needs the person. */
+/**
+ * Runs a scheduled backup with its maintenance. It never prompts, and notes whatever needs the person's
+ * decision.
+ */
 import { HoldfastError } from '#protocol/base';
 import { Outcome } from '../../backup-account/results.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
@@ -21,13 +24,17 @@ const INTERRUPTED = backupProblemOf(new HoldfastError('aborted', 'the process en
 
 const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'aborted');
 
-/** @param onSaved gets each snapshot as soon as it is complete */
+/**
+ * Saves a snapshot, and then prunes and checks.
+ * @param onSaved gets each snapshot as soon as it is complete
+ */
 async function saveAndMaintain(call: Call, onSaved: (saved: Saved) => void): Promise<void> {
   const remote = await call.remoteForBackup();
   await markKey(call, remote);
   await adoptOldNote(call);
   if (await hasData(call)) {
-    // The person has gone on without that restore.
+    // Drop an unfinished restore of the database, because the person has carried on without it. Note the
+    // backup as interrupted until it ends.
     await call.update(({ problem = INTERRUPTED }) => ({ problem, chosen: undefined }));
     removeLeftovers(call);
   }
@@ -38,7 +45,8 @@ async function saveAndMaintain(call: Call, onSaved: (saved: Saved) => void): Pro
   };
   const { id, hasMetDamage } = await save();
   await prune(call, remote);
-  // The next snapshot replaces what the check has noted, and the person must not wait a day for one that restores.
+  // If the check finds the new snapshot damaged, back up again. That replaces the damage, so the person need
+  // not wait a day for a usable backup.
   if ((await checkIfDue(call, remote, hasMetDamage)).includes(id)) await save();
 }
 
@@ -67,7 +75,8 @@ export async function backUp(call: Call): Promise<RunResult> {
       saved = latest;
     }),
   );
-  // After the backup, because a long restore must not keep new messages out of the storage.
+  // Fetch awaited files only after the backup, because a long restore must not keep new messages out of the
+  // storage.
   if (!errors.some(mayPass)) await attempt(deliverAwaited(call));
   const result = resultOf(saved, errors);
   await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);

@@ -27,7 +27,7 @@ async function deliverFrom(call: Call, snapshot: Snapshot, awaited: readonly Awa
   await withDeliveryJournal(call, (onPlaced) =>
     restoreFiles(call.files, snapshot, call.layout.folder, {
       ...call.control,
-      // Another snapshot may have another file under this name.
+      // Compare the size too, because another snapshot may have another file under this name.
       only: ({ name, bytes }) => byName.get(name)?.bytes === bytes,
       placement: {
         isWanted: (name) => !call.isDeleted(name),
@@ -38,7 +38,10 @@ async function deliverFrom(call: Call, snapshot: Snapshot, awaited: readonly Awa
   );
 }
 
-/** Returns when each file has arrived, or has proved to be damaged. An outage or a full disk leaves the rest awaited. */
+/**
+ * Fetches the awaited files, until each has arrived or has proved to be damaged. An outage or a full disk
+ * leaves the rest awaited.
+ */
 export async function deliverAwaited(call: Call): Promise<void> {
   const ids = new Set(
     call.record.awaited.filter(({ hasEnded }) => !hasEnded).map(({ snapshot }) => snapshot),

@@ -24,7 +24,10 @@ function requireNoQuestions({ record }: Call): void {
     refuse('open-alerts', 'Some data may be only in earlier backups. Answer the alerts about it first.');
 }
 
-/** @returns the ids of the other keys, whose backups are to go too */
+/**
+ * Asks for the person's consent to delete the backups of other keys.
+ * @returns the ids of those keys
+ */
 export async function requireOtherKeysGivenUp(
   remote: Remote,
   accept: readonly Loss[] | undefined,
@@ -35,7 +38,7 @@ export async function requireOtherKeysGivenUp(
   return keyIds;
 }
 
-/** Deletes these snapshots, once a check has read all of the one that stays. */
+/** Deletes these snapshots, after a check has verified all of the snapshot that stays. */
 async function deleteBefore(call: Call, remote: Remote, kept: Saved, ids: readonly string[]): Promise<void> {
   const { intact } = await remote.history.check({ id: kept.id, ...call.control });
   if (!intact.includes(kept.id))
@@ -43,7 +46,7 @@ async function deleteBefore(call: Call, remote: Remote, kept: Saved, ids: readon
   await noteRemoved(call, await remote.delete(async () => ids));
 }
 
-/** Deletes the earlier snapshots first, if only that makes room for the new copy. */
+/** Deletes the earlier snapshots to make room for the new copy. It refuses if that would not free enough. */
 async function makeRoom(
   call: Call,
   remote: Remote,
@@ -69,13 +72,14 @@ export async function erase(call: Call, accept: readonly Loss[] | undefined): Pr
   await remote.confirmKey();
   const otherKeys = await requireOtherKeysGivenUp(remote, accept);
 
-  // An ordinary backup is cheap, and shows what has vanished or come from another device since the last one.
+  // First make an ordinary backup. It is cheap, and shows what has vanished or come from another device since
+  // the last one.
   const latest = await withPreparedData(call, (data) => saveWithinQuota(call, remote, data));
   requireNoQuestions(call);
   if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...remote.quietly });
   const earlier = (await remote.catalogue()).entries.map(({ id }) => id);
 
-  // An interrupted erasure leaves a part of a second copy, which no later one can use.
+  // Drop unfinished uploads: an interrupted erasure leaves a partial copy, which no later erasure can use.
   await prune(call, remote, { dropUnfinished: true });
   await call.database?.vacuum();
   const repacked = await withPreparedData(call, async (data) => {

@@ -1,4 +1,4 @@
-/** The routine around a backup: the key's marker, pins, retention and checks. */
+/** The maintenance around a backup: the key's marker, pins, retention and checks. */
 import { DAY_MS } from '#protocol/base';
 import { union } from '../../history/device-state.ts';
 import type { Damage, Pruned, PruneOptions } from '../../history/types.ts';
@@ -10,7 +10,10 @@ const RETENTION = { keep: 7, keepDays: 30 };
 export const WEEK_MS = 7 * DAY_MS;
 const CHECK_BYTES_PER_WEEK = 10e6;
 
-/** Stops the devices that have an earlier key, without waiting for a backup under this one. */
+/**
+ * Writes the marker of a new key, which stops devices with an earlier key without waiting for a backup under
+ * this one.
+ */
 export async function markKey(call: Call, remote: Remote): Promise<void> {
   if (call.record.markedKey === remote.keyId || (await call.account.keysForRestore()).length < 2) return;
   await remote.markKey();
@@ -44,11 +47,15 @@ export const snapshotsIn = (damage: readonly Damage[]): string[] =>
     damage.map(({ snapshot }) => snapshot),
   );
 
-/** Once a week, verifies some of the contents, and renews the pins of unfinished restores. @param isDue checks now @returns the snapshots that it found damaged */
+/**
+ * Once a week, verifies some of the contents, and renews the pins of unfinished restores.
+ * @param isDue forces a check now
+ * @returns the snapshots that it found damaged
+ */
 export async function checkIfDue(call: Call, remote: Remote, isDue: boolean): Promise<readonly string[]> {
   await call.update(({ checkedAtMs = call.clock() }) => ({ checkedAtMs }));
   if (!isDue && Math.abs(call.clock() - (call.record.checkedAtMs ?? 0)) < WEEK_MS) return [];
-  // A later snapshot cannot keep the copy of an awaited file whose name the app has given to another.
+  // Renew the pins of awaited files. A later snapshot cannot keep such a file if the app has reused its name.
   await call.update(({ unpinned, awaited }) => ({
     unpinned: union(
       unpinned,

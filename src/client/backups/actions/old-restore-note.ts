@@ -14,7 +14,10 @@ import { sizeOfFile } from './snapshot.ts';
 const NOTE = 'restoring';
 const HAS_DATABASE = ' database';
 
-/** @returns undefined also if the app has a file of its own with this name */
+/**
+ * Reads the note of a restore that a sample of 0.7 began.
+ * @returns undefined if there is none, or if the app has a file of its own with this name
+ */
 export async function readOldNote({ files, layout }: Call) {
   const path = layout.pathOf(NOTE);
   if ((files.find(path)?.bytes ?? 0) > ID_LENGTH + HAS_DATABASE.length) return undefined;
@@ -23,7 +26,10 @@ export async function readOldNote({ files, layout }: Call) {
   return isObjectId(id) ? { id, hasDatabase: text === id + HAS_DATABASE } : undefined;
 }
 
-/** The sample may have been killed between placing the database and saying so. */
+/**
+ * Tells whether the device's database is that of this snapshot. The sample may have been killed between
+ * placing the database and noting that.
+ */
 async function isDatabaseOf({ files, layout, control }: Call, snapshot: Snapshot): Promise<boolean> {
   const { name, path } = layout.main;
   const { bytes } = files.stat(path);
@@ -31,7 +37,10 @@ async function isDatabaseOf({ files, layout, control }: Call, snapshot: Snapshot
   return hasSize && (await snapshot.compare(name, files.read(path), control)) === bytes;
 }
 
-/** Without its snapshot the note just goes. The next backup then asks about the files that the device lacks. */
+/**
+ * Moves the old note into the record, and deletes it. If its snapshot is gone, the next backup asks about the
+ * files that the device lacks.
+ */
 export async function adoptOldNote(call: Call): Promise<void> {
   const note = await readOldNote(call);
   if (note === undefined) return;

@@ -14,9 +14,12 @@ import type { FullQuota } from '../state/record.ts';
 import { prune, WEEK_MS } from './maintenance.ts';
 import { replacedFor, type Saved, type SnapshotOptions, saveSnapshot, sizeOfFile } from './snapshot.ts';
 
-/** A try that the quota refuses wastes all that it has uploaded. With more room than this, it is made once a week. */
+/**
+ * A try that the quota refuses wastes all that it has uploaded. If more than this could be wasted, it is
+ * tried only once a week.
+ */
 const WASTED_BYTES_MAX = 16e6;
-/** For a manifest, a record, and the padding of packs. */
+/** The room that a snapshot needs for its manifest, its record, and the padding of packs. */
 const OVERHEAD_BYTES = 150e3;
 /** The room that new files leave for the coming days' messages. */
 const RESERVE = { bytes: 1e6, partOfDatabase: 1 / 4 };
@@ -50,7 +53,7 @@ export const roomIn = async (call: Call, remote: Remote): Promise<number> =>
 const sizesOf = (call: Call, names: readonly string[]): SizedItem[] =>
   names.map((name) => ({ name, bytes: sizeOfFile(call, name) ?? 0 }));
 
-/** Takes the smallest files first. */
+/** Chooses the files that fit into the room, the smallest first. */
 function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
   const chosen = new Set<string>();
   let leftBytes = roomBytes;
@@ -61,7 +64,10 @@ function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
   return chosen;
 }
 
-/** @param mayProbe whether to find out if the quota has grown */
+/**
+ * Adds as many of the omitted files to a partial snapshot as the quota allows.
+ * @param mayProbe whether to find out if the quota has grown
+ */
 async function addFiles(
   call: Call,
   remote: Remote,
@@ -83,7 +89,7 @@ async function addFiles(
   return (await trySnapshot(call, remote, data, { mayUpload: (name) => chosen.has(name) })) ?? partial;
 }
 
-/** Lists the earlier snapshots that no open question needs. */
+/** Lists the earlier snapshots that no unanswered alert needs. */
 export async function earlierSnapshots(
   { record }: Call,
   space: Space,
@@ -93,7 +99,10 @@ export async function earlierSnapshots(
   return (await space.earlierSnapshots(withPinned)).filter((id) => !needed.includes(id));
 }
 
-/** Tells whether their deletion frees enough. Pinned ones are added only if the others do not. */
+/**
+ * Tells whether deleting the earlier snapshots frees enough room. Pinned ones are added only if the others
+ * are not enough.
+ */
 async function findEarlier(call: Call, space: Space, lackingBytes: number): Promise<FullQuota['earlier']> {
   for (const withPinned of [false, true]) {
     const freedBytes = await space.bytesFreedBy(await earlierSnapshots(call, space, withPinned));
@@ -102,7 +111,10 @@ async function findEarlier(call: Call, space: Space, lackingBytes: number): Prom
   return undefined;
 }
 
-/** Notes what the alert says and offers. @param partial undefined if not even the database fits */
+/**
+ * Records the details of the alert `storage-full`.
+ * @param partial undefined if not even the database fits
+ */
 async function noteShortage(
   call: Call,
   remote: Remote,
@@ -125,9 +137,13 @@ async function noteShortage(
   }));
 }
 
-/** @throws `disk-full` if not even the database fits */
+/**
+ * Saves a snapshot. If the quota is full, it falls back to the database and the files that fit.
+ * @throws `disk-full` if not even the database fits
+ */
 export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
-  // Beside another key's snapshots, no prune deletes a pack that is older than the first record under this key.
+  // Write a small first snapshot if only another key has any. No prune could otherwise delete a refused
+  // upload: it spares packs older than this key's first record.
   if (keyIdOf(call.record.last?.id ?? '') !== remote.keyId) {
     const catalogue = await remote.catalogue();
     if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
@@ -135,7 +151,7 @@ export async function saveWithinQuota(call: Call, remote: Remote, data: Prepared
   }
   const wasFull = call.record.full !== undefined;
   let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
-  // Twice, because what an interrupted backup has left may be in the way of the first.
+  // Try twice, because the leftovers of an interrupted backup may block the first try.
   for (let tries = 0; tries < 2; tries += 1)
     saved ??= await trySnapshot(call, remote, data, WITHOUT_NEW_FILES);
   if (saved?.leftOut.length) {

@@ -1,4 +1,7 @@
-/** Puts a fetched database in the place of the app's. What the device had is backed up first, up to its last write. */
+/**
+ * Replaces the app's database with a downloaded one. The device's data is backed up first, up to its last
+ * write.
+ */
 import { fail } from '#protocol/base';
 import type { Loss } from '../../backup-account/results.ts';
 import { union } from '../../history/device-state.ts';
@@ -38,7 +41,10 @@ export function requireReplacement(timeMs: number | undefined, accept: readonly 
   requireConsent('device-data', message, accept);
 }
 
-/** For `catch`: asks the person if the data cannot be backed up. An outage is no such reason, because it passes. */
+/**
+ * Returns an error handler that asks the person before losing data that cannot be backed up. An outage is
+ * rethrown, because it is temporary.
+ */
 function unlessUnsavable(accept: readonly Loss[] | undefined): (error: unknown) => undefined {
   return (error) => {
     const isLasting =
@@ -121,7 +127,7 @@ async function commit(
   }));
   if (staged !== undefined) {
     files.makeFolders(parentOf(path));
-    // SQLite would apply a log to the restored file.
+    // Remove the old logs, which SQLite would apply to the restored file.
     for (const suffix of SIDECAR_SUFFIXES) files.remove(path + suffix);
     files.rename(staged, path);
     await files.syncFolder(parentOf(path));
@@ -143,7 +149,7 @@ export async function replaceData(
   async function replace(): Promise<boolean> {
     if (!isOverData && (await hasData(call))) return false;
     const files = plainFilesOf(call, snapshot);
-    // Before the last backup, so that only a file which that has can be overwritten.
+    // Take the stamps before the last backup, so that only a file which that backup has can be overwritten.
     const awaited = isOverData ? withStamps(call, files) : files;
     const saved = backup && (await saveWhileClosed(call, backup, accept));
     if (saved) requireSaved(awaited, saved, accept);

@@ -1,4 +1,7 @@
-/** Restores a snapshot: the database is fetched aside and put in place in one step, and then the files follow. */
+/**
+ * Restores a snapshot: downloads the database to a staging folder, puts it in place in one step, and then
+ * fetches the files.
+ */
 import { type ActionResult, type Loss, Outcome } from '../../backup-account/results.ts';
 import { union } from '../../history/device-state.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
@@ -20,7 +23,7 @@ import { writePins } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { replaceData, requireReplacement } from './replace.ts';
 
-/** The snapshot may be pruned while its database is fetched. */
+/** How often a restore chooses a snapshot. One may be pruned while its database is downloaded. */
 const CHOICES_MAX = 3;
 
 async function choose(call: Call, id: string | undefined): Promise<Source> {
@@ -31,7 +34,10 @@ async function choose(call: Call, id: string | undefined): Promise<Source> {
   return source ?? chooseDefault(call);
 }
 
-/** Tells whether the snapshot has the main file. Without a database, one from before there were marks serves too. */
+/**
+ * Tells whether the snapshot has the main file. Without a database, a snapshot from before there were marks
+ * is usable too.
+ */
 function hasMainFile({ layout, database }: Call, { items, info }: Snapshot): boolean {
   const has = (name: string): boolean => items.some((item) => item.name === name);
   if (has(layout.main.name)) return true;
@@ -40,7 +46,10 @@ function hasMainFile({ layout, database }: Call, { items, info }: Snapshot): boo
   return items.length !== info.items;
 }
 
-/** Fetches the main file beside its place. @returns undefined if the snapshot is damaged or gone */
+/**
+ * Downloads the main file to a staging folder.
+ * @returns undefined if the snapshot is damaged or gone
+ */
 async function stage(call: Call, source: Source) {
   const { files, layout, control } = call;
   const snapshot = await openSource(call, source);
@@ -48,7 +57,7 @@ async function stage(call: Call, source: Source) {
   if (!hasMainFile(call, snapshot)) return { snapshot, staged: undefined };
   const folder = layout.stagingFor(source.entry.id);
   const staged = `${folder}/${layout.main.name}`;
-  // After a power cut, Expo may have left a file that is not intact.
+  // Allow overwriting: after a power cut, Expo may have left a damaged file there.
   const placement = { isWanted: () => true, mayOverwrite: () => true, onPlaced: () => undefined };
   const { failed } = await restoreFiles(files, snapshot, folder, {
     ...control,
@@ -109,7 +118,11 @@ export async function finishRestore(call: Call): Promise<ActionResult> {
   };
 }
 
-/** @param wasUnfinished as the app saw it. A backup that ran first may have finished that restore since. */
+/**
+ * Begins a restore, or continues an unfinished one.
+ * @param wasUnfinished whether the app saw an unfinished restore. A backup that ran first may have finished
+ * that restore since.
+ */
 export async function restore(
   call: Call,
   { id, accept }: BackupsRestoreOptions,

@@ -14,11 +14,14 @@ import type { Remote } from '../remote/remote.ts';
 import { namesIn, withoutLostFiles } from '../state/record.ts';
 
 export interface SnapshotOptions {
-  /** Of the files for which this is false, only content that the storage has already is taken. */
+  /**
+   * Tells whether a file may be uploaded. Other files are included only if the storage already has their
+   * content.
+   */
   readonly mayUpload?: (name: string) => boolean;
-  /** It follows a `VACUUM`, so the database may have shrunk. */
+  /** Uploads everything anew. It follows a `VACUUM`, so the database may have shrunk. */
   readonly repack?: boolean;
-  /** It does not count as the last backup. */
+  /** The snapshot does not count as the last backup. */
   readonly isPreliminary?: boolean;
 }
 
@@ -27,15 +30,18 @@ export interface Saved {
   /** The files for which there was no room. */
   readonly leftOut: readonly string[];
   readonly unreadable: readonly string[];
-  /** The listing lacked a pack of the snapshot before. */
+  /** True if the listing lacked a pack of the previous snapshot. */
   readonly hasMetDamage: boolean;
 }
 
-/** Returns the ids that the person has given up for this very data. */
+/** Returns the ids of the snapshots that the person has given up in favour of this very data. */
 export const replacedFor = ({ record }: Call, { marks }: PreparedData): string[] =>
   record.replaced.filter(({ mark }) => marks.includes(mark)).map(({ id }) => id);
 
-/** @returns undefined if it is gone, and 0 if it cannot be looked at */
+/**
+ * Returns the size of a file in the app's folder.
+ * @returns undefined if it is gone, and 0 if it cannot be read
+ */
 export function sizeOfFile({ files, layout }: Call, name: string): number | undefined {
   try {
     return files.find(layout.pathOf(name))?.bytes;
@@ -96,7 +102,7 @@ export async function saveSnapshot(
   const main = result.skipped.find(({ name }) => name === mainName);
   if (main !== undefined) fail('device-storage', `${data.file} cannot be read: ${main.why}`);
 
-  // One that is gone by now is awaited, or was deleted during the backup.
+  // Ignore skipped files that do not exist: they are awaited, or were deleted during the backup.
   const skipped = result.skipped.filter(({ name }) => sizeOfFile(call, name) !== undefined);
   const leftOut = skipped.filter(({ why }) => why === NO_ROOM).map(({ name }) => name);
   const unreadable = [...skipped.filter(({ why }) => why !== NO_ROOM).map(({ name }) => name), ...unlisted];
@@ -108,7 +114,7 @@ export async function saveSnapshot(
 interface Listed {
   readonly items: readonly Item[];
   readonly unreadable: readonly string[];
-  /** The deletions that were named before the files were listed. */
+  /** The deletions that the app had reported before the files were listed. */
   readonly deleted: readonly string[];
 }
 

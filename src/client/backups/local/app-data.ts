@@ -1,4 +1,4 @@
-/** The app's data on this device: whether there is any, its files, and a marked copy of its database. */
+/** Inspects the app's data on this device, and prepares a marked copy of its database. */
 import { fail, systemRandom, toHex } from '#protocol/base';
 import { FileList, hasLog } from '../../history/files/list-files.ts';
 import type { Call } from '../call.ts';
@@ -7,14 +7,17 @@ import { readJsonLines, writeJsonLines } from './text-files.ts';
 
 /** One state of the app's data, ready to be backed up. */
 export interface PreparedData extends MarkedData {
-  /** Has the content of the main file. */
+  /** The path of a file with the main file's content. */
   readonly file: string;
 }
 
 export const listFiles = ({ files, layout, control }: Call): FileList =>
   new FileList(files, { ...control, skipUnreadable: true, isLeftOut: (path) => !layout.isPlainFile(path) });
 
-/** With a database, only that counts. It never opens one, because that would create it. */
+/**
+ * Tells whether the device has any data. If the app has a database, only that counts. It is never opened,
+ * because that would create it.
+ */
 export async function hasData(call: Call): Promise<boolean> {
   const { files, layout, database } = call;
   const { path } = layout.main;

@@ -5,10 +5,13 @@ import type { Query } from '../options.ts';
 /** SQLite's own words for SQLITE_CORRUPT. A wrong key of SQLCipher gives others. */
 const CORRUPTION = /database disk image is malformed|malformed database schema/i;
 
-/** Work that yields each result which may be a promise, and gets its value back. */
+/** A generator that yields values or promises, and is resumed with their results. */
 export type Steps<T> = Generator<unknown, T, unknown>;
 
-/** Waits only for promises. So with a synchronous driver, no code of the app runs between two statements. */
+/**
+ * Runs the steps, and awaits only real promises. So with a synchronous driver, no code of the app runs
+ * between two statements.
+ */
 export async function runSteps<T>(steps: Steps<T>): Promise<T> {
   let step = steps.next();
   while (!step.done) {
@@ -53,7 +56,10 @@ export class Connection {
     return Number((yield* this.column(sql))[0]);
   }
 
-  /** Commits also after a failure, so that it discards no write of an app that has used the lent connection. */
+  /**
+   * Runs the work in a transaction. It commits even after a failure, so that it discards no write that the
+   * app made on the lent connection.
+   */
   *transaction<T>(work: Steps<T>): Steps<T> {
     // If this fails, the open transaction may be the app's, and must be left alone.
     yield* this.rows('BEGIN IMMEDIATE');
@@ -68,7 +74,7 @@ export class Connection {
     try {
       yield* this.rows('COMMIT');
     } catch (error) {
-      // The app's next writes would otherwise join a transaction that nobody commits.
+      // Roll back, or the app's next writes would join a transaction that nobody commits.
       try {
         yield* this.rows('ROLLBACK');
       } catch {

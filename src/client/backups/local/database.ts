@@ -8,13 +8,19 @@ import { Connection, runSteps, type Steps } from './connection.ts';
 import { lend } from './lend.ts';
 
 const OWN_TABLE = 'holdfast_marks';
-/** The samples of release 0.7 kept their marks here, and devices with that release look nowhere else. */
+/**
+ * The table in which the samples of release 0.7 kept their marks. Devices with that release look nowhere
+ * else.
+ */
 const OLD_TABLE = 'marks';
-/** Another connection may write between the checkpoint and the lock. */
+/**
+ * How often to try a WAL checkpoint on one loan. Another connection may write between the checkpoint and the
+ * lock.
+ */
 const CHECKPOINTS_PER_LOAN = 10;
 
 export interface MarkedData {
-  /** The oldest first. */
+  /** The data's marks, oldest first. */
   readonly marks: readonly string[];
   /** The size of the pages in use. */
   readonly usedBytes: number;
@@ -22,7 +28,7 @@ export interface MarkedData {
 
 const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text.length <= MARK_LENGTH.max;
 
-/** Returns none if the app has a table of its own with this name. */
+/** Reads the marks in a table. It returns none if the app has a table of its own with this name. */
 function* marksIn(connection: Connection, table: string): Steps<string[]> {
   if (String(yield* connection.column(`PRAGMA main.table_info(${table})`, 1)) !== 'id,mark') return [];
   const marks = yield* connection.column(`SELECT mark FROM main.${table} ORDER BY id`);
@@ -76,12 +82,12 @@ export class Database {
     return this.#whenFree((connection) => this.#copy(connection, copy));
   }
 
-  /** Rebuilds the file, so that it has nothing of deleted rows. */
+  /** Rebuilds the database file, so that nothing of deleted rows remains. */
   async vacuum(): Promise<void> {
     await this.#whenFree((connection) => connection.rows('VACUUM'));
   }
 
-  /** Borrows the connection for the work, and again after a pause while the database is unavailable. */
+  /** Borrows the connection for the work, and retries while the database is unavailable. */
   #whenFree<T>(work: (connection: Connection) => Steps<T>): Promise<T> {
     const borrow = (): Promise<T> =>
       lend(
@@ -94,7 +100,7 @@ export class Database {
 
   *#checkAndMark(connection: Connection): Steps<void> {
     const [opened = ''] = yield* connection.column('PRAGMA database_list', 2);
-    // Links and mounts give one file several paths.
+    // Compare the files and not their paths, because links and mounts give one file several paths.
     if (!this.#files.find(opened) || this.#files.stat(opened).stamp !== this.#files.stat(this.#path).stamp)
       fail(
         'configuration',
@@ -115,7 +121,10 @@ export class Database {
     return fail('store-unavailable', 'a transaction on another connection keeps the write-ahead log in use');
   }
 
-  /** @returns undefined if the write-ahead log is not empty */
+  /**
+   * Copies the database file while the write lock is held.
+   * @returns undefined if the write-ahead log is not empty
+   */
   *#copyLocked(connection: Connection, copy: string): Steps<MarkedData | undefined> {
     const files = this.#files;
     const stampNow = (): string =>

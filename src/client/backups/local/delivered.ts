@@ -1,4 +1,7 @@
-/** Notes each file that a restore has brought. To rewrite the record for each would take too long. */
+/**
+ * Keeps a journal of the files that a restore has delivered. Rewriting the record for each would take too
+ * long.
+ */
 import { inBackground } from '../../history/concurrency.ts';
 import type { Call } from '../call.ts';
 import { withoutAwaited } from '../state/record.ts';
@@ -6,7 +9,7 @@ import { appendJsonLines, readJsonLines } from './text-files.ts';
 
 const pathOf = ({ layout }: Call): string => `${layout.own}/delivered`;
 
-/** Moves what the journal has into the record. */
+/** Moves the journal's entries into the record. */
 export async function settleDelivered(call: Call): Promise<void> {
   const files = call.platform.files();
   if (files.find(pathOf(call)) === undefined) return;
@@ -15,7 +18,10 @@ export async function settleDelivered(call: Call): Promise<void> {
   files.remove(pathOf(call));
 }
 
-/** Runs work that reports files. If a line is lost, the next try finds the file in its place. */
+/**
+ * Runs work that reports delivered files, and journals them. If a line is lost, the next try finds the file
+ * in place.
+ */
 export async function withDeliveryJournal(
   call: Call,
   work: (add: (name: string) => void) => Promise<unknown>,

@@ -2,17 +2,20 @@
 import { fail } from '#protocol/base';
 import { parentOf } from '../../history/files/restore-files.ts';
 
-/** No backup has a folder of this name. It is in the app's folder, so that it moves and is deleted with the data. */
+/**
+ * The SDK's own folder, which backups exclude. It is in the app's folder, so that it moves and is deleted
+ * with the data.
+ */
 const OWN_FOLDER = '.holdfast-backups';
 
-/** Holds the marks of an app without a database. */
+/** The file that holds the marks of an app without a database. */
 export const MARKS_FILE = '.holdfast-marks';
 
 export const SIDECAR_SUFFIXES = ['-wal', '-journal', '-shm'];
 
-/** The file that has the marks. A restore brings it first. */
+/** The file that has the marks: the database, or `MARKS_FILE`. A restore fetches it first. */
 export interface MainFile {
-  /** Its name in a snapshot. */
+  /** The file's name in a snapshot. */
   readonly name: string;
   readonly path: string;
 }
@@ -20,9 +23,12 @@ export interface MainFile {
 export class Layout {
   readonly folder: string;
   readonly main: MainFile;
-  /** Has the record. */
+  /** The folder that has the SDK's record. */
   readonly own: string;
-  /** Beside the main file: a rename does not cross file systems, and a copy belongs on no memory card. */
+  /**
+   * The folder for temporary files. It is beside the main file, because a rename cannot cross file systems,
+   * and a copy must not land on a memory card.
+   */
   readonly temporary: string;
 
   /** Takes absolute paths with `/` between their parts. */
@@ -47,7 +53,10 @@ export class Layout {
     return `${this.folder}/${name}`;
   }
 
-  /** @throws `configuration` for a path outside the folder */
+  /**
+   * Returns the name that a path has in a snapshot.
+   * @throws `configuration` for a path outside the folder
+   */
   nameOf(path: string): string {
     if (path === this.main.path) return this.main.name;
     if (!path.startsWith(`${this.folder}/`))

@@ -3,8 +3,9 @@ import { fail, HoldfastError } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
 
 /**
- * The work's error goes around the app, so that the app always ends the loan.
- * @param name of the callback, for errors
+ * Runs the work when the app's callback lends the database. The work's error bypasses the app, so that the
+ * app always ends the loan.
+ * @param name the callback's name, for error messages
  * @throws what the work throws; `store-unavailable` if the callback does
  */
 export async function lend<Lent, T>(

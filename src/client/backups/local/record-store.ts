@@ -7,7 +7,10 @@ import { readJsonLines, writeJsonLines } from './text-files.ts';
 
 const VERSION = 1;
 
-/** A background task opens an object of its own, and the app's screen must see what that one does. */
+/**
+ * The stores by path. They are shared, because a background task opens its own object, and the app's screen
+ * must see what that does.
+ */
 const stores = new Map<string, RecordStore>();
 
 export class RecordStore {
@@ -15,7 +18,7 @@ export class RecordStore {
   readonly #path: string;
   #record = EMPTY_RECORD;
   #busyCount = 0;
-  /** Set while the disk takes no write. */
+  /** The changes that are only in memory, because the disk cannot be written. */
   #unsaved: Change | undefined;
 
   private constructor(path: string) {
@@ -28,7 +31,7 @@ export class RecordStore {
     return store;
   }
 
-  /** As it was last read or written. */
+  /** The record as it was last read or written. */
   get record(): BackupRecord {
     return this.#record;
   }
@@ -50,7 +53,8 @@ export class RecordStore {
   }
 
   /**
-   * Reads the file again first, because the app may have deleted its data. It writes only a difference.
+   * Changes the record, and writes it only if it differs. It reads the file again first, because the app may
+   * have deleted its data.
    * @param isOptional if the disk fails, memory keeps the change until the next write
    */
   update(files: FileSystem, change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
@@ -69,14 +73,17 @@ export class RecordStore {
     });
   }
 
-  /** Drops what memory has of the person's data. */
+  /** Clears the person's data from memory. */
   forget(): void {
     this.#record = EMPTY_RECORD;
     this.#unsaved = undefined;
     this.#notify();
   }
 
-  /** Takes a damaged record for none. The next backup then asks again about what is missing. */
+  /**
+   * Reads the record. A damaged one counts as empty, and the next backup then asks again about what is
+   * missing.
+   */
   async #read(files: FileSystem): Promise<BackupRecord> {
     const [saved] = await readJsonLines(files, this.#path);
     const { version, ...record } = propertiesOf(saved);

@@ -1,4 +1,4 @@
-/** Finishes or undoes what an interrupted call has left on the device. Every call begins so. */
+/** Finishes or undoes what an interrupted call has left on the device. Every call begins with this. */
 import { STAGING } from '../../history/files/restore-files.ts';
 import type { Call } from '../call.ts';
 import { afterCommit } from '../state/record.ts';
@@ -25,7 +25,7 @@ export function removePartialFiles({ files, layout, record }: Call): void {
 }
 
 export async function settle(call: Call): Promise<void> {
-  // First, because it tells by the staged file what has happened.
+  // Settle the commit before removing leftovers: the staged file is what tells whether it happened.
   await settleCommit(call);
   removeLeftovers(call);
   await settleDelivered(call);

@@ -1,4 +1,4 @@
-/** Small files and temporary folders, on any platform. */
+/** Reads and writes small files, and removes temporary folders, on any platform. */
 import { concatBytes, fromUtf8, utf8 } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { parentOf } from '../../history/files/restore-files.ts';
@@ -16,14 +16,14 @@ async function readBytes(files: FileSystem, path: string): Promise<Uint8Array | 
 
 /** Returns the intact lines of a file that has one JSON value on each. A power cut may have torn the others. */
 export async function readJsonLines(files: FileSystem, path: string): Promise<unknown[]> {
-  // Expo replaces a file by removing it first.
+  // Fall back to the `.new` file, because Expo replaces a file by removing it first.
   const bytes = (await readBytes(files, path)) ?? (await readBytes(files, `${path}.new`)) ?? new Uint8Array();
   const values: unknown[] = [];
   for (let start = 0, end = bytes.indexOf(10); end >= 0; start = end + 1, end = bytes.indexOf(10, start)) {
     try {
       values.push(JSON.parse(fromUtf8(bytes.subarray(start, end))));
     } catch {
-      // The line is torn.
+      // Skip a torn line.
     }
   }
   return values;
@@ -36,14 +36,14 @@ export async function readAscii(files: FileSystem, path: string): Promise<string
 const linesOf = (values: readonly unknown[]): string =>
   values.map((value) => `${JSON.stringify(value)}\n`).join('');
 
-/** After a crash there is the old file or the new one. */
+/** Replaces a file atomically: after a crash there is the old file or the new one. */
 export async function writeJsonLines(
   files: FileSystem,
   path: string,
   values: readonly unknown[],
 ): Promise<void> {
   for (const changed of files.makeFolders(parentOf(path))) await files.syncFolder(changed);
-  // It may be the only version, after Expo was interrupted.
+  // Rescue a leftover `.new` file first. It may be the only version, if Expo was interrupted.
   if (files.find(`${path}.new`) && !files.find(path)) files.rename(`${path}.new`, path);
   files.remove(`${path}.new`);
   await files.write(`${path}.new`, 0, piecesOf(linesOf(values)));
@@ -52,7 +52,7 @@ export async function writeJsonLines(
   await files.syncFolder(parentOf(path));
 }
 
-/** Does not wait for the disk. */
+/** Appends lines to a file, without syncing it. */
 export function appendJsonLines(files: FileSystem, path: string, values: readonly unknown[]): Promise<void> {
   return files.write(path, files.find(path)?.bytes ?? 0, piecesOf(linesOf(values)));
 }

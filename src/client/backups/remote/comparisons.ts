@@ -1,4 +1,4 @@
-/** Compares the device's data with snapshots, where no backup has told the result. */
+/** Compares the device's data with snapshots, for cases in which no backup has reported the result. */
 import type { ReportedLoss } from '../../history/backup/policy.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import type { SizedItem } from '../../history/format/record.ts';
@@ -23,7 +23,10 @@ export function conflictsIn(
     .map((entry) => describeEntry(catalogue, entry));
 }
 
-/** Reads the pages in use from the header of a stored database. An encrypted one counts with its whole size. */
+/**
+ * Returns the size of the pages in use, from the header of a stored database. An encrypted one counts with
+ * its full size.
+ */
 export async function databaseIn(remote: Remote, id: string, name: string): Promise<SizedItem | undefined> {
   const snapshot = await remote.history.open({ id, partial: true, ...remote.quietly });
   const item = snapshot.items.find((candidate) => candidate.name === name);
@@ -31,7 +34,7 @@ export async function databaseIn(remote: Remote, id: string, name: string): Prom
   for await (const start of snapshot.stream(name, remote.quietly)) {
     if (String.fromCharCode(...start.subarray(0, HEADER.magic.length)) !== HEADER.magic) break;
     const header = new DataView(start.buffer, start.byteOffset, start.length);
-    // The largest size does not fit into the field, and is stored as 1.
+    // SQLite stores a page size of 65,536 as 1, because it does not fit into the field.
     const pageBytes =
       header.getUint16(HEADER.pageSizeAt) === 1 ? 65_536 : header.getUint16(HEADER.pageSizeAt);
     return { name, bytes: item.bytes - pageBytes * header.getUint32(HEADER.freePagesAt) };
@@ -48,7 +51,7 @@ export async function lossSince(remote: Remote, held: string, latest: string): P
     return { items: new Map(snapshot?.items.map((item) => [item.name, item])), database: undefined };
   }
   const { files } = measureLoss(await sizesIn(held), await sizesIn(latest), () => false);
-  // Sizes do not tell, because an emptied database may have grown again.
+  // Take this from the record. Sizes do not tell, because an emptied database may have grown again.
   const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
   return { snapshot: held, timeMs: recordOf(held)?.timeMs, held: [held], files, needsRollback };
 }

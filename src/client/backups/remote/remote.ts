@@ -36,7 +36,7 @@ export class Remote {
     this.keyId = this.#setups.writing.keys.current.keyId;
   }
 
-  /** For what is not worth showing as progress. */
+  /** Call options without progress, for steps that are not worth showing. */
   get quietly(): HistoryCallOptions {
     return { signal: this.#control.signal };
   }
@@ -49,7 +49,9 @@ export class Remote {
     return readCatalogue(await this.session());
   }
 
-  /** Makes each device with another key ask the fleet before its next backup. */
+  /**
+   * Writes this key's marker, which makes each device with another key ask the fleet before its next backup.
+   */
   async markKey(): Promise<void> {
     const session = await this.session();
     await session.mark('floors', session.setup.keys.current.keyMarker);
@@ -63,12 +65,18 @@ export class Remote {
       await session.mark('floors', pinName(id, catalogue.keys, nextSequence(catalogue), nowMs));
   }
 
-  /** Asks the fleet now. @throws `unreachable`, `superseded`, `not-found` */
+  /**
+   * Has the fleet confirm now that the key is current.
+   * @throws `unreachable`, `superseded`, `not-found`
+   */
   async confirmKey(): Promise<void> {
     await requireConfirmedKey(await this.session());
   }
 
-  /** Deletes snapshots once the fleet has confirmed the key. @param choose gets what the storage has by then */
+  /**
+   * Deletes snapshots once the fleet has confirmed the key.
+   * @param choose picks them from what the storage has by then
+   */
   async delete(
     choose: (session: Session, catalogue: Catalogue) => Promise<readonly string[]>,
   ): Promise<Pruned> {

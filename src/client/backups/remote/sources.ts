@@ -21,7 +21,10 @@ export interface Source {
   readonly entry: Entry;
 }
 
-/** @returns that of the current key first, even if it is empty */
+/**
+ * Finds the histories that the device's keys open.
+ * @returns the current key's history first, even if it is empty
+ */
 async function findHistories(call: Call): Promise<Found[]> {
   const { keys, hasCurrent } = await call.keysForRestore();
   const found: Found[] = [];
@@ -54,7 +57,8 @@ export async function findSource(call: Call, id: string): Promise<Source | undef
 export async function chooseDefault(call: Call): Promise<Source> {
   const histories = await findHistories(call);
   if (!['on', 'off'].includes(call.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
-  // An unknown key may be a later one, and then the latest backups are under that.
+  // Keep an empty current history if there is an unknown key. That may be a later key, with the latest
+  // backups.
   const [first, ...others] = histories.filter(
     ({ catalogue, isCurrent }) => catalogue.entries.length > 0 || (isCurrent && catalogue.mayBeReplaced),
   );
@@ -70,7 +74,10 @@ export async function chooseDefault(call: Call): Promise<Source> {
   return { remote, entry };
 }
 
-/** @returns undefined if it is gone, or its list of items is lost */
+/**
+ * Opens a snapshot, even if it is partly damaged.
+ * @returns undefined if it is gone, or its list of items is lost
+ */
 export function openSource(call: Call, { remote, entry }: Source): Promise<Snapshot | undefined> {
   return remote.history.open({ id: entry.id, partial: true, ...call.control }).catch((error) => {
     if (!hasCode(error, 'missing', 'storage-unfaithful')) throw error;
@@ -78,7 +85,10 @@ export function openSource(call: Call, { remote, entry }: Source): Promise<Snaps
   });
 }
 
-/** Gives this snapshot. If another device has pruned it by the time that the next is asked for, all others follow. */
+/**
+ * Yields this snapshot. If it is damaged, or has been pruned by the time the next one is requested, all
+ * others follow.
+ */
 export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snapshot> {
   const source = await findSource(call, id);
   const original = source && (await openSource(call, source));
@@ -87,7 +97,7 @@ export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snap
   const sources = sourcesIn(histories);
   const isIntact = original !== undefined && original.items.length === original.info.items;
   if (isIntact && sources.some(({ entry }) => entry.id === id && entry.status !== 'missing')) return;
-  // Without the current key, a snapshot that does not open is no damage.
+  // Require the current key: without it, a snapshot that does not open may well be intact.
   const [current] = histories;
   if (!current?.isCurrent) refuse('no-key', 'Unlock your backups first.');
   if (current.catalogue.mayBeReplaced) refuseUnknownKey(current.catalogue);

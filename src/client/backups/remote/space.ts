@@ -56,7 +56,7 @@ export class Space {
       const hashes = await Promise.all(keys.epochs.map((epoch) => this.#session.hash(epoch, pages)));
       if (!hashes.some((hash) => stored.find(hash))) changedBytes += pages.length;
     }
-    // They are taken to compress as well as the stored ones.
+    // Assume that the changed pages compress as well as the stored ones.
     return Math.ceil(changedBytes * (item?.bytes ? storedBytes / item.bytes : 1));
   }
 

@@ -37,7 +37,10 @@ const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
 const digestOf = (names: readonly string[]): string =>
   digestOfIds(names.map((name) => `${name}\0`)).slice(0, 16);
 
-/** A clock that is set back must not silence the alert, so a backup in the future is old too. */
+/**
+ * Tells whether the last backup is too old. One in the future counts too, so that setting the clock back does
+ * not silence the alert.
+ */
 export function isOverdue({ last, sinceMs }: BackupRecord, days: number, nowMs: number): boolean {
   return Math.abs(nowMs - (last?.timeMs ?? sinceMs ?? nowMs)) >= days * DAY_MS;
 }
@@ -93,7 +96,8 @@ function vanishedFiles({ record }: Situation): readonly Finding[] {
 }
 
 function otherBackups({ record }: Situation): readonly Finding[] {
-  // The other snapshot may be the last one with the files of another question.
+  // Offer to drop the other snapshot only if no other alert is open: it may be the last one with that alert's
+  // files.
   const mayGo = record.awaited.length + record.losses.length === 0;
   return record.conflicts.map(({ id, timeMs, device, isDefault = false }) => ({
     details: { kind: 'other-backup', snapshotId: id, timeMs, device, isDefault },

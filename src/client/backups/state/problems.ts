@@ -28,7 +28,7 @@ export const hasCode = (error: unknown, ...codes: readonly Code[]): error is Hol
   error instanceof HoldfastError && codes.includes(error.code);
 
 export function backupProblemOf(error: unknown): AccountProblem {
-  // The key may well be current: the fleet did not answer.
+  // Report an outage, and not a replaced key: the fleet did not answer, so the key may well be current.
   if (hasCode(error, 'superseded') && isRetryable(error))
     return problemOf(new HoldfastError('unreachable', error.message));
   const problem = problemOf(error);
@@ -45,7 +45,10 @@ export function requireConsent(loss: DataLoss, message: string, accepted: readon
   if (!accepted.includes(loss)) throw new Outcome({ kind: 'confirm', losses: [...accepted, loss], message });
 }
 
-/** @throws `aborted` and `configuration`, which are for the developer */
+/**
+ * Converts an error into an action's result.
+ * @throws `aborted` and `configuration`, which are for the developer
+ */
 export function actionResultOf(error: unknown): ActionResult {
   if (error instanceof Outcome) return error.result;
   if (hasCode(error, 'aborted', 'configuration')) throw error;

@@ -14,14 +14,14 @@ export interface AwaitedFile extends SizedItem {
 export interface Awaited {
   readonly snapshot: string;
   readonly files: readonly AwaitedFile[];
-  /** The restore has tried them all. */
+  /** True once the restore has tried all of these files. */
   readonly hasEnded: boolean;
 }
 
 /** A snapshot that may expire although the data does not descend from it. */
 export interface Replaced {
   readonly id: string;
-  /** The person has decided that for the data with this mark, and for no other. */
+  /** The mark of the data for which the person decided this. The decision applies to no other data. */
   readonly mark: string;
 }
 
@@ -34,7 +34,7 @@ export interface Commit {
 }
 
 export interface FullQuota {
-  /** What the storage held when it last refused an upload. */
+  /** How many bytes the storage held when it last refused an upload. */
   readonly limitBytes: number;
   readonly refusedAtMs: number;
   readonly leftOut: readonly string[];
@@ -45,7 +45,7 @@ export interface FullQuota {
 }
 
 export interface BackupRecord {
-  /** Since when this data could be backed up. */
+  /** The time from which this data could have been backed up. */
   readonly sinceMs?: number | undefined;
   readonly last?: { readonly id: string; readonly timeMs: number } | undefined;
   /** The latest mark of the data. */
@@ -119,7 +119,10 @@ export function withReplaced({ replaced, mark }: BackupRecord, ids: readonly str
   };
 }
 
-/** Changes each loss. One of which nothing is left ends, and releases the snapshots that only it holds. */
+/**
+ * Applies a change to each loss. A loss with nothing left is dropped, which releases the snapshots that only
+ * it protects.
+ */
 export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) => ReportedLoss): Change {
   const all = record.losses.map(change);
   const losses = all.filter(({ files, needsRollback }) => needsRollback || files.length > 0);
@@ -142,8 +145,9 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Cha
 }
 
 /**
- * Keeps the questions about files that the restored snapshot lacks, and forgets the others. Their snapshots stay, and
- * the next backup asks about them again if need be.
+ * Updates the record after a restore has replaced the database. It keeps the alerts about files that the
+ * restored snapshot lacks, and forgets the others. Their snapshots stay, and the next backup asks again if
+ * need be.
  */
 export function afterCommit(record: BackupRecord, { awaited, replaced, mark }: Commit): Change {
   const restored = new Set(namesIn([awaited]));

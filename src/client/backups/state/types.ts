@@ -3,7 +3,7 @@ import type { AccountAlert, AccountProblem } from '../../backup-account/state/ty
 
 /** What the person can answer to an alert about their data. */
 export type AnswerId =
-  /** Backs up now, and goes on with a restore. */
+  /** Backs up now, and continues an unfinished restore. */
   | 'retry'
   /** Hides the alert. */
   | 'dismiss'
@@ -21,7 +21,7 @@ export type AnswerId =
 /** One button of an alert. */
 export interface Answer {
   readonly id: AnswerId;
-  /** In English. */
+  /** The button's label, in English. */
   readonly label: string;
 }
 
@@ -63,7 +63,7 @@ export type BackupAlert = DataAlert | (AccountAlert & { readonly answers: readon
 
 /** The state of `Backups`. Times are milliseconds since 1970. */
 export interface BackupsState {
-  /** Those of the key and of the data, the urgent ones first. Show them on every screen. */
+  /** The alerts about the key and the data, urgent ones first. Show them on every screen. */
   readonly alerts: readonly BackupAlert[];
   /** When the last backup of this device's data finished. */
   readonly lastBackupAtMs?: number;
@@ -82,9 +82,9 @@ export interface BackupResult {
    * device lacks the key or any data. `failed`: there is no new backup.
    */
   readonly kind: 'done' | 'partial' | 'skipped' | 'failed';
-  /** For the person, in English. */
+  /** The message for the person, in English. */
   readonly message: string;
-  /** Show each as a system notification, whatever the `kind`. */
+  /** The urgent alerts. Show each as a system notification, whatever the `kind`. */
   readonly urgentAlerts: readonly BackupAlert[];
   /** Why there is no backup, or why a step after it failed. */
   readonly problem?: AccountProblem;
