@@ -108,7 +108,9 @@ test('the CLI names the cause when the nodes refuse in the middle of a deposit',
   const bob = new Device(join(fleet.folder, 'bob'));
   await bob.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'bob']);
   const { code, err } = await bob.run(['passcode', 'set'], { passcode: '759384' });
-  expect(err).toMatch(/^error: tenant-full: [23] of 3 nodes refuse; .*accountsMax: 1.*\n {2}next: Your org/m);
+  expect(err).toMatch(
+    /^error: tenant-full: [23] of 3 nodes refuse; .*account limit: 1.*\n {2}next: Your org/m,
+  );
   expect(code).toBe(1);
 });
 

@@ -29,6 +29,7 @@ const OURS = [
   'src/node/cli/core.ts',
   'src/node/cli/run.ts',
   'src/platform/terminal/error-codes.ts',
+  'src/platform/terminal/error-text.ts',
   'src/hsm/foreground.ts',
   'src/cli/main.ts',
   'src/platform/terminal/report.ts',

@@ -274,6 +274,10 @@ export const texts = {
     again: 'Try again',
     cancelled: 'Cancelled. Nothing was saved.',
     noQuorum: 'The vault cannot be reached. Nothing is lost. Try again soon.',
+    signInUnavailable: 'Signing in does not work right now. Nothing is lost. Try again soon.',
+    tooManyRequests: 'There were too many requests. Wait a little, and try again.',
+    vaultFull: 'The vault has no room for this. Contact support.',
+    pageOutdated: 'This page is out of date. Reload it. If that does not help, contact support.',
     recordLost:
       'The vault has lost the record of your key. Open the vault on a device that has used it lately, and contact support.',
     outOfDate: 'The vault is out of date, and its operator must renew it. Nothing is lost. Try again later.',

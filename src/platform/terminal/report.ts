@@ -1,15 +1,9 @@
 /** Prints results on stdout and everything else on stderr, with colours only on a terminal. */
 import { fstatSync } from 'node:fs';
 import { styleText } from 'node:util';
-import {
-  type Code,
-  codes,
-  type Evidence,
-  escapeInvisibleJson,
-  type HoldfastError,
-  isOutOfDate,
-} from '#protocol/base';
+import { type Code, type Evidence, escapeInvisibleJson } from '#protocol/base';
 import { coded, plain, plainLine } from './error-codes.ts';
+import { adviceForProgram, describeError, describeEvidence } from './error-text.ts';
 
 export const EXIT = {
   ok: 0,
@@ -53,34 +47,11 @@ export function exitCodeOf(error: unknown): number {
   return exits[coded(error).code] ?? EXIT.failure;
 }
 
-/**
- * Formats `error: CODE: what happened (details)`, and the next step if the message does not give it. For a
- * bug of this program it adds the stack trace.
- */
-function describeError(error: HoldfastError): string {
-  const { code, message, cause } = error;
-  const details = describeEvidence(detailsOf(error));
-  const next = message.includes('. Run: ') ? '' : nextStep(error);
-  const where =
-    code === 'alarm' && cause instanceof Error
-      ? `\n${(cause.stack ?? '').split('\n').slice(1).join('\n')}`
-      : '';
-  return plain(
-    `error: ${code}: ${message}${details && ` (${details})`}${next && `\n  next: ${next}`}${where}`,
-  );
-}
-
-function describeEvidence(evidence: Evidence): string {
-  return Object.entries(evidence)
-    .map(([name, value]) => plainLine(`${name}: ${value}`))
-    .join(', ');
-}
-
 /** @param json print one object with code, message, evidence and next step */
 export function printError(error: unknown, json: boolean): void {
   const holdfastError = coded(error);
   const { code, message, evidence } = holdfastError;
-  const next = isOutOfDate(holdfastError) ? OUT_OF_DATE : codes[code].next;
+  const next = adviceForProgram(holdfastError);
   if (json) return say(escapeInvisibleJson(JSON.stringify({ error: { code, message, evidence, next } })));
   clearLine();
   const text = styleText('red', describeError(holdfastError), { stream: process.stderr });
@@ -201,37 +172,6 @@ export function progressLine(text: string): void {
 
 function clearLine(): void {
   progressLine('');
-}
-
-// Chooses what an error shows to a person. With `--json` a program gets all evidence, and the registry's next
-// step.
-
-const OUT_OF_DATE =
-  "Whoever runs the service must renew it, so tell them, and try again later. Your backups are not affected. Also check this device's date.";
-
-/** @returns an empty text if there is nothing to add */
-function nextStep(error: HoldfastError): string {
-  const { forPerson, next } = codes[error.code];
-  return isOutOfDate(error) ? OUT_OF_DATE : (forPerson ?? next);
-}
-
-/** Evidence that only a program can use, or that the message has in words. */
-const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call', 'isRecoveryCode', 'outOfDate']);
-
-/** Returns the evidence that tells a person more than the message does. */
-function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
-  const isInMessage = (name: string, value: Evidence[string]): boolean =>
-    (typeof value === 'boolean' && (name === 'sure' || name === 'pin')) ||
-    message.includes(`${name} ${value}`) ||
-    (name === 'answer' && message.includes(String(value))) ||
-    (name === 'reason' && 'isRecoveryCode' in evidence) ||
-    (name === 'code' && 'call' in evidence) ||
-    (name === 'cause' && message.includes('cannot be read: ')) ||
-    (name === 'secondsLeft' &&
-      (value === 0 || 'allowedAt' in evidence || code === 'cooling-off' || message.includes('the clock')));
-  return Object.fromEntries(
-    Object.entries(evidence).filter(([name, value]) => !JSON_ONLY.has(name) && !isInMessage(name, value)),
-  );
 }
 
 /** The stack without the message, which may hold data. */

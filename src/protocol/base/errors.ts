@@ -13,7 +13,7 @@ interface CodeEntry {
   readonly http: number;
   /** What the reader should do next. */
   readonly next: string;
-  /** What the command prints instead, if `next` addresses a program. Empty if each message says what to do. */
+  /** What the CLI prints instead, if `next` addresses a program. Empty if each message says what to do. */
   readonly forPerson?: string | undefined;
 }
 
@@ -24,6 +24,9 @@ const entry = /* @__NO_SIDE_EFFECTS__ */ (http: number, next: string, forPerson?
   forPerson,
 });
 
+/** For refusals that the client normally resolves by itself, and that a person can do nothing about. */
+const RETRY_OR_REPORT = 'Run the command again. If it fails again, tell the operator of the fleet.';
+
 export const codes = {
   malformed: entry(400, 'Correct the input: it does not have the documented form.', ''),
   path: entry(400, 'Name another path, or make this one usable.', ''),
@@ -33,7 +36,11 @@ export const codes = {
     'Choose more digits, or a few unrelated words.',
   ),
   'too-large': entry(413, 'Send less: the documented bound is in the message.', ''),
-  'not-signed': entry(401, 'Sign the exact bytes with the key that is named.'),
+  'not-signed': entry(
+    401,
+    'Sign the exact bytes with the key that is named.',
+    'Check who signed it, and that it has not changed since.',
+  ),
   'pass-refused': entry(
     401,
     'Log in again. A program gets a fresh access token from the account service, and signs with the key that it names.',
@@ -59,18 +66,25 @@ export const codes = {
   'unknown-generation': entry(
     409,
     'This node has not caught up with that generation: send its proof, or ask again later.',
+    'A node has not caught up with the others yet. Try again later.',
   ),
   'already-voted': entry(
     409,
     'The node already voted for a different request under this number: use the next number.',
+    RETRY_OR_REPORT,
   ),
-  'attempt-out-of-range': entry(409, 'Ask for the status and take the next attempt number.'),
+  'attempt-out-of-range': entry(409, 'Ask for the status and take the next attempt number.', RETRY_OR_REPORT),
   locked: entry(
     423,
     'All guesses are used up. Use another recovery method. A new key opens no backup that was made before.',
+    '',
   ),
-  'not-certified': entry(403, 'Attach votes of a quorum for exactly these bytes.'),
-  'share-refused': entry(422, 'The sealed share does not open for this registration: deal new shares.'),
+  'not-certified': entry(403, 'Attach votes of a quorum for exactly these bytes.', RETRY_OR_REPORT),
+  'share-refused': entry(
+    422,
+    'The sealed share does not open for this registration: deal new shares.',
+    RETRY_OR_REPORT,
+  ),
   'not-allowed': entry(403, 'Repeat this with the backup key of this account.', ''),
   'cooling-off': entry(
     409,
@@ -85,6 +99,7 @@ export const codes = {
   cancelled: entry(
     409,
     'The owner cancelled this registration for good. Make a new one only if the owner wants it.',
+    'Make a new request only if the owner of the account wants it.',
   ),
   quarantined: entry(
     503,
@@ -141,11 +156,16 @@ export const codes = {
     'Wait as long as the message, or the Retry-After header, says. Nothing was counted.',
     '',
   ),
-  overloaded: entry(503, 'Try again later, after the time in the Retry-After header.'),
-  timeout: entry(504, 'Try again: this continues an unfinished guess, and does not start a new one.'),
+  overloaded: entry(503, 'Try again later, after the time in the Retry-After header.', 'Try again later.'),
+  timeout: entry(
+    504,
+    'Try again: this continues an unfinished guess, and does not start a new one.',
+    'Check that what the message names is running, then run the command again.',
+  ),
   'no-quorum': entry(
     503,
-    'Too few nodes answered: try again when more are up. Nothing is lost: an unfinished guess goes on, and counts once.',
+    'Too few nodes answered: try again when more are up. Nothing is lost: an interrupted guess resumes, and counts once.',
+    'Too few nodes answered: try again when more are up. Nothing is lost, and a passcode that you type again counts only once.',
   ),
   'record-lost': entry(
     503,
@@ -155,6 +175,7 @@ export const codes = {
   'untrusted-answer': entry(
     502,
     'An answer does not verify under the fleet entry: report it, and ask another node.',
+    'Do not trust this answer. Report it to the operator of the fleet.',
   ),
   'wrong-passcode': entry(
     403,
@@ -168,12 +189,17 @@ export const codes = {
   'untrusted-bundle': entry(
     422,
     'Do not use these fleet keys: the message names the check that failed. Report it, and ask another node.',
+    'Do not use these fleet keys. Report the failed check to the operator of the fleet.',
   ),
   unreachable: entry(
     502,
     'Check the connection of this machine, and that the server runs. Then run the same command again.',
   ),
-  superseded: entry(409, 'A newer version is in force: fetch it, and continue from there.'),
+  superseded: entry(
+    409,
+    'A newer key, entry or call has replaced this one: the message names it. Continue with the newer one.',
+    '',
+  ),
   'untrue-entry': entry(422, 'Correct the fleet entry: the message names the statement that is not true.'),
   unrecognised: entry(502, 'Update this program: it met an error code or a format of a later release.'),
   configuration: entry(500, 'Correct what the message names, and run it again.', ''),
@@ -199,9 +225,21 @@ export const codes = {
     'The operating system refused: correct what the message names, then run the command again.',
     '',
   ),
-  aborted: entry(499, 'The app ended this call with its AbortSignal. Call again to continue.'),
-  'device-storage': entry(500, 'Free space on this device, or repair its storage, and call again.'),
-  'device-storage-damaged': entry(500, 'Connect once with "resetStorage": the fleet still has the key.'),
+  aborted: entry(
+    499,
+    'The app ended this call with its AbortSignal. Call again to continue.',
+    'Run the command again to continue.',
+  ),
+  'device-storage': entry(
+    500,
+    'Free space on this device, or repair its storage, and call again.',
+    'Free space on this device, or repair its storage, then run the command again.',
+  ),
+  'device-storage-damaged': entry(
+    500,
+    'Connect once with "resetStorage": the fleet still has the key.',
+    'Set this device up again (holdfast setup) in a new home folder: the fleet still has the key.',
+  ),
   alarm: entry(500, 'This must never happen. Stop, keep the evidence, and find the cause.'),
 } as const satisfies Record<string, CodeEntry>;
 
@@ -215,14 +253,14 @@ export type Evidence = Readonly<Record<string, string | number | boolean>>;
 const MESSAGE_LENGTH_MAX = 1024;
 const EVIDENCE_LENGTH_MAX = 512;
 
-function cut(text: string, lengthMax: number): string {
+function truncate(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 3)}...`;
 }
 
-function cutAll(evidence: Evidence): Evidence {
+function truncateAll(evidence: Evidence): Evidence {
   const short = ([name, value]: [string, Evidence[string]]) => [
     name,
-    typeof value === 'string' ? cut(value, EVIDENCE_LENGTH_MAX) : value,
+    typeof value === 'string' ? truncate(value, EVIDENCE_LENGTH_MAX) : value,
   ];
   return Object.fromEntries(Object.entries(evidence).map(short));
 }
@@ -250,9 +288,9 @@ export class HoldfastError extends Error {
    * @param cause the error that led to this one
    */
   constructor(code: Code, message: string, evidence: Evidence = {}, cause?: unknown) {
-    super(cut(message, MESSAGE_LENGTH_MAX), cause === undefined ? undefined : { cause });
+    super(truncate(message, MESSAGE_LENGTH_MAX), cause === undefined ? undefined : { cause });
     this.code = code;
-    this.evidence = cutAll(evidence);
+    this.evidence = truncateAll(evidence);
   }
 }
 

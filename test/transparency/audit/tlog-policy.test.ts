@@ -67,7 +67,7 @@ test('a program in Python finds the same signatures missing as we do', () =>
   }));
 
 test('a policy cannot ask for more cosigners than the roots name', async () => {
-  const err = expect.stringContaining('the roots name fewer cosigners (got: 2, expected: 9)');
+  const err = expect.stringContaining('the roots name fewer cosigners (found: 2, expected: 9)');
   expect(await printPolicy('--min-cosigners', '9')).toMatchObject({ code: 1, err });
 });
 

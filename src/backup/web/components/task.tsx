@@ -55,7 +55,17 @@ function messageOf(error: unknown): string {
     case 'overloaded':
     case 'quarantined':
     case 'token-unavailable':
+    case 'store-unavailable':
       return unfinished ?? texts.failed.noQuorum;
+    case 'account-service-away':
+      return unfinished ?? texts.failed.signInUnavailable;
+    case 'rate-limited':
+      return unfinished ?? texts.failed.tooManyRequests;
+    case 'token-full':
+    case 'tenant-full':
+      return unfinished ?? texts.failed.vaultFull;
+    case 'unrecognised':
+      return texts.failed.pageOutdated;
     case 'device-storage':
       return messageOf(error.cause);
     case 'record-lost':
