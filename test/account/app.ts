@@ -36,7 +36,7 @@ export interface View {
 }
 
 export class App {
-  /** Keys, passcodes and codes are named by numbers up to this one. */
+  /** The highest of the numbers that name keys, passcodes and codes. */
   lastId = 1;
   /** The message of the last call, if that threw. */
   lastError = '';
@@ -45,7 +45,10 @@ export class App {
   readonly #contactCodes: (readonly [id: number, code: string])[] = [];
   readonly #keysByOwner = new Map<string, number>();
 
-  /** @returns the result in the model's words */
+  /**
+   * Makes a call with the SDK.
+   * @returns the result in the model's words
+   */
   async perform(vault: Vault, call: Call): Promise<string> {
     this.lastError = '';
     try {
@@ -59,7 +62,10 @@ export class App {
     }
   }
 
-  /** @param candidates the ids that the model expects for a part */
+  /**
+   * Reads the account in the model's terms.
+   * @param candidates the ids that the model expects for a part
+   */
   async view(vault: Vault, candidates: (part: Part) => Iterable<number>) {
     const { methods, guesses, waiting, passcode } = await vault.account.overview();
     const registrations = PARTS.map(
@@ -145,12 +151,13 @@ export class App {
   }
 
   async #recover(vault: Vault, call: Call): Promise<string> {
-    // As an app does, which so hears what became of a call that was cut.
+    // Ask for the status first, as an app does to learn what became of an interrupted call.
     await vault.status();
     const id = 'id' in call ? call.id : 0;
     const got = await this.#tryMethod(vault, call.name, id);
     if (got.kind === 'opened') return `key ${this.#idOf(got.key)}`;
-    // While a node is down, the delay of a single other one holds a guess up, but clients believe only that of several.
+    // While a node is down, one other node's delay is enough to hold a guess up. Clients believe only a delay
+    // that several report.
     if (got.kind === 'unfinished' && got.refusals.some(({ refusal }) => refusal.refused === 'rate-limited'))
       return 'delayed';
     if (got.kind === 'waiting' && call.name === 'recover') return 'delayed';

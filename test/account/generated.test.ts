@@ -1,4 +1,4 @@
-/** Generated scenarios with disasters, on real cores. seeds.ts says how to run more. */
+/** Runs generated scenarios with disasters, on real cores. seeds.ts says how to run more. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { play, shrink } from './play.ts';
@@ -8,7 +8,7 @@ import { story } from './stories.ts';
 const USERS = IS_DEEP ? 8 : 3;
 
 test.for(SEEDS)(
-  'accounts do what the model says, with seed %i',
+  'accounts behave as the model says through generated disasters, with seed %i',
   { timeout: 1_200_000 + SHRINK_MS },
   async (seed) => {
     const size = fleetSizeFor(seed);
@@ -17,7 +17,7 @@ test.for(SEEDS)(
     const failures = failure
       ? [SHRINK_MS > 0 ? await shrink(size, failure, SHRINK_MS) : failure, ...others]
       : [];
-    // A long run would show its failures only at its end.
+    // Print failures at once, because a long run would show them only at its end.
     for (const { report } of failures) process.stderr.write(`seed ${seed}, ${report}\n`);
     expect(failures.length).toBe(0);
   },

@@ -1,4 +1,7 @@
-/** One fleet goes through each kind of disaster, with an account for each way in which two features can collide. */
+/**
+ * Takes one fleet through each kind of disaster, with an account for each way in which two features can
+ * collide.
+ */
 import { expect, test } from 'vitest';
 import { play } from './play.ts';
 import type { Action, FleetStep, UserStep } from './stories.ts';
@@ -7,7 +10,9 @@ const on = (user: string, device: UserStep['device'], ...actions: Action[]): Use
   actions.map((action) => ({ user, device, action }));
 const fleet = (event: FleetStep['event'], site = 0): FleetStep => ({ event, site });
 
-test('accounts do what the model says', { timeout: 600_000 }, async () => {
+test('accounts behave as the model says through a fixed sequence of disasters', {
+  timeout: 600_000,
+}, async () => {
   const failures = await play(3, [
     fleet('readmission'),
     ...on('later', 'phone', 'passcode'),

@@ -1,4 +1,4 @@
-/** Does to real cores what docs/operate/disaster-recovery.md allows, one repair after the other. */
+/** Applies the repairs of docs/operate/disaster-recovery.md to real cores, one after the other. */
 import { expect, vi } from 'vitest';
 import { TokenLimits } from '../../src/node/core/counters/token-limits.ts';
 import type { TestFleet } from '../node/fleet.ts';
@@ -51,7 +51,10 @@ export class Operator {
     return new Operator(await Disaster.prepare(Array(size).fill('spare'), SPARES_PER_SITE, options));
   }
 
-  /** Each event ends the outage before it. @returns undefined if it cannot happen now */
+  /**
+   * Causes an event, after ending any earlier outage.
+   * @returns its effect on accounts; undefined if it cannot happen now
+   */
   async cause({ event, site }: FleetStep): Promise<Effect | undefined> {
     if (!this.#isPossible(event, site % this.#nodes.size)) return undefined;
     if (this.#down !== undefined) await this.#nodes.start(this.#down);
@@ -90,7 +93,8 @@ export class Operator {
     // One spare stays for a restore.
     if (event === 'takeover')
       return incarnations[site]! < SPARES_PER_SITE - 1 && this.#snapshot?.takenOver === undefined;
-    // Its number is only in the tokens. If they all die before the next snapshot, nobody knows it.
+    // A readmission's number is only in the tokens. If they all die before the next snapshot, nobody knows
+    // it.
     if (event === 'readmission') return this.#snapshot === undefined && this.service.next === undefined;
     return true;
   }
@@ -142,7 +146,10 @@ export class Operator {
     }
   }
 
-  /** Restored tokens save the time only now and then, and would lose these days in a restart. */
+  /**
+   * Lets days pass, and waits until the restored tokens have saved the time. They do so only now and then,
+   * and a restart would lose these days.
+   */
   async #pass(days: number): Promise<(account: Account) => Account> {
     const disaster = this.#disaster;
     const onHold = this.#clock.days < WAIT_DAYS ? this.#clock.sites : [];
@@ -175,7 +182,9 @@ export class Operator {
     for (const site of incarnations.keys()) fleet.copying.add(site);
   }
 
-  /** As by hand, so that only the tokens know its number. */
+  /**
+   * Readmits the nodes as an operator would by hand, so that only the tokens know the readmission's number.
+   */
   async #readmit(): Promise<Effect> {
     const { running } = this.#disaster;
     const recordedAt = (site: number): number => this.#nodes.token(site).counters.readmitted;
@@ -191,7 +200,7 @@ export class Operator {
     this.#nodes.readmit(undefined);
   }
 
-  /** It has no warning once each spare has a copy of all its shares. */
+  /** Takes snapshots until one has no warning, which means that each spare has a copy of all its shares. */
   async #takeSnapshot(): Promise<void> {
     const { fleet, running } = this.#disaster;
     await vi.waitFor(async () => expect((await fleet.take(running)).warnings).toEqual([]), {
@@ -200,7 +209,11 @@ export class Operator {
     });
   }
 
-  /** @param wanted the fate of that site. All others die. */
+  /**
+   * Restores the fleet from its snapshot.
+   * @param wanted the fate of the given site. All others die.
+   * @param wanted the fate of that site. All others die.
+   */
   async #restore(given: number, wanted: Fate): Promise<Effect> {
     const disaster = this.#disaster;
     const { takenOver } = this.#snapshot!;
@@ -217,7 +230,11 @@ export class Operator {
     return fate === 'survivor' ? restoreBesideSurvivor : restore;
   }
 
-  /** @param hasOldEntry then only the others' hellos tell the node of the restore */
+  /**
+   * Starts the node that was absent during a restore.
+   * @param hasOldEntry if true, only the others' hellos tell the node of the restore
+   * @param hasOldEntry then only the others' hellos tell the node of the restore
+   */
   async #return(site: number, hasOldEntry: boolean): Promise<void> {
     const { withOldEntry } = this.#disaster;
     if (hasOldEntry) {

@@ -1,4 +1,7 @@
-/** Generated scenarios in which calls overlap, devices have outdated keys, and nodes lag. seeds.ts says how to run more. */
+/**
+ * Runs generated scenarios in which calls overlap, devices have outdated keys, and nodes lag. seeds.ts says
+ * how to run more.
+ */
 import './overlaps/fast-crypto.ts';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { report, run, shrink } from './overlaps/run.ts';
@@ -8,7 +11,8 @@ import { fleetSizeFor, IS_DEEP, SEEDS, SHRINK_MS } from './seeds.ts';
 const RANDOM_SCENARIOS = IS_DEEP ? 500 : 110;
 
 beforeAll(() => {
-  // On a busy machine a paused request would time out, or be sent again through another node.
+  // Stretch long timers. On a busy machine a paused request would time out, or be sent again through another
+  // node.
   const start = setTimeout;
   vi.stubGlobal('setTimeout', (wake: () => void, ms = 0) => start(wake, ms >= 1000 ? 100 * ms : ms));
   return () => void vi.unstubAllGlobals();
@@ -27,7 +31,7 @@ test.for(SEEDS)(
       const startMs = Date.now();
       const smallest = shrinkingMs < SHRINK_MS ? await shrink(size, failure) : failure;
       shrinkingMs += Date.now() - startMs;
-      // A long run would show its failures only at its end.
+      // Print failures at once, because a long run would show them only at its end.
       process.stderr.write(`seed ${seed}, scenario ${index + 1}, ${size} nodes: ${report(smallest)}\n`);
       violations.push(smallest.violation);
     }

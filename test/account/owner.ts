@@ -9,7 +9,7 @@ import type { Effect } from './operator.ts';
 import { DELAY_MS, type Service } from './service.ts';
 import type { Action, Cut, UserStep } from './stories.ts';
 
-/** A call that waits goes on only on the device that began it. */
+/** The device for each call that waits, because such a call continues only on the device that began it. */
 const DEVICES: Partial<Record<Action, string>> = {
   startOver: 'next phone',
   finishStartOver: 'next phone',
@@ -18,10 +18,12 @@ const DEVICES: Partial<Record<Action, string>> = {
   recoverWithContacts: 'borrowed phone',
 };
 
-/** The manual says that only a repetition tells what has become of these. The two calls together count as one. */
+/**
+ * The calls whose outcome only a repetition reveals, as the manual says. The two calls together count as one.
+ */
 const REPEATED: readonly Call['name'][] = ['startOver', 'finishStartOver', 'resume', 'recover', 'move'];
 
-/** The model does not say what these do with an outdated key. The scenarios in `overlaps` try that. */
+/** The calls for which the model does not cover an outdated key. The scenarios in `overlaps` try that. */
 const NEEDS_CURRENT_KEY: readonly Action[] = [
   'cancel',
   'rotate',
@@ -35,16 +37,19 @@ const NEEDS_CURRENT_KEY: readonly Action[] = [
 ];
 
 export class Owner {
-  /** More than one while no call has told them apart. */
+  /** The states that the model allows. There are several until a call has told them apart. */
   #possible: readonly Account[] = [EMPTY];
   readonly #service: Service;
   readonly #name: string;
   readonly #app = new App();
   readonly #storages = new Map<string, TextStorage>();
-  /** An app keeps its key while the account has none. */
+  /** The app's key, which it keeps even while the account has none. */
   #key = 1;
   #oldKey = 0;
-  /** A device begins with the account's key, and learns a later one only by making or recovering it. */
+  /**
+   * The key of each device. It begins with the account's key, and learns a later one only by making or
+   * recovering it.
+   */
   readonly #deviceKeys = new Map<string, number>();
   readonly #keys = new Set<number>();
   /** What `replaceByLogin` asks for, until that is done. */
@@ -55,12 +60,15 @@ export class Owner {
     this.#name = name;
   }
 
-  /** @returns the result, or undefined if the model does not describe this call in this state */
+  /**
+   * Performs one step, and compares its result with the model.
+   * @returns the result, or undefined if the model does not describe this call in this state
+   */
   async act({ action, cut, device: wanted }: Omit<UserStep, 'user'>): Promise<string | undefined> {
     if (action === 'lock') return this.#lock(wanted);
     const role = DEVICES[action] ?? wanted;
     if (this.#callFor(action, role) === undefined) return undefined;
-    // What such a device brings back has no share for the later token (docs/spec/restore.md, "Limits").
+    // Skip a device whose saved records have no share for a later token (docs/spec/restore.md, "Limits").
     const isTooLate = this.#possible.some(
       ({ undone, restored }) => undone.length > 0 && restored?.mayBeForgotten,
     );
@@ -87,18 +95,24 @@ export class Owner {
     if (recovered !== undefined) this.#deviceKeys.set(role, Number(recovered));
     if (!('item' in call) || (call.name === 'set' && call.part !== 'passcode')) return;
     if (result.endsWith('done')) this.#deviceKeys.set(role, call.item.key);
-    // The app has both keys then, and asks which one is the account's.
+    // After an interruption the app has both keys, and asks which one is the account's.
     else if (result.startsWith('cut')) this.#deviceKeys.delete(role);
   }
 
-  /** It looks only if the outcome is open, because a node that has read an account may treat it differently. */
+  /**
+   * Applies an event of the fleet to the model. It reads the account only if the outcome is open, because a
+   * node may treat an account differently once it has read it.
+   */
   async undergo(effect: Effect): Promise<void> {
     const { length } = this.#possible;
     this.#allow(this.#possible.flatMap((account) => effect(account)));
     if (this.#possible.length > length) await this.check();
   }
 
-  /** Before a fleet retires. A move leaves what belongs to another key, so that is given up first. */
+  /**
+   * Moves the account before a fleet retires. If parts belong to another key, which a move would leave
+   * behind, it deletes the account instead.
+   */
   async moveForGood(): Promise<void> {
     if (this.#service.next === undefined) return;
     const { items } = this.#possible[0]!;
@@ -175,7 +189,7 @@ export class Owner {
     this.#possible = [...new Map(accounts.map((account) => [JSON.stringify(account), account])).values()];
   }
 
-  /** Each step starts the app again. */
+  /** Connects a device. Each step starts the app again. */
   async #connect(role: string): Promise<Device> {
     const site = this.#app.lastId % this.#service.first.size;
     const device = await newDevice(this.#service, this.#name, site, this.#storages.get(role));
@@ -238,7 +252,8 @@ export class Owner {
       case 'secrets':
         return { name: 'set', part: action, item: { id, key: own } };
     }
-    // With several keys these wait once for each key, or leave a part behind. test/client has those stories.
+    // With several keys these wait once for each key, or leave a part behind. test/client has those
+    // scenarios.
     if (otherKeys.length > 0) return undefined;
     if (action === 'move') return mustMove && items.passcode ? { name: action, key } : undefined;
     return action === 'finishStartOver' ? { name: action, item: fresh } : { name: action };

@@ -1,4 +1,4 @@
-/** Holds the product against the model for one story, on a fleet of its own. */
+/** Compares the product with the model for one scenario, on a fleet of its own. */
 import '../client/fast-signatures.ts';
 import fc from 'fast-check';
 import { Module } from '../../src/hsm/pkcs11/binding/pkcs11.ts';
@@ -14,7 +14,10 @@ export interface Failure {
   readonly report: string;
 }
 
-/** An assertion's message shows only the beginning of a long list. */
+/**
+ * Lists the entries in which two lists differ. An assertion's message shows only the beginning of a long
+ * list.
+ */
 function difference({ actual, expected }: Error & { actual?: unknown; expected?: unknown }): string {
   if (!Array.isArray(actual) || !Array.isArray(expected)) return '';
   return [...actual, ...expected]
@@ -22,7 +25,10 @@ function difference({ actual, expected }: Error & { actual?: unknown; expected?:
     .join('\n');
 }
 
-/** Accounts are independent, so the others go on after a failure. */
+/**
+ * Runs a scenario, and returns its failures. Accounts are independent, so the others continue after one
+ * fails.
+ */
 export async function play(size: number, steps: readonly Step[]): Promise<readonly Failure[]> {
   const operator = await Operator.begin(size);
   const names = new Set(steps.flatMap((step) => ('user' in step ? step.user : [])));
@@ -83,7 +89,7 @@ export async function play(size: number, steps: readonly Step[]): Promise<readon
   return failures;
 }
 
-/** Leaves out steps while the story still fails. Each try needs a new fleet, so this has a time limit. */
+/** Leaves out steps while the scenario still fails. Each try needs a new fleet, so this has a time limit. */
 export async function shrink(size: number, failure: Failure, limitMs: number): Promise<Failure> {
   let smallest = failure;
   const steps = fc.array(fc.constantFrom(...failure.steps), { maxLength: failure.steps.length });

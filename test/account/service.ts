@@ -1,4 +1,4 @@
-/** The fleets of a story as devices see them: the first one, and the one that succeeds it. */
+/** The fleets of a scenario as devices see them: the first one, and the one that succeeds it. */
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { openToken } from '../../src/hsm/pkcs11/token.ts';
@@ -10,7 +10,7 @@ import { TestFleet } from '../node/fleet.ts';
 import { entryOf, type SparedFleet, untilVoting } from '../node/snapshot/spared-fleet.ts';
 
 export const POLL = { timeout: 90_000, interval: 200 };
-/** Of a guess after wrong ones. A story has few, so they add up to less than its days. */
+/** The delay of a guess after wrong ones. A scenario has few, so they add up to less than its days. */
 export const DELAY_MS = 300_000;
 export const NEXT_LABELS = ['next-0', 'next-1', 'next-2'];
 

@@ -1,4 +1,4 @@
-/** Generates what people and operators do. Any list of steps is a story, so that failures shrink. */
+/** Generates what people and operators do. Any list of steps is a scenario, so that failures shrink. */
 import fc from 'fast-check';
 import { PARTS } from './model/account.ts';
 
@@ -39,9 +39,9 @@ const REPAIRS = ['outage', 'heal', 'copy disk', 'old disk', 'takeover', 'readmis
 const RESTORES = ['restore', 'restore without a site', 'restore beside a survivor'] as const;
 
 export interface Cut {
-  /** So many messages arrive, requests and replies in turn. */
+  /** How many messages arrive before the interruption, counting requests and replies. */
   readonly messages: number;
-  /** They count from the first votes. */
+  /** Whether the messages are counted from the first votes. */
   readonly afterVotes: boolean;
   /** The node that gets the last request cannot pass it on. */
   readonly isStuck?: boolean;
@@ -84,7 +84,7 @@ const cut: fc.Arbitrary<Cut> = fc.oneof(
 const fleetStep = (...events: FleetStep['event'][]): fc.Arbitrary<FleetStep> =>
   fc.record({ event: fc.constantFrom(...events), site: fc.nat(4) });
 
-/** What gives an action something to work on. */
+/** For each action, the other actions that give it something to work on. */
 const COMPANIONS: Partial<Record<Action, readonly Action[]>> = {
   'remove passcode': ['code'],
   'remove code': ['code'],
@@ -101,8 +101,8 @@ const COMPANIONS: Partial<Record<Action, readonly Action[]>> = {
 };
 
 /**
- * Each person keeps to a few actions, so that those meet each other often (swarm testing). Accounts are cheap and
- * fleets are dear, so several people live through one story.
+ * Generates one person's steps. Each keeps to a few actions, so that those meet often (swarm testing).
+ * Accounts are cheap and fleets are expensive, so several people share one scenario.
  */
 function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
   const some = (actions: readonly Action[], count: number) =>
@@ -119,7 +119,10 @@ function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
   });
 }
 
-/** Each person does one of these on their phone, or nothing. Random steps alone seldom come at the moments that matter. */
+/**
+ * Generates one of these habits, or nothing, for each person's phone. Random steps alone seldom come at the
+ * moments that matter.
+ */
 function everybody(
   names: readonly string[],
   ...habits: readonly (readonly Action[])[]
@@ -142,7 +145,10 @@ const oneOf = (...events: FleetStep['event'][]): fc.Arbitrary<Step[]> =>
 const sometimes = (part: fc.Arbitrary<Step[]>): fc.Arbitrary<Step[]> =>
   fc.oneof(fc.constant<Step[]>([]), fc.constant<Step[]>([]), part);
 
-/** @param users how many people take part */
+/**
+ * Generates a scenario.
+ * @param users how many people take part
+ */
 export function story(users: number): fc.Arbitrary<Step[]> {
   const names = Array.from({ length: users }, (_, i) => `user ${i + 1}`);
   return fc.tuple(...names.map(stepsOf)).chain((people) => {

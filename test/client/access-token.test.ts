@@ -1,4 +1,4 @@
-/** A client reads the account from its access token. */
+/** Tests how a client reads the account from its access token. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
@@ -23,7 +23,7 @@ const options = {
 };
 
 test.each(['opaque', 'a.c2VjcmV0.c', 'a.!.c', 'a.e30.c'])(
-  'the access token %s is refused as no JWT, before any request',
+  'the client refuses the access token %s, which is not a JWT, before any request',
   async (accessToken) => {
     const status = async () =>
       new VaultClient({ ...options, accessToken: new Secret(accessToken) }).status(PASSCODE);

@@ -1,4 +1,7 @@
-/** In a browser, Argon2id gives the bytes of Node's own, whatever the browser or the app's bundler lacks. */
+/**
+ * Tests that Argon2id in a browser gives the same bytes as Node's, whatever the browser or the app's bundler
+ * lacks.
+ */
 import { argon2Sync, randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -49,7 +52,7 @@ it.each([
     onPage: 0,
   },
 ])(
-  'if it lacks $lacks, under the content security policy of the web client',
+  "browserArgon2id is correct under the web client's content security policy if the page lacks $lacks",
   async ({ missing, before = '', onPage }) => {
     const context = await browser.newContext();
     const asked: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * An authenticator in software, with the page around it: what `navigator.credentials` gives, right or forged
- * as a test wants it.
+ * Simulates an authenticator and its page. It returns what `navigator.credentials` would, correct or forged
+ * as a test wants.
  */
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import type { Authenticators } from '../../src/client/passkeys/webauthn.ts';
@@ -18,18 +18,18 @@ const KEYS = {
 interface Held {
   readonly id: Buffer;
   readonly pair: { readonly publicKey: KeyObject; readonly privateKey: KeyObject };
-  /** For the extension `prf`. */
+  /** The secret of the extension `prf`. */
   readonly secret: Buffer;
 }
 
-/** What an assertion says that is not so; by default it is true. */
+/** The fields of an assertion to forge. By default all are correct. */
 export interface Forged {
   readonly type?: string;
   readonly origin?: string;
   readonly relyingParty?: string;
   readonly challenge?: Uint8Array;
   readonly crossOrigin?: boolean;
-  /** UP is 1, UV is 4. */
+  /** The authenticator's flags: user presence is 1, and user verification is 4. */
   readonly flags?: number;
   readonly key?: KeyObject;
 }
@@ -39,12 +39,12 @@ export class SoftwareAuthenticator implements Authenticators {
   readonly algorithm: PasskeyCredential['algorithm'];
   readonly #held = new Map<string, Held>();
   forged: Forged = {};
-  /** Of the next assertion; 0 for one that does not count. */
+  /** The signature counter of the next assertion; 0 for an authenticator that does not count. */
   signCount = 0;
   /**
-   * `lies`: another value each time. `silent`: it says nothing of it when a passkey is made, and gives none.
-   * `windows-hello`: it reports the extension, with a value, only if the creation asks for one. `text`: the
-   * value is base64url.
+   * How the extension `prf` behaves. `lies`: another value each time. `silent`: it says nothing of it when a
+   * passkey is made, and gives none. `windows-hello`: it reports the extension, with a value, only if the
+   * creation asks for one. `text`: the value is base64url.
    */
   prf: 'works' | 'none' | 'silent' | 'lies' | 'windows-hello' | 'text' = 'works';
   /** How often the person was asked. */
@@ -56,7 +56,7 @@ export class SoftwareAuthenticator implements Authenticators {
     this.algorithm = algorithm;
   }
 
-  /** Another one with the same passkeys: copied, or synced. */
+  /** Returns another authenticator with the same passkeys, as after copying or syncing. */
   copy(): SoftwareAuthenticator {
     const copy = new SoftwareAuthenticator(this.#origin, this.algorithm);
     for (const [id, held] of this.#held) copy.#held.set(id, held);

@@ -1,4 +1,6 @@
-/** A profile's authority counts for the nodes alone, and errors name their cause. */
+/**
+ * Tests that a profile's certificate authority applies only to the nodes, and that errors name their cause.
+ */
 import { expect, test } from 'vitest';
 import { filesOf } from '../../src/client/react-native/expo-files.ts';
 import { fetchUnder } from '../../src/client/vault/authority.ts';
@@ -9,7 +11,7 @@ const NODE = 'https://node.invalid/v1/status';
 const answering = (text: string) => async () => new Response(text);
 const failing = () => Promise.reject(new TypeError('Failed to fetch'));
 
-test('the nodes get the authority, and the exchange does not', async () => {
+test("fetchUnder trusts the profile's CA for the nodes, but not for the token exchange", async () => {
   const send = fetchUnder(
     { tenant: 'a', ca, exchange: 'https://login.invalid/x/' },
     answering('system'),
@@ -23,17 +25,20 @@ test('the nodes get the authority, and the exchange does not', async () => {
 test.each([
   [{ ca }, undefined, 'Failed to fetch: this platform cannot use "ca"'],
   [{ caFile: 'ca.pem' }, answering, 'Failed to fetch: only Node reads "caFile"'],
-])('a platform that cannot use %o says so', async (members, trusting, words) => {
-  const send = fetchUnder({ tenant: 'a', ...members }, failing, trusting);
-  expect(await send(NODE, {}).catch(whyFetchFailed)).toContain(words);
-});
+])(
+  'a failed request says so if the platform cannot use %o of the profile',
+  async (members, trusting, words) => {
+    const send = fetchUnder({ tenant: 'a', ...members }, failing, trusting);
+    expect(await send(NODE, {}).catch(whyFetchFailed)).toContain(words);
+  },
+);
 
 test.each([
   ['java.io.IOException: write failed: ENOSPC (No space left on device)', 'ENOSPC'],
   ['The file “a” couldn’t be saved because there isn’t enough space.', 'ENOSPC'],
   ['open failed: EACCES (Permission denied)', 'EACCES'],
   ['something else', 'EIO'],
-])("Expo's error %s keeps its cause", (message, code) => {
+])("Expo's error %s gets a POSIX code and keeps its cause", (message, code) => {
   const cause = new Error(message);
   class Directory {
     create(): void {

@@ -1,4 +1,7 @@
-/** In Chromium: scripts that do not load, an IndexedDB that fails, and `connect` in a worker. */
+/**
+ * Tests the client in Chromium with scripts that do not load, an IndexedDB that fails, and `connect` in a
+ * worker.
+ */
 import './fast-signatures.ts';
 import { basename, join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -40,7 +43,11 @@ beforeAll(async () => {
 }, BUSY_MS);
 afterAll(() => browser?.close(), BUSY_MS);
 
-/** @param isLost says which scripts do not load */
+/**
+ * Opens a page for a user.
+ * @param isLost tells which scripts do not load
+ * @param isLost says which scripts do not load
+ */
 async function pageOf(user: string, isLost: (path: string) => boolean = () => false): Promise<Page> {
   const { login, fetch } = fleet.optionsFor(user);
   const context = await browser.newContext();
@@ -67,7 +74,7 @@ async function pageOf(user: string, isLost: (path: string) => boolean = () => fa
 
 const connected = (page: Page) => page.evaluate('outcome(join().then((it) => { globalThis.vault = it; }))');
 
-it('stores after each script has failed to load once, and checks a passcode without any', {
+it('store succeeds after each script has failed to load once, and checkPasscode needs no script', {
   timeout: BUSY_MS,
 }, async () => {
   const asked = new Set<string>();
@@ -87,7 +94,7 @@ it('stores after each script has failed to load once, and checks a passcode with
   expect(await page.evaluate(STORE.replace('store', 'checkPasscode'))).toBe(true);
 });
 
-it('goes on after IndexedDB has failed at any call, and closed its connection', {
+it('the vault recovers after IndexedDB has failed at any call and closed its connection', {
   timeout: BUSY_MS,
 }, async () => {
   const page = await pageOf('erin');
@@ -110,7 +117,9 @@ it('goes on after IndexedDB has failed at any call, and closed its connection', 
   expect(outcomes).toEqual(new Set(['device-storage', 'done']));
 });
 
-it('stores and recovers in a worker, which takes turns with a tab', { timeout: BUSY_MS }, async () => {
+it('a vault in a worker stores and recovers, and waits for the calls of a tab', {
+  timeout: BUSY_MS,
+}, async () => {
   const page = await pageOf('finn');
   await page.evaluate(`globalThis.worker = new Worker('/stdin.js', { type: 'module' });
     globalThis.ask = (code) => new Promise((done) => { worker.onmessage = ({ data }) => done(data); worker.postMessage(code); });
@@ -121,7 +130,7 @@ it('stores and recovers in a worker, which takes turns with a tab', { timeout: B
   );
 
   await connected(page);
-  // The tab's call keeps its turn while its request is held.
+  // The tab's call keeps the lock while its request is held.
   await page.evaluate(`const real = fetch;
     const held = new Promise((done) => { globalThis.release = done; });
     new Promise((asked) => {

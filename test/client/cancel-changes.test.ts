@@ -1,4 +1,4 @@
-/** One objection that fails does not hold up the others. */
+/** Tests that one failed cancellation does not hold up the others. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   cancelChanges,
@@ -13,14 +13,14 @@ import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
 /**
- * A stranger has announced the deletion of two recovery methods. @param lost the objection that no node gets,
- * from 0
+ * Creates an account in which a stranger has announced the deletion of two recovery methods.
+ * @param lost the index of the cancellation that no node gets
  */
 async function twoDeletions(lost?: number) {
   const [fleet, key] = [new MemoryFleet(), crypto.getRandomValues(new Uint8Array(32))];
   const { fetch } = fleet.optionsFor('alice');
   const objections = new Set<string>();
-  // The client tries each at every node, with the same signature.
+  // The client tries each cancellation at every node, with the same signature.
   const isLost = (body: string) => [...objections.add(body)].indexOf(body) === lost;
   const vault = await new Device(fleet, 'alice', {
     fetch: async (url, init) =>
@@ -37,14 +37,14 @@ async function twoDeletions(lost?: number) {
   return { fleet, key, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
 }
 
-test('all changes are cancelled', async () => {
+test('cancelChanges cancels all announced changes', async () => {
   const { vault, cancel } = await twoDeletions();
   expect((await cancel()).map(({ outcome }) => outcome)).toEqual(['cancelled', 'cancelled']);
   expect(await vault.announced()).toEqual([]);
 });
 
 test.each([0, 1])(
-  'if all coordinators drop objection %i, the other one stands, and the call fails',
+  'if all coordinators drop cancellation %i, the other one holds, and the call fails',
   async (lost) => {
     const { vault, waiting, cancel } = await twoDeletions(lost);
     await expect(cancel()).rejects.toThrow('1 of 2 announced changes are not cancelled yet');
@@ -52,7 +52,7 @@ test.each([0, 1])(
   },
 );
 
-test('a change that got through is reported, although another objection failed', async () => {
+test('cancelChanges reports a change that already took effect, even if another cancellation failed', async () => {
   const { fleet, stranger, cancel } = await twoDeletions(0);
   fleet.advance(30 * DAY_MS);
   expect(await stranger.client.remove(RECOVERY_CODE)).toMatchObject({ kind: 'deposited' });
@@ -64,7 +64,7 @@ test('a change that got through is reported, although another objection failed',
 
 const SILENCE = new HoldfastError('no-quorum', 'too few nodes answer');
 
-test('a late change is reported, although the objection of another method failed first', async () => {
+test('cancel reports a change that already took effect, even if cancelling with another method failed first', async () => {
   const { vault, key } = await twoDeletions();
   const registration = (await vault.client.registration(PASSCODE))!;
   const cancel = vi.spyOn(VaultClient.prototype, 'cancel').mockRejectedValue(SILENCE);
@@ -73,7 +73,7 @@ test('a late change is reported, although the objection of another method failed
   await expect(vault.cancel(key)).rejects.toMatchObject({ code: 'stale-generation' });
 });
 
-test('a key whose records are out of reach is not called wrong', async () => {
+test("cancel reports no-quorum, and not a wrong key, if the key's records are unreachable", async () => {
   const { vault, key } = await twoDeletions();
   const registration = vi.spyOn(VaultClient.prototype, 'registration').mockRejectedValue(SILENCE);
   onTestFinished(() => registration.mockRestore());

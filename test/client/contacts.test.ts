@@ -1,4 +1,7 @@
-/** Recovery contacts, with the fleet in memory. test/protocol/quorum/contacts.test.ts has the members' rules. */
+/**
+ * Tests recovery contacts, with the fleet in memory. test/protocol/quorum/contacts.test.ts has the members'
+ * rules.
+ */
 import { expect, it } from 'vitest';
 import { CONTACTS, type ContactRules, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
@@ -49,7 +52,7 @@ it('two of three contacts bring the key back after the waiting time, on the devi
   expect(await asker.recoverWithContacts([eve, max])).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
 });
 
-it('an objection holds also after the waiting time, and at a node that was down', async () => {
+it('a cancelled recovery stays cancelled after the waiting time, even at a node that was down', async () => {
   const { fleet, key, owner, asker, bob } = await withContacts(['Bob']);
   await asker.recoverWithContacts([bob]);
   fleet.advance(WEEK_MS);
@@ -62,7 +65,7 @@ it('an objection holds also after the waiting time, and at a node that was down'
   expect(await asker.recoverWithContacts([bob])).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
 });
 
-it('a removed contact helps no more, the others keep their codes, and nodes see no difference', async () => {
+it("removeContact voids only that contact's code, and the nodes cannot see the difference", async () => {
   const { fleet, key, owner, asker, show, bob, eve } = await withContacts(['Bob', 'Eve'], { needed: 2 });
   const seen = async () => Buffer.from((await owner.client.registration(CONTACTS))?.bytes ?? []);
   const before = await seen();
@@ -81,12 +84,12 @@ it('a removed contact helps no more, the others keep their codes, and nodes see 
   expect(await asker.recoverWithContacts([eve])).toMatchObject({ key: next });
 });
 
-it('five contacts may have long names, and there is no sixth', async () => {
+it('addContact accepts five contacts with long names, and refuses a sixth', async () => {
   const { key, owner, show } = await withContacts([...'abcde'].map((letter) => letter.repeat(64)));
   await expect(owner.addContact(key, 'f', { show })).rejects.toEqual(refused('not-allowed', 'at most 5'));
 });
 
-it('cancel says so if the key has been given out', async () => {
+it('cancel reports keyGivenOut if the contacts have already recovered the key', async () => {
   const { fleet, key, owner, asker, bob } = await withContacts(['Bob']);
   await asker.recoverWithContacts([bob]);
   fleet.advance(WEEK_MS);
@@ -99,7 +102,7 @@ it('cancel says so if the key has been given out', async () => {
 });
 
 it.each(['contact', 'recovery code'])(
-  'a %s whose screen was left blocks no later call, and never takes effect',
+  'a %s whose screen the person has left blocks no later call, and never takes effect',
   async (kind) => {
     const { key, owner, asker } = await withContacts([]);
     const add = (show: (code: string) => unknown) =>

@@ -2,7 +2,10 @@ import { expect } from 'vitest';
 import type { ConnectOptions, Vault } from '../../src/client/index.ts';
 import type { MemoryFleet } from '../../src/client/testing/index.ts';
 
-/** A device that cannot send this request during a change. By default it so holds the votes. */
+/**
+ * Runs a change on a device that cannot send one kind of request. By default that is the activation, so the
+ * device is left holding the votes.
+ */
 export async function cutShort(
   fleet: MemoryFleet,
   change: (vault: Vault) => Promise<unknown>,
@@ -22,7 +25,7 @@ export async function cutShort(
 }
 
 /**
- * A device that pauses once before it sends a request, while another device acts.
+ * Connects a device that pauses once before it sends a request, while another device acts.
  * @param request such as `register`
  * @param skipped how many such requests pass first
  */

@@ -1,4 +1,7 @@
-/** The law of docs/integrate/delete-account.md, on generated sequences of calls, cuts and acts of the owner. */
+/**
+ * Checks the invariant of docs/integrate/delete-account.md on generated sequences of calls, interruptions and
+ * actions of the owner.
+ */
 import './fast-signatures.ts';
 import '../seed.ts';
 import fc from 'fast-check';
@@ -9,7 +12,7 @@ import { PASSCODE, RECOVERY_CODE, SECRETS } from '../../src/protocol/registratio
 import { runs } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 
-/** Nodes refuse all requests of a clock that is off by much more. */
+/** The clock error to test with. Nodes refuse all requests from a clock that is off by much more. */
 const MINUTE_MS = 60_000;
 const key = generateKey();
 const METHODS = [PASSCODE, RECOVERY_CODE, SECRETS];
@@ -26,10 +29,10 @@ type Incident = Act | 'lost request' | 'lost reply' | 'second call';
 
 interface Step {
   readonly days: number;
-  /** Without a handle, the backend announces in any case. */
+  /** Whether the backend announces. Without a handle, it does so in any case. */
   readonly announces?: boolean;
   readonly before?: Act | undefined;
-  /** It happens at that one of the call's writes, or just after it. */
+  /** An incident, and the index of the call's write at which, or just after which, it happens. */
   readonly during?: readonly [Incident, number] | undefined;
 }
 
@@ -38,7 +41,7 @@ class Story {
   readonly #clockErrorMs: number;
   #phone!: Vault;
   #handle: string | undefined;
-  /** What was in force at the latest announcement, and the slots that it covers. */
+  /** The digests that were active at the latest announcement, and the slots that it covers. */
   #announced = { digests: '', held: ALL };
   /** The slots at the time when the owner first stopped the deletion. */
   #spared: readonly string[] | undefined;
@@ -71,7 +74,7 @@ class Story {
     });
   }
 
-  /** Each call comes from a new process. */
+  /** Makes one call of the backend, from a new process. */
   async #call(announces: boolean, during?: Step['during']): Promise<string> {
     const options = this.#fleet.optionsFor('dana');
     const clock = () => this.#fleet.nowMs + this.#clockErrorMs;
@@ -96,7 +99,10 @@ class Story {
     return state.kind;
   }
 
-  /** An announcement for an account that has changed is a new deletion, for which the law begins again. */
+  /**
+   * Starts over if the account has changed. An announcement is then a new deletion, to which the invariant
+   * applies anew.
+   */
   async #beginIfChanged(): Promise<boolean> {
     const slots = await Promise.all(METHODS.map((method) => this.#phone.client.status(method)));
     const digests = slots.map(({ registration }) => registration?.digest).join();
@@ -125,7 +131,10 @@ class Story {
     };
   }
 
-  /** The law promises nothing for an act that comes before the announcement has ended, or too late. */
+  /**
+   * Performs an action of the owner. The invariant promises nothing if it comes before the announcement has
+   * ended, or too late.
+   */
   async #act(act: Act): Promise<void> {
     const { client } = this.#phone;
     const held = await this.#held();
@@ -135,7 +144,7 @@ class Story {
     if (isTooLate) expect(held.filter((kind) => kind !== 'secrets')).toEqual([]);
     if (this.#handle === undefined || isTooLate) return;
     if (act === 'secret' && !held.includes('passcode')) return;
-    // Nodes take no vote back, so a slot that has them is as good as gone.
+    // Nodes take no vote back, so a slot with votes is as good as deleted.
     this.#spared ??= held.filter((kind) => !hasVotes[ALL.indexOf(kind)]);
     await ACTS[act](this.#phone).catch((error) => {
       if (!hasVotes.includes(true)) throw error;
@@ -180,9 +189,11 @@ const STORIES: Readonly<Record<string, readonly Step[]>> = {
   ],
 };
 
-test.each(Object.entries(STORIES))('%s', (_, steps) => new Story(0).run(steps));
+test.each(Object.entries(STORIES))('a deletion by handle keeps its invariant: %s', (_, steps) =>
+  new Story(0).run(steps),
+);
 
-test('whatever is cut, repeated or overlaps, only `done` takes the secrets, and final answers stay final', () =>
+test('under any interruption, repeat or overlap, only done deletes the secrets, and final answers stay final', () =>
   fc.assert(
     fc.asyncProperty(
       fc.constantFrom(0, -MINUTE_MS, MINUTE_MS),

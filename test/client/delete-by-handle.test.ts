@@ -1,4 +1,7 @@
-/** A backend deletes an account by a handle. vault-faults.test.ts cuts these calls at every step. */
+/**
+ * Tests how a backend deletes an account by a handle. vault-faults.test.ts interrupts these calls at every
+ * step.
+ */
 import './fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -15,7 +18,7 @@ import { watchNodes } from './watch-nodes.ts';
 const WEEK_MS = 7 * DAY_MS;
 const key = generateKey();
 
-/** Each call of the backend comes from a new process. */
+/** Creates an account, and announces its deletion. Each call of the backend comes from a new process. */
 async function announced(prepare?: (phone: Vault, fleet: MemoryFleet) => Promise<unknown>) {
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
@@ -32,7 +35,7 @@ async function announced(prepare?: (phone: Vault, fleet: MemoryFleet) => Promise
 
 const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
 
-test('it waits, deletes everything in all fleets, and never touches a later key', async () => {
+test('finishDeletion waits, deletes everything in all fleets, and never touches a later key', async () => {
   const { fleet, first, announce, finish } = await announced(async (phone, replaced) => {
     await phone.setSecret(key, 'seed', Uint8Array.of(1));
     replaced.replace();
@@ -56,7 +59,7 @@ test.for([
   ['lost', PASSCODE],
   ['rolled back', RECOVERY_CODE],
   ['rolled back', PASSCODE],
-] as const)('the owner sees and stops the deletion although a record is %s: %o', async ([fate, method]) => {
+] as const)('the owner sees and cancels the deletion even if a record is %s: %o', async ([fate, method]) => {
   const nodes = watchNodes();
   const isPasscode = method === PASSCODE;
   let code = '';
@@ -81,7 +84,7 @@ test.for([
   ['lost at one node while another is down', PASSCODE],
   ['lost at one node while another is down', RECOVERY_CODE],
   ['back at an earlier removal', RECOVERY_CODE],
-] as const)('the owner stops the deletion although a record is %s: %o', async ([fate, method]) => {
+] as const)('the owner can cancel the deletion even if a record is %s: %o', async ([fate, method]) => {
   const nodes = watchNodes();
   const { fleet, finish } = await announced(async (phone) => {
     if (fate !== 'back at an earlier removal') return;
@@ -102,7 +105,7 @@ test.for([
   expect(await finish()).toBe('cancelled');
 });
 
-test('the owner can object with a record that only lacks its later recoveries', async () => {
+test('the owner can cancel with a record that lacks only its later recoveries', async () => {
   const nodes = watchNodes();
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana', { policy: { guesses: 3 } });
@@ -117,7 +120,7 @@ test('the owner can object with a record that only lacks its later recoveries', 
   expect(await tablet.cancel(key)).toBe(1);
 });
 
-test('a record that no reachable coordinator shows hides no announcement', async () => {
+test("announced lists a deletion even if no reachable coordinator has the method's record", async () => {
   const nodes = watchNodes();
   const { fleet, phone } = await announced();
   const { id, records } = nodes()[0]!;
@@ -130,7 +133,7 @@ test('a record that no reachable coordinator shows hides no announcement', async
   expect(await tablet.announced()).toHaveLength(2);
 });
 
-test('if the only record is lost, the objection says so', async () => {
+test("cancel throws record-lost if the key's only records are lost", async () => {
   const nodes = watchNodes();
   const { fleet } = await announced(async ({ client }) => {
     for (const { records } of nodes())
@@ -139,7 +142,7 @@ test('if the only record is lost, the objection says so', async () => {
   await expect((await fleet.connect('dana')).cancel(key)).rejects.toMatchObject({ code: 'record-lost' });
 });
 
-test('an objection to one method stops all, also for a repeated announcement', async () => {
+test('cancelling the deletion of one method stops the whole deletion, even if it is announced again', async () => {
   const { fleet, phone, announce, finish } = await announced();
   const change = (await phone.announced()).find(({ method }) => method.kind === 'passcode')!;
   const registration = (await phone.account.registration(PASSCODE))!;
@@ -154,7 +157,7 @@ test('an objection to one method stops all, also for a repeated announcement', a
   expect((await announce('2')).kind).toBe('waiting');
 });
 
-test('a handle announces nothing that the nodes do not know, and is refused if it is damaged or for another account', async () => {
+test('finishDeletion announces nothing new, and refuses a damaged handle or that of another account', async () => {
   const { fleet, phone, first, announce, finish } = await announced();
   const [prefix, json] = first.handle.split('.');
   const unknown = Buffer.from(json!, 'base64url').toString().replace('"requestId":"1"', '"requestId":"2"');
@@ -170,7 +173,7 @@ test('a handle announces nothing that the nodes do not know, and is refused if i
   expect(await elsewhere.account.finishDeletion(first.handle)).toEqual({ kind: 'changed' });
 });
 
-test('an account with two keys is deleted too', async () => {
+test('finishDeletion deletes an account with two keys, after a wait for each', async () => {
   const { fleet, phone, finish } = await announced((own) =>
     own.store(NEW_PIN, generateKey(), { replace: key }),
   );
@@ -182,7 +185,9 @@ test('an account with two keys is deleted too', async () => {
   expect([kinds, await kindsIn(phone)]).toEqual([['waiting', 'done'], []]);
 });
 
-/** A device that has its change voted for, and cannot put it in force until `isCut` is false. */
+/**
+ * Returns a device that gets the votes for its change, but cannot activate it until `isInterrupted` is false.
+ */
 async function cutBeforeActivation(fleet: MemoryFleet): Promise<{ vault: Vault; isCut: boolean }> {
   const { fetch } = fleet.optionsFor('dana');
   const device: { vault: Vault; isCut: boolean } = {
@@ -197,7 +202,7 @@ async function cutBeforeActivation(fleet: MemoryFleet): Promise<{ vault: Vault; 
   return device;
 }
 
-test('a change that is finished during the wait makes a repeated announcement wait in full', async () => {
+test('if a change takes effect during the wait, a repeated announcement waits the full time again', async () => {
   let laptop!: Awaited<ReturnType<typeof cutBeforeActivation>>;
   const { fleet, announce, finish } = await announced(async (_, own) => {
     laptop = await cutBeforeActivation(own);
@@ -212,7 +217,7 @@ test('a change that is finished during the wait makes a repeated announcement wa
   expect([await finish(), await kindsIn(laptop.vault)]).toEqual(['changed', ['passcode', 'recovery-code']]);
 });
 
-test('a change that the owner has only begun spares the other methods', async () => {
+test('finishDeletion reports changed and deletes nothing if the owner has only begun a change', async () => {
   const { fleet, phone, finish } = await announced();
   const { vault } = await cutBeforeActivation(fleet);
   await expect(vault.store(NEW_PIN, key)).rejects.toMatchObject({ code: 'no-quorum' });
@@ -220,7 +225,7 @@ test('a change that the owner has only begun spares the other methods', async ()
   expect([await finish(), await kindsIn(phone)]).toEqual(['changed', ['passcode', 'recovery-code']]);
 });
 
-test('no method goes before the longest wait is over, also if that is in another fleet', async () => {
+test('finishDeletion deletes no method before the longest wait is over, even if that is in another fleet', async () => {
   const fleet = new MemoryFleet();
   const old = await fleet.connect('dana');
   await old.store(PIN, key);
@@ -244,7 +249,7 @@ test('no method goes before the longest wait is over, also if that is in another
   expect((await account.finishDeletion(handle)).kind).toBe('done');
 });
 
-test('it is not done while only one node has the last tombstone', async () => {
+test('finishDeletion does not report done while only one node has the last tombstone', async () => {
   const catchUp = vi.spyOn(Coordinator.prototype, 'catchUp').mockReturnValue();
   onTestFinished(() => catchUp.mockRestore());
   const { fleet, phone, first } = await announced();
@@ -255,7 +260,7 @@ test('it is not done while only one node has the last tombstone', async () => {
   const { account } = await fleet.connect('dana', {
     fetch: async (url, init) => {
       const { host } = new URL(url);
-      // The others would not show that tombstone.
+      // Allow only this node, because the others would not show that tombstone.
       if (onlyNode !== undefined && host !== onlyNode) throw new TypeError('offline');
       if (url.endsWith('activate') && ++activations === 2) fleet.stop(2, 3);
       const response = await fetch(url, init);
@@ -278,7 +283,7 @@ const ACTS = {
   'changed all': (phone: Vault) => phone.delete(key),
 };
 
-test('whatever the owner does and wherever a call is cut, only an untouched account is deleted', async () => {
+test('finishDeletion deletes only an untouched account, whatever the owner does and wherever it is interrupted', async () => {
   const names = Object.keys(ACTS) as (keyof typeof ACTS)[];
   const cuts = fc.tuple(fc.constantFrom('request', 'reply'), fc.nat(24));
   const law = fc.asyncProperty(fc.constantFrom(...names), cuts, async (act, [fault, after]) => {

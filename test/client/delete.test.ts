@@ -1,4 +1,7 @@
-/** A change that was cut short neither blocks a deletion with the key, nor adds a method to the empty account. */
+/**
+ * Tests that an interrupted change neither blocks a deletion with the key, nor adds a method to the empty
+ * account.
+ */
 import './fast-signatures.ts';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -31,7 +34,11 @@ const DELETIONS = {
   'owner key': (vault: Vault) => vault.account.delete({ owners: [ownerOf(secret(key))] }),
 };
 
-/** @param keys with two, a replaced key still has its recovery code */
+/**
+ * Creates an account.
+ * @param keys with two, a replaced key still has its recovery code
+ * @param keys with two, a replaced key still has its recovery code
+ */
 async function account(keys: number): Promise<MemoryFleet> {
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
@@ -57,7 +64,7 @@ const FIRST: Case[] = [
 ];
 
 test.each(isLong ? ALL : FIRST)(
-  'a cut %s, %i keys, deleted by the %s, in a fleet that is %s',
+  'an interrupted change of the %s does not survive a deletion (%i keys, by the %s, fleet is %s)',
   async (change, keys, by, state) => {
     const fleet = await account(keys);
     const cut = await cutShort(fleet, CHANGES[change]);
@@ -69,7 +76,7 @@ test.each(isLong ? ALL : FIRST)(
   },
 );
 
-test('resume tells the app that a deletion has ended its change, and does so once', async () => {
+test('resume reports once that a deletion has superseded its change', async () => {
   const fleet = await account(1);
   const cut = await cutShort(fleet, CHANGES.code);
   await (await fleet.connect('dana')).delete(key);
@@ -79,13 +86,13 @@ test('resume tells the app that a deletion has ended its change, and does so onc
   expect(await cut.account.resume()).toEqual([]);
 });
 
-test('resume finishes a first store', async () => {
+test('resume finishes an interrupted first store', async () => {
   const cut = await cutShort(new MemoryFleet(), CHANGES.passcode);
   await cut.account.resume();
   expect(await cut.client.holds(PASSCODE)).toBe('registration');
 });
 
-test('resume does not take an account whose passcode is lost for an empty one', async () => {
+test('resume does not treat an account whose passcode record is lost as empty', async () => {
   const nodes = watchNodes();
   const fleet = await account(1);
   const cut = await cutShort(fleet, CHANGES.code);
@@ -94,7 +101,7 @@ test('resume does not take an account whose passcode is lost for an empty one', 
   expect((await cut.account.resume()).map(({ outcome }) => outcome.kind)).not.toContain('superseded');
 });
 
-describe.each([1, 2, 3])('node %i has missed a change, and the next node is down', (number) => {
+describe.each([1, 2, 3])('if node %i has missed a change, and the next node is down', (number) => {
   const next = (number % 3) + 1;
 
   async function missed(change: () => Promise<unknown>, fleet: MemoryFleet): Promise<void> {
@@ -107,7 +114,7 @@ describe.each([1, 2, 3])('node %i has missed a change, and the next node is down
     fleet.stop(next);
   }
 
-  test('delete does not succeed without the new recovery code', async () => {
+  test('delete never succeeds while leaving the new recovery code behind', async () => {
     const fleet = await account(1);
     const phone = await fleet.connect('dana');
     await missed(() => CHANGES.code(phone), fleet);
@@ -131,7 +138,7 @@ describe.each([1, 2, 3])('node %i has missed a change, and the next node is down
   });
 });
 
-test('resume keeps a change while too few nodes say whether the account is empty', async () => {
+test('resume keeps a change while too few nodes answer to tell whether the account is empty', async () => {
   const fleet = await account(1);
   const cut = await cutShort(fleet, CHANGES.code);
   fleet.stop(1, 2);
@@ -141,7 +148,11 @@ test('resume keeps a change while too few nodes say whether the account is empty
   expect(await cut.client.holds(RECOVERY_CODE)).toBe('registration');
 });
 
-/** @param reaching how many of its writes reach the nodes */
+/**
+ * Runs a deletion that is interrupted.
+ * @param reaching how many of its writes reach the nodes
+ * @param reaching how many of its writes reach the nodes
+ */
 async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> {
   const { fetch } = fleet.optionsFor('dana');
   let writes = 0;
@@ -154,7 +165,7 @@ async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> 
   await expect(phone.delete(key)).rejects.toMatchObject({ code: 'no-quorum' });
 }
 
-test('a deletion that is cut short does not deal the passcode again, which would give its guesses back', async () => {
+test('an interrupted delete does not register the passcode again, which would give its guesses back', async () => {
   const fleet = await account(2);
   await cutShort(fleet, CHANGES.passcode);
   const thief = await fleet.connect('dana');
@@ -163,7 +174,7 @@ test('a deletion that is cut short does not deal the passcode again, which would
   expect((await thief.recover(PIN)).kind).toBe('wrong');
 });
 
-test('with one key, a deletion that is cut short leaves the passcode working', async () => {
+test('with one key, an interrupted delete leaves the passcode working', async () => {
   const fleet = await account(1);
   const tablet = await fleet.connect('dana');
   await tablet.addRecoveryCode(key);
@@ -172,14 +183,14 @@ test('with one key, a deletion that is cut short leaves the passcode working', a
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
 
-test('a deletion beside a cut change to a third key is on hold', async () => {
+test('delete is on hold while an interrupted change to a third key has votes', async () => {
   const fleet = await account(2);
   await cutShort(fleet, (vault) => vault.store(NEW_PIN, generateKey(), { replace: key }));
   const tablet = await fleet.connect('dana');
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off', evidence: { onHold: true } });
 });
 
-test('without the key, a deletion closes votes only if it keeps the passcode', async () => {
+test('without the key, account.delete closes open votes only with keepPasscode', async () => {
   const fleet = await account(1);
   await cutShort(fleet, CHANGES.code);
   const stranger = (await fleet.connect('dana')).account;
@@ -188,7 +199,7 @@ test('without the key, a deletion closes votes only if it keeps the passcode', a
   expect(await stranger.delete({ keepPasscode: true })).toMatchObject(waits('recovery-code'));
 });
 
-test("votes at a replaced key's code do not keep a third key's secrets from being deleted", async () => {
+test("open votes at a replaced key's code do not keep a third key's secrets from being deleted", async () => {
   const [fleet, firstKey] = [new MemoryFleet(), generateKey()];
   const phone = await fleet.connect('dana');
   await phone.store(PIN, firstKey);
@@ -201,7 +212,7 @@ test("votes at a replaced key's code do not keep a third key's secrets from bein
   expect(await phone.account.methods()).toEqual([]);
 });
 
-test('an account is deleted although the tokens are full, and one has voted for a new slot', async () => {
+test('delete works even if the HSMs are full, and one node has voted for a new slot', async () => {
   const nodes = watchNodes();
   const fleet = await account(1);
   for (const node of nodes().slice(0, 2)) fillToken(node);
@@ -211,7 +222,7 @@ test('an account is deleted although the tokens are full, and one has voted for 
   expect(await phone.account.methods()).toEqual([]);
 });
 
-test("the key deletes although the passcode's record has gone back to a replaced key", async () => {
+test("delete works even if the passcode's record has been rolled back to a replaced key", async () => {
   const nodes = watchNodes();
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
@@ -226,7 +237,7 @@ test("the key deletes although the passcode's record has gone back to a replaced
   expect(await tablet.account.methods()).toEqual([]);
 });
 
-test("the key deletes although its passcode's record is lost, and a retiring fleet has an older key", async () => {
+test("delete removes the key's methods even if its passcode record is lost, and a retiring fleet has an older key", async () => {
   const nodes = watchNodes();
   const fleet = new MemoryFleet();
   await (await fleet.connect('dana')).store(PIN, oldKey);
@@ -238,12 +249,12 @@ test("the key deletes although its passcode's record is lost, and a retiring fle
   await phone.addRecoveryCode(key);
   for (const node of nodes()) if (!retiring.includes(node)) node.records.delete(phone.client.slot(PASSCODE));
   const tablet = await fleet.connect('dana', { fleet: 'active' });
-  // The older key's registration and the lost one wait for objections.
+  // The older key's registration and the lost one must wait, so that they can be cancelled.
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off' });
   expect(await tablet.client.holds(RECOVERY_CODE)).toBe('nothing');
 });
 
-test("the active fleet's passcode says which key is current, also to a vault in the retiring fleet", async () => {
+test("the active fleet's passcode decides which key is current, even for a vault in the retiring fleet", async () => {
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
   await phone.store(PIN, oldKey);
@@ -256,7 +267,7 @@ test("the active fleet's passcode says which key is current, also to a vault in 
   await expect(retiring.delete(oldKey)).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
-test('a deletion that keeps the passcode leaves it working, if open votes refuse it', async () => {
+test('a deletion with keepPasscode leaves the passcode working if open votes block it', async () => {
   const fleet = await account(2);
   const phone = await fleet.connect('dana');
   await CHANGES.secret(phone);
@@ -266,7 +277,7 @@ test('a deletion that keeps the passcode leaves it working, if open votes refuse
   expect((await phone.recover(PIN)).kind).toBe('opened');
 });
 
-test("a tenant's order deletes an account in two fleets, whose methods wait for different times", async () => {
+test("a tenant's reset order deletes an account in two fleets, whose methods have different waiting times", async () => {
   const signers = [1, 2].map(() => ownerOf(secret(generateKey())));
   const memberOf = Object.getOwnPropertyDescriptor(MemoryNode.prototype, 'member')!.get!;
   const member = vi.spyOn(MemoryNode.prototype, 'member', 'get').mockImplementation(function (

@@ -1,4 +1,4 @@
-/** What a deleted account leaves, and what works beside a lost record. */
+/** Tests what a deleted account leaves behind, and what works while a record is lost. */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
@@ -17,7 +17,7 @@ async function rotatedAccount() {
   return { fleet, phone, rotated: (await phone.rotate(oldKey, NEW_PIN)).key };
 }
 
-/** Such a deletion leaves the earlier keys. */
+/** Creates a rotated account, and deletes it with a login alone. That leaves the key history behind. */
 async function deletedByLogin(): Promise<MemoryFleet> {
   const { fleet, phone } = await rotatedAccount();
   await phone.account.delete();
@@ -27,7 +27,7 @@ async function deletedByLogin(): Promise<MemoryFleet> {
 }
 
 test.for([undefined, 'activate'])(
-  'a new account rotates without consent, if its first store lost the reply to: %s',
+  'a new account can rotate without consent, even if its first store lost the reply to: %s',
   async (lost) => {
     const fleet = await deletedByLogin();
     const options = fleet.optionsFor('dana');
@@ -47,7 +47,7 @@ test.for([undefined, 'activate'])(
   },
 );
 
-test('the note of an interrupted first store does not delete a later history', async () => {
+test('the note of an interrupted first store does not cause a later key history to be deleted', async () => {
   const fleet = await deletedByLogin();
   const tablet = await cutShort(fleet, (vault) => vault.store(PIN, key), 'register');
   const phone = await fleet.connect('dana');
@@ -67,7 +67,7 @@ test('a key that is stored again after a deletion by login keeps its earlier key
   expect(await phone.earlierKeys(rotated)).toEqual([oldKey]);
 });
 
-test('the history of a replaced key still needs consent', async () => {
+test('rotate still needs consent to drop the key history of a replaced key', async () => {
   const { phone, rotated } = await rotatedAccount();
   await phone.store(PIN, key, { replace: rotated });
   await expect(phone.rotate(key, '74835912')).rejects.toMatchObject({
@@ -100,7 +100,7 @@ test.for(['lost', 'rolled back'])(
   },
 );
 
-test('a first store that cannot delete the leftover history says that it may be active', async () => {
+test('a first store that cannot delete the leftover key history reports that it may be active', async () => {
   const fleet = await deletedByLogin();
   const { fetch } = fleet.optionsFor('dana');
   let isStored = false;
@@ -116,7 +116,7 @@ test('a first store that cannot delete the leftover history says that it may be 
   expect(await phone.checkKey(key)).toBe('current');
 });
 
-test('the history is no leftover while its key has a recovery method', async () => {
+test('store keeps the key history while its key still has a recovery method', async () => {
   const { phone, rotated } = await rotatedAccount();
   const owner = ownerOf(secret(rotated));
   await phone.addRecoveryCode(rotated);

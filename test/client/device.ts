@@ -1,4 +1,4 @@
-/** A device of the fleet in memory whose network and storage fail when a test wants it. */
+/** Provides a device of the in-memory fleet whose network and storage fail when a test wants it. */
 import { type ConnectOptions, connect, type Vault } from '../../src/client/index.ts';
 import type { MemoryFleet } from '../../src/client/testing/index.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
@@ -8,7 +8,10 @@ multiplyWithOpenSsl();
 export const [PIN, NEW_PIN, WRONG] = ['83120465', '55190273', '11111111'];
 export const DAY_MS = 86_400_000;
 
-/** `request` and `reply`: from this one on, the network is gone. `abort`: the app gives up after this request. */
+/**
+ * A fault to inject. `request` and `reply`: the network is gone from this one on. `abort`: the app gives up
+ * after this request.
+ */
 export type Fault = 'request' | 'reply' | 'write' | 'abort';
 
 export class Device {
@@ -50,7 +53,11 @@ export class Device {
     return connect(this.options);
   }
 
-  /** @param after how many such steps go well first */
+  /**
+   * Arms a fault.
+   * @param after how many such steps succeed first
+   * @param after how many such steps go well first
+   */
   fail(fault: Fault, after = 0): void {
     [this.#fault, this.#left, this.isHit] = [fault, after, false];
   }

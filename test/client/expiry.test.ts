@@ -1,4 +1,7 @@
-/** With the tenant's setting, a request that nobody finished is of no use to a login later. */
+/**
+ * Tests that with the tenant's `expirySeconds`, a stolen login cannot later use a request that nobody
+ * finished.
+ */
 import { expect, test } from 'vitest';
 import {
   generateKey,
@@ -77,14 +80,14 @@ async function abandonedDeletion(fleet: MemoryFleet) {
   return { owner, key, code, resend };
 }
 
-test('without the setting, a login gets votes for an abandoned deletion 200 days later', async () => {
+test('without expirySeconds, a login gets votes for an abandoned deletion 200 days later', async () => {
   const fleet = new MemoryFleet();
   const { resend } = await abandonedDeletion(fleet);
   fleet.advance(200 * DAY_MS);
   expect(await resend()).toEqual(['vote']);
 });
 
-test('a login that resends an abandoned deletion 200 days later only announces it anew', async () => {
+test('resending an abandoned deletion 200 days later only announces it again', async () => {
   const fleet = newFleet();
   const { owner, key, resend } = await abandonedDeletion(fleet);
   fleet.advance(200 * DAY_MS);
@@ -99,7 +102,7 @@ test('a login that resends an abandoned deletion 200 days later only announces i
   expect(await resend()).toEqual(['cancelled']);
 });
 
-test('a login that repeats the id of an abandoned request deletes nothing', async () => {
+test('repeating the id of an abandoned deletion request deletes nothing', async () => {
   const fleet = newFleet();
   await abandonedDeletion(fleet);
   fleet.advance(200 * DAY_MS);
@@ -108,7 +111,7 @@ test('a login that repeats the id of an abandoned request deletes nothing', asyn
   expect((await other.recover(PIN)).kind).toBe('opened');
 });
 
-test('what is left of a deletion after a new passcode deletes nothing 200 days later', async () => {
+test('resending an abandoned deletion 200 days after a new passcode deletes nothing', async () => {
   const fleet = newFleet();
   const { owner, key, code, resend } = await abandonedDeletion(fleet);
   await owner.store(NEW_PIN, key);
@@ -128,7 +131,7 @@ test('a deletion is pending and gets votes until the last moment before it expir
   expect(await owner.announced(), 'votes never expire').toHaveLength(3);
 });
 
-test('while a node is down, the others say that it has expired, but it stays listed and can be cancelled', async () => {
+test('while a node is down, an announcement that has expired at the others stays listed and can be cancelled', async () => {
   const fleet = newFleet();
   const { owner, key } = await abandonedDeletion(fleet);
   fleet.advance(WEEK_MS + EXPIRY_MS);
@@ -151,7 +154,7 @@ async function expiredRecovery(waitMs: number) {
   return { fleet, owner, ask: () => asker.recoverWithContacts(codes) };
 }
 
-test('an expired recovery by contacts waits anew', async () => {
+test('an expired recovery by contacts must wait again', async () => {
   const { fleet, owner, ask } = await expiredRecovery(WEEK_MS);
   expect(await ask()).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
   expect(await owner.announced()).toMatchObject([{ kind: 'recovery', earliestMs: fleet.nowMs + WEEK_MS }]);
@@ -159,7 +162,7 @@ test('an expired recovery by contacts waits anew', async () => {
   expect((await ask()).kind).toBe('opened');
 });
 
-test('an expired recovery by contacts is announced anew even if it need not wait', async () => {
+test('an expired recovery by contacts is announced again even if it has no waiting time', async () => {
   const { fleet, owner, ask } = await expiredRecovery(0);
   await ask();
   expect(await owner.announced()).toMatchObject([{ kind: 'recovery', announcedMs: fleet.nowMs }]);

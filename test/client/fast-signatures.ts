@@ -1,4 +1,4 @@
-/** Import it before the SDK: OpenSSL makes and checks the same signatures ten times as fast. */
+/** Makes and checks signatures with OpenSSL, which is ten times as fast. Import it before the SDK. */
 import { vi } from 'vitest';
 
 vi.mock('../../src/protocol/registration/unlock.ts', async (original) => {

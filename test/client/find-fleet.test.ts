@@ -1,6 +1,6 @@
 /**
- * Three fleets of an operator as one service: how a device that knows no backup finds the one that keeps its
- * account. The test holds the nodes' keys, and answers for them.
+ * Tests how a device without a backup finds which of an operator's three fleets keeps its account. The test
+ * holds the nodes' keys, and answers for them.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { memoryPendingStore } from '../../src/client/device-state/pending-store.ts';
@@ -79,8 +79,8 @@ async function find(
 }
 const full = { weight: 0 };
 
-describe('a device that knows no backup', () => {
-  it('asks one fleet if the account is where it began, and all fleets if it is new', async () => {
+describe('findFleet', () => {
+  it('asks only one fleet if the account is in its default one, and all fleets if the account is new', async () => {
     const home = await find();
     expect(new Set(asked)).toEqual(new Set(ids));
     [keeps, asked] = [home, []];
@@ -88,7 +88,7 @@ describe('a device that knows no backup', () => {
     expect(asked).toEqual([home]);
   });
 
-  it('finds an account that began before its fleet was full or being retired, and asks each fleet once', async () => {
+  it('finds an account in a fleet that has since become full or retiring, and asks each fleet once', async () => {
     for (const changed of [full, { state: 'retiring' } as const]) {
       [keeps, asked] = [ids[0], []];
       expect(await find([changed])).toBe(ids[0]);
@@ -96,20 +96,20 @@ describe('a device that knows no backup', () => {
     }
   });
 
-  it('that registers looks for a fleet that takes registrations', async () => {
+  it('returns a fleet that takes registrations if only active ones are allowed', async () => {
     keeps = ids[0];
     expect(await find([{ state: 'retiring' }, full], ['active'])).toBe(ids[2]);
     expect(asked).not.toContain(ids[0]);
   });
 
-  it('finds its account while other fleets are down, or else names an unreachable fleet that may have it', async () => {
+  it('finds the account while other fleets are down, or else names an unreachable fleet that may have it', async () => {
     [keeps, down] = [ids[1], [ids[0]!, ids[2]!]];
     expect(await find([{}, full, full])).toBe(ids[1]);
     keeps = undefined;
     expect(down).toContain(await find([full, {}, full]));
   });
 
-  it('asks nobody if there is one fleet', async () => {
+  it('sends no request if there is only one fleet', async () => {
     expect(await find([{ state: 'retired' }, {}, { state: 'retired' }])).toBe(ids[1]);
     expect(asked).toEqual([]);
   });

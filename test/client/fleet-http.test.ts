@@ -1,4 +1,4 @@
-/** A client calls one node after the other, because nobody has signed what a single node claims. */
+/** Tests that a client tries one node after another, because a single node's claims are unsigned. */
 
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
@@ -53,7 +53,7 @@ test('the client reports a refusal of the request itself when no node accepts it
 });
 
 test.each(['overloaded', 'rate-limited', 'store-unavailable'])(
-  'the client says %s if most nodes say so',
+  'the client throws %s only if most nodes answer with it',
   async (code) => {
     const [same, other] = [() => refusal(code), () => refusal('timeout')];
     await expect(through({ 'https://a': other, 'https://b': same, 'https://c': same })).rejects.toMatchObject(
@@ -91,7 +91,7 @@ test('the client asks another node long before the time is up when one hangs', a
   expect(performance.now() - began).toBeLessThan(30_000);
 });
 
-test('the client takes the first answer, whichever node it asked first', async () => {
+test('the client uses the first answer that arrives, whichever node it asked first', async () => {
   const slowly = (): Promise<Response> =>
     new Promise((resolve) => setTimeout(() => resolve(answer()), 3_500));
   expect(await through({ 'https://a': slowly, 'https://b': hangs, 'https://c': hangs }, 60_000)).toEqual({

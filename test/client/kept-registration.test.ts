@@ -1,4 +1,7 @@
-/** A device tells a lost record from a healthy one, and brings back what it has seen, whichever stores go back. */
+/**
+ * Tests that a device tells a lost record from a healthy one, and re-uploads what it has seen, whichever
+ * stores are rolled back.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { loadKept, saveKept } from '../../src/client/device-state/kept-registration.ts';
@@ -21,7 +24,7 @@ import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
 import type { Deal } from '../simulation/cryptography.ts';
 
-/** Asks for the status as a device with these memos does. Each node coordinates in turn. */
+/** Reads the status as a device with this saved state does. Each node coordinates in turn. */
 function statusAt(bench: Bench, { registration }: Deal, pendingStore: PendingStore) {
   const client = { fleet: bench.fleet, place: registration.core.place, verify: bench.keys.verify };
   const asked = bench.request('status', { ...registration, generation: 0, digest: NO_ID }, 0, NO_ID);
@@ -54,7 +57,7 @@ function statusAt(bench: Bench, { registration }: Deal, pendingStore: PendingSto
   );
 }
 
-test('a key is called lost exactly if no store and not this device has its latest registration', async () => {
+test('status reports a key as lost exactly if neither a store nor this device has its latest registration', async () => {
   const upTo = fc.integer({ min: 0, max: 3 });
   await fc.assert(
     fc.asyncProperty(fc.tuple(upTo, upTo, upTo), upTo, async (backTo, seenUpTo) => {
@@ -83,7 +86,7 @@ test('a key is called lost exactly if no store and not this device has its lates
   );
 });
 
-test('a device sends all its records exactly if successors are behind it, and the passcode first', async () => {
+test('a device re-uploads all its records, passcode first, exactly if the successor tokens lag behind it', async () => {
   const bench = new Bench();
   const deal = bench.deal(1);
   bench.activateEverywhere(deal);
@@ -116,7 +119,7 @@ test('a device sends all its records exactly if successors are behind it, and th
   );
 });
 
-test('whichever reads of its store fail, a device drops neither a conflict nor its newer record', async () => {
+test('a device keeps its conflicts and its newer record, whichever reads of its store fail', async () => {
   const bench = new Bench();
   const [first, second] = [bench.deal(1), bench.deal(2)];
   bench.activateEverywhere(first);

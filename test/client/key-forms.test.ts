@@ -1,4 +1,4 @@
-/** Every call that takes a key, or an owner key, takes the key as the SDK gives it out, and in its other forms. */
+/** Tests that every call which takes a key or an owner key accepts each form of the key. */
 import './fast-signatures.ts';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,10 @@ async function account() {
   return { fleet, key, vault, client: vault.client, registration, announced };
 }
 
-/** Uses `given` in place of the account's key. @returns a true value if it had the key's effect */
+/**
+ * Makes a call with `given` in place of the account's key.
+ * @returns a truthy value if it had the key's effect
+ */
 type Call<Given> = (given: Given, scene: Awaited<ReturnType<typeof account>>) => unknown;
 
 const isDone = async (done: Promise<sdk.Deposited>) => (await done).kind === 'deposited';
@@ -137,12 +140,12 @@ function check<Given>(
   forms: Record<string, (key: string) => Given>,
 ): void {
   describe.each(Object.entries(calls))('%s', (_, call) => {
-    it.each(Object.entries(forms))('takes %s', async (_, form) => {
+    it.each(Object.entries(forms))('accepts the key as %s', async (_, form) => {
       const scene = await account();
       expect(await call(form(scene.key), scene)).toBeTruthy();
     });
 
-    it('says what a key is, and changes nothing, if the key is cut off', async () => {
+    it('refuses a truncated key, says what a key looks like, and changes nothing', async () => {
       const scene = await account();
       const calling = async () => call(scene.key.slice(2) as Given, scene);
       await expect(calling()).rejects.toEqual(refused('malformed', '64 hex digits'));
@@ -155,7 +158,7 @@ check(TAKE_KEY, KEYS);
 check(TAKE_SECRET, SECRETS);
 check(TAKE_OWNER, { ...SECRETS, 'the owner key': (key) => sdk.ownerOf(key) });
 
-it('no documented call wraps the key in its example', () => {
+it('no example in a doc comment wraps the key in a Secret', () => {
   const root = join(import.meta.dirname, '../..');
   const wraps = (file: string) => /^ *\* .*new Secret\(key\)/m.test(readFileSync(join(root, file), 'utf8'));
   expect(globSync('src/{client,protocol}/**/*.ts', { cwd: root }).filter(wraps)).toEqual([]);

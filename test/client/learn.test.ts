@@ -1,6 +1,6 @@
 /**
- * A client that pins only a root: what it learns from nodes that may lie, and how it detects each attack on
- * the bundle.
+ * Tests a client that pins only a root: what it learns from nodes that may lie, and how it detects each
+ * attack on the bundle.
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { storesIn } from '../../src/client/device-state/stores.ts';
@@ -61,8 +61,8 @@ const failsAt = (check: string) => ({
   evidence: expect.objectContaining({ check }),
 });
 
-describe('a client that contacts the fleet for the first time', () => {
-  test('learns its keys from any node, and may register', async () => {
+describe('learnFleet on first contact', () => {
+  test("learns the fleet's keys from any node, and may then register", async () => {
     const learned = await learn(await serve(await good()));
     expect(learned.trusted.entry.digest).toBe(world.leaves[0]!.entry.digest);
     expect(learned.stale).toEqual([]);
@@ -70,7 +70,7 @@ describe('a client that contacts the fleet for the first time', () => {
     expect((await trustStore.load())?.seen.sequence).toBe(1);
   });
 
-  test('of an older release ignores unknown members of an entry if the entry allows that', async () => {
+  test('ignores unknown members of an entry if the entry allows that', async () => {
     await world.publish({ motto: 'later', ignorable: ['motto'] } as object);
     const learned = await learn(await serve(await good()));
     expect(learned.trusted.entry.ignored).toEqual(['motto']);
@@ -81,7 +81,7 @@ describe('a client that contacts the fleet for the first time', () => {
     expect(learned.requireRegistering().fleet.state).toBe('active');
   });
 
-  test('reports that it needs an update if the entry does not allow that', async () => {
+  test('asks for an update if the entry has an unknown member that it may not ignore', async () => {
     const bundle = JSON.parse(await good());
     const line = JSON.stringify({
       ...bundle,
@@ -118,7 +118,7 @@ describe('a client that contacts the fleet for the first time', () => {
     }
   });
 
-  test('fails with the precise reason if none verifies', async () => {
+  test('fails with the precise reason if no bundle verifies', async () => {
     await expect(
       learn(await serve('nonsense', await good({ cosigners: [world.operator, ...world.cosigners] }))),
     ).rejects.toMatchObject(failsAt('witness'));
@@ -132,7 +132,7 @@ describe('a client that contacts the fleet for the first time', () => {
     });
   });
 
-  test('fails if nobody answers, and stops reading an endless answer', async () => {
+  test('fails if no node answers, and stops reading an endless answer', async () => {
     await expect(learn(await serve(undefined))).rejects.toMatchObject({ code: 'no-quorum' });
     await expect(learn(await serve(' '.repeat(300_000)))).rejects.toMatchObject({
       message: expect.stringContaining('more than 262145 bytes'),
@@ -152,7 +152,7 @@ describe('a client that contacts the fleet for the first time', () => {
   });
 });
 
-describe('a client that comes back', () => {
+describe('learnFleet with saved trust state', () => {
   beforeEach(async () => {
     await world.publish();
     await learn(await serve(await good()));
@@ -167,7 +167,7 @@ describe('a client that comes back', () => {
     ).rejects.toMatchObject(failsAt('witness'));
   });
 
-  test('finds out that it and another client were shown two logs', async () => {
+  test('detects that it and another client were shown different logs', async () => {
     const forked = new World();
     await forked.publish();
     await forked.publish({ fleets: [goodFleet(3), goodFleet(3, 101)] });
@@ -185,7 +185,7 @@ describe('a client that comes back', () => {
     expect(() => learned.requireRegistering()).toThrow(/two fully signed bundles/);
   });
 
-  test('recovers with the bundle that it kept when no node gives one, and warns if it is old', async () => {
+  test('recovers with its saved bundle when no node serves one, and warns if that is old', async () => {
     const fleet = world.leaves[0]!.entry.fleets[0]!.fleet.id;
     const later = { purpose: { kind: 'recover', fleet }, clock: () => NOW_MS + 30 * DAY_MS } as const;
     const learned = await learn(['http://127.0.0.1:1'], later);
@@ -194,7 +194,7 @@ describe('a client that comes back', () => {
     expect((await trustStore.load())?.seen.sequence).toBe(2);
   });
 
-  test('asks no node with keptKeys, until its bundle is stale', async () => {
+  test('asks no node if keptKeys is set, until its saved bundle is stale', async () => {
     const fetch = vi.fn(fetchHere);
     const urls = await serve(await good());
     await learn(urls, { keptKeys: true, purpose: active, fetch });
@@ -203,7 +203,7 @@ describe('a client that comes back', () => {
     expect(fetch).toHaveBeenCalled();
   });
 
-  test('with keptKeys confirms no key once an answer shows other fleets', async () => {
+  test('with keptKeys, lets checkKey confirm no key once an answer shows other fleets', async () => {
     const vault = await connect({
       profile: { tenant: 'example', root: world.roots[0]!, urls: ['https://gone.example.org'] },
       stores: { ...storesIn(memoryTexts()), trustStore: () => trustStore },
@@ -243,7 +243,7 @@ describe('a client that comes back', () => {
   }
 });
 
-test('a client also asks the nodes of the latest entry, because those that it began with may be gone', async () => {
+test('learnFleet also asks the nodes of the latest entry, because the original ones may be gone', async () => {
   await learn(await serve(await good()));
   await world.publish();
   const newer = await good();
@@ -262,7 +262,7 @@ test('a client also asks the nodes of the latest entry, because those that it be
   );
 });
 
-describe('a bundle that comes with an answer', () => {
+describe("a bundle that arrives with a node's answer", () => {
   test('is kept for the next session if it is newer and verifies', async () => {
     const learned = await learn(await serve(await good()));
     await world.publish();
@@ -302,7 +302,7 @@ describe('a bundle that comes with an answer', () => {
     ]);
   });
 
-  test('does not set back what another session has saved meanwhile', async () => {
+  test('does not overwrite a newer bundle that another session has saved meanwhile', async () => {
     const learned = await learn(await serve(await good()));
     await world.publish();
     const second = await good();
@@ -313,13 +313,13 @@ describe('a bundle that comes with an answer', () => {
     expect(await trustStore.load()).toEqual(saved);
   });
 
-  test('is not read any more after many', async () => {
+  test('is ignored once many bad ones have arrived', async () => {
     const learned = await learn(await serve(await good()));
     for (let i = 0; i < 100; i += 1) await learned.hear(`nonsense ${i}`, 'node 1');
     expect(reported.length).toBeLessThan(50);
   });
 
-  test('is ignored if it is only older', async () => {
+  test('is ignored without a report if it is merely older', async () => {
     const old = await good();
     await world.publish();
     const learned = await learn(await serve(await good()));

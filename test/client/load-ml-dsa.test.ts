@@ -1,4 +1,7 @@
-/** A client loads ML-DSA-44 only for a bundle that needs it, and believes no such cosignature without it. */
+/**
+ * Tests that a client loads ML-DSA-44 only for a bundle that needs it, and trusts no such cosignature without
+ * it.
+ */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
 import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
@@ -55,7 +58,7 @@ async function cosigned(signer = privateKey): Promise<string> {
   return makeBundle({ entry, roots, proof: formatProof({ ...proof, checkpoint }) }).line;
 }
 
-/** Learns from one node for each bundle. */
+/** Runs `learnFleet` against one node for each bundle. */
 function learn(bundles: readonly string[], trustStore = memoryTrustStore()) {
   const { roots: root, policy, purpose } = world.options();
   const urls = bundles.map((_, i) => `https://node-${i}.example`);
@@ -80,7 +83,7 @@ test('an ML-DSA-44 cosignature also counts in a bundle that a node sends later i
   expect((await trustStore.load())?.bundle).toBe(bundle);
 });
 
-test('a cosignature by another key fails the bundle', async () => {
+test('a bundle is refused if its ML-DSA-44 cosignature is by another key', async () => {
   const forged = await cosigned(generateKeyPairSync('ml-dsa-44').privateKey);
   await expect(learn([forged])).rejects.toThrow(/third-parties.*does not verify/);
 });

@@ -1,4 +1,7 @@
-/** Whichever global a platform lacks, the SDK loads. Each use then works, or gets a final error that names the global. */
+/**
+ * Tests that the SDK loads whichever global a platform lacks. Each use then works, or fails with a final
+ * error that names the global.
+ */
 import './fast-signatures.ts';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -23,14 +26,14 @@ const { outputFiles } = buildSync({
   bundle: true,
   write: false,
   globalName: 'sdk',
-  // As under Jest and Metro, which also run what nobody uses.
+  // Keep unused code, as Jest and Metro do.
   treeShaking: false,
   ignoreAnnotations: true,
   logLevel: 'error',
 });
 const script = new Script(outputFiles[0]!.text);
 
-/** All that Node adds to the language. */
+/** The globals that Node adds to the language. */
 const WEB = Object.getOwnPropertyNames(globalThis).filter(
   (name) =>
     /^([A-Z]\w+[a-z]|URL|atob|btoa|performance|navigator|(set|clear)Timeout|queueMicrotask|structuredClone)$/.test(
@@ -55,7 +58,7 @@ const REQUESTS = ['URL', 'AbortController', 'setTimeout', 'clearTimeout', 'fetch
 const RANDOM = ['crypto', 'crypto.getRandomValues'];
 const LEARN = `{ ...options, profile: { tenant: 'test', root: '{}', urls: ['https://node.invalid'] } }`;
 
-/** Each program, and what it cannot do without. */
+/** Each test program, and the globals that it needs. */
 const USES: Record<string, readonly [string, readonly string[]]> = {
   connect: [`const vault = await portable.connect(options); ${STORE}`, [...REQUESTS, ...RANDOM]],
   'connect in a browser': [
@@ -92,11 +95,11 @@ async function outcomeOf(program: string, missing: readonly string[]) {
 const naming = (name: string) => expect.stringMatching(new RegExp(`^configuration: .*\\b${name}\\b`));
 
 describe.each(Object.entries(USES))('%s', (_, [program, needs]) => {
-  it.each(needs)('names %s', async (name) => {
+  it.each(needs)('fails with an error that names %s if that global is missing', async (name) => {
     expect(await outcomeOf(program, [name])).toEqual(naming(name));
   });
 
-  it('works without all other globals', async () => {
+  it('works if all globals that it does not need are missing', async () => {
     const others = [...WEB, 'fetch', ...(needs.includes('crypto.subtle') ? [] : ['crypto.subtle'])];
     const missing = others.filter((name) => !needs.includes(name));
     expect(await outcomeOf(program, missing)).toBe('works');
@@ -121,11 +124,11 @@ it.each([
      const login = ({ nonce }) => 'e30.' + btoa(JSON.stringify({ ...claims, nonce })).replace(/=/g, '') + '.';
      await portable.connect({ ...options, login, profile: { ...options.profile, exchange: 'https://exchange.invalid' } })`,
   ],
-])('names %s in: %s', async (name, program) => {
+])('the error names the missing global %s in: %s', async (name, program) => {
   expect(await outcomeOf(program, [name])).toEqual(naming(name));
 });
 
-it('encodes text without TextEncoder as with it', () => {
+it('utf8 encodes strings the same with and without TextEncoder', () => {
   const { utf8 } = platformWithout(['TextEncoder'])['sdk'];
   const encodes = (text: string) => void expect(utf8(text)).toEqual(new TextEncoder().encode(text));
   fc.assert(fc.property(fc.string({ unit: 'binary' }), encodes), { examples: [['%41 100%']] });

@@ -1,6 +1,6 @@
 /**
- * The real client of each release meets entries that today's code publishes, also with members that it does
- * not know.
+ * Tests the real client of each release against entries that today's code publishes, including members that
+ * it does not know.
  * @needs releases
  */
 import { createRequire } from 'node:module';

@@ -1,4 +1,4 @@
-/** Web servers that serve as a node's bundle whatever a test wants. */
+/** Provides web servers that serve any bundle that a test wants, as a node would. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 

@@ -1,4 +1,6 @@
-/** No write takes the place of what its caller has not seen. test/account generates such overlaps. */
+/**
+ * Tests that no write replaces something that its caller has not seen. test/account generates such overlaps.
+ */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import {
@@ -48,7 +50,7 @@ test.for([
   ['replacement', 'activate', true],
   ['rotation', 'activate', true],
 ] as const)(
-  'a %s before the %s of a passcode change stays, also after `resume`',
+  'a %s that comes before the %s request of a passcode change is not overwritten, even by resume',
   async ([change, request, mayBeInForce]) => {
     const { fleet, phone } = await account();
     const tablet = await pausedAt(fleet, request, () => NEW_KEYS[change](phone));
@@ -64,7 +66,7 @@ test.for([
   },
 );
 
-test('a change that gets its votes after another was activated is not activated', async () => {
+test('a passcode change fails if another one was activated before it got its votes', async () => {
   const { fleet, phone } = await account();
   // Its votes are under the earlier generation, so the nodes still vote for the tablet's.
   const laptop = await cutShort(fleet, (vault) => vault.store(NEW_PIN, oldKey));
@@ -73,7 +75,7 @@ test('a change that gets its votes after another was activated is not activated'
   expect(await phone.checkPasscode(NEW_PIN, oldKey)).toBe(true);
 });
 
-test('a write that another can still overwrite is not confirmed, and its repetition is', async () => {
+test('store does not confirm a write that another can still overwrite, but confirms its repetition', async () => {
   const { fleet } = await account();
   let laptop!: Vault;
   const tablet = await pausedAt(fleet, 'activate', async () => {
@@ -87,7 +89,7 @@ test('a write that another can still overwrite is not confirmed, and its repetit
   expect(await tablet.checkPasscode(NEW_PIN, oldKey)).toBe(true);
 });
 
-test('`resume` drops an announced replacement once the passcode that it was to replace has changed', async () => {
+test('resume drops an announced replacement once the passcode that it was to replace has changed', async () => {
   const { fleet, phone } = await account();
   const laptop = await cutShort(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
   const tablet = await fleet.connect('dana');
@@ -98,7 +100,7 @@ test('`resume` drops an announced replacement once the passcode that it was to r
   expect(await phone.checkKey(oldKey)).toBe('current');
 });
 
-test('the low-level client compares only if it is told what it replaces', async () => {
+test('the low-level client does a compare-and-swap only if it is passed replaces', async () => {
   const { phone } = await account();
   const replaces = (await phone.client.status(PASSCODE)).registration?.digest ?? 'unused';
   await phone.store(NEW_PIN, oldKey);
@@ -108,7 +110,7 @@ test('the low-level client compares only if it is told what it replaces', async 
   expect([await deposit({ replaces }), await deposit()]).toEqual(['superseded', 'deposited']);
 });
 
-test('a code that overlaps a rotation never gives the old key a method', async () => {
+test('addRecoveryCode that overlaps a rotation never gives the old key a method', async () => {
   const { fleet, phone } = await account();
   const tablet = await pausedAt(fleet, 'register', () => NEW_KEYS.rotation(phone));
   expect(await errorOf(tablet.addRecoveryCode(oldKey))).toEqual({ code: 'not-allowed' });
@@ -116,7 +118,7 @@ test('a code that overlaps a rotation never gives the old key a method', async (
   expect([await tablet.account.resume(), await kindsIn(phone)]).toEqual([[], ['passcode']]);
 });
 
-test('`resume` drops a code whose key was rotated out since', async () => {
+test('resume drops a recovery code whose key was rotated out since', async () => {
   const { fleet, phone } = await account();
   const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
   await NEW_KEYS.rotation(phone);
@@ -132,11 +134,11 @@ const WRITES = {
 };
 
 test.for(['code', 'contact'] as const)(
-  'a replaced key overwrites no %s of the new key, wherever it pauses',
+  'a replaced key overwrites no %s of the new key, wherever its call pauses',
   async (what) => {
     for (let skipped = 0, hasPaused = true; hasPaused; skipped += 1) {
       const { fleet, phone } = await account();
-      // This passkey leaves the old key its say at the nodes.
+      // With this passkey, the nodes still obey the old key.
       await phone.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
       hasPaused = false;
       const replace = async () => {
@@ -160,7 +162,7 @@ test('two devices that add a passkey at once do not overwrite each other', async
   expect((await phone.client.passkeys()).map(({ name }) => name)).toEqual(['phone', 'tablet']);
 });
 
-test('a deletion also deletes a code that is added meanwhile, so that a new key can begin', async () => {
+test('delete also deletes a recovery code that is added meanwhile, so that a new key can be stored', async () => {
   const { fleet, phone } = await account();
   const tablet = await pausedAt(fleet, 'register', () => phone.addRecoveryCode(oldKey));
   await tablet.delete(oldKey);
@@ -168,7 +170,7 @@ test('a deletion also deletes a code that is added meanwhile, so that a new key 
   await phone.store(NEW_PIN, key);
 });
 
-test('a deletion closes the votes of an interrupted code, whose activation may still arrive', async () => {
+test('delete closes the votes of an interrupted recovery code, whose activation may still arrive', async () => {
   const { fleet, phone } = await account();
   const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.delete(oldKey);
@@ -176,7 +178,7 @@ test('a deletion closes the votes of an interrupted code, whose activation may s
   expect(await kindsIn(phone)).toEqual([]);
 });
 
-test('a deletion stops at a passcode that is stored meanwhile', async () => {
+test('delete stops if a passcode is stored meanwhile', async () => {
   const { fleet, phone } = await account();
   await phone.addRecoveryCode(oldKey);
   const tablet = await pausedAt(fleet, 'register', () => phone.store(NEW_PIN, oldKey));
@@ -204,16 +206,19 @@ test.for([
   ['move', 'register'],
   ['move', 'activate'],
   ['rotation', 'register'],
-] as const)('a %s does not revive an account that is deleted before its %s', async ([move, request]) => {
-  const { fleet } = await account();
-  fleet.replace();
-  const phone = await fleet.connect('dana');
-  const tablet = await pausedAt(fleet, request, () => phone.delete(oldKey));
-  expect(await errorOf(MOVES[move](tablet))).toMatchObject({ code: 'stale-generation' });
-  const next = await fleet.connect('dana');
-  expect((await next.recover(PIN)).kind).toBe('nothing');
-  await next.store(NEW_PIN, key);
-});
+] as const)(
+  'a %s does not revive an account that is deleted before its %s request',
+  async ([move, request]) => {
+    const { fleet } = await account();
+    fleet.replace();
+    const phone = await fleet.connect('dana');
+    const tablet = await pausedAt(fleet, request, () => phone.delete(oldKey));
+    expect(await errorOf(MOVES[move](tablet))).toMatchObject({ code: 'stale-generation' });
+    const next = await fleet.connect('dana');
+    expect((await next.recover(PIN)).kind).toBe('nothing');
+    await next.store(NEW_PIN, key);
+  },
+);
 
 test.for(['login', 'handle'])(
   'a deletion by %s is done only when the votes of a move are closed',
@@ -239,7 +244,7 @@ test.for(['login', 'handle'])(
   },
 );
 
-test('`resume` does not finish the saved copy of a move once the account is deleted', async () => {
+test('resume does not finish the saved copy of a move once the account is deleted', async () => {
   const { fleet } = await account();
   fleet.replace();
   const tablet = await fleet.connect('dana', { fleet: 'active' });
@@ -256,7 +261,7 @@ test('`resume` does not finish the saved copy of a move once the account is dele
   expect(await kindsIn(tablet)).toEqual([]);
 });
 
-test('a deletion finds an account that moves between its readings of two fleets', async () => {
+test('delete finds an account that moves between its readings of two fleets', async () => {
   const { fleet } = await account();
   fleet.replace();
   const mover = await fleet.connect('dana');
@@ -281,7 +286,7 @@ test('a deletion finds an account that moves between its readings of two fleets'
   ]);
 });
 
-test('a vault that does not know the new fleet does not take a moved account for a deleted one', async () => {
+test('a vault that does not know the new fleet does not mistake a moved account for a deleted one', async () => {
   const { fleet, phone } = await account();
   fleet.replace();
   await (await fleet.connect('dana')).move(oldKey);
@@ -293,7 +298,7 @@ test('a vault that does not know the new fleet does not take a moved account for
     expect(await errorOf(call())).toEqual({ code: 'unreachable' });
 });
 
-test('a removal spares a code that has replaced its own meanwhile', async () => {
+test('account.remove spares a recovery code that has meanwhile replaced the one to remove', async () => {
   const { fleet, phone } = await account();
   await phone.addRecoveryCode(oldKey);
   const [, code] = await phone.account.methods();
@@ -304,7 +309,7 @@ test('a removal spares a code that has replaced its own meanwhile', async () => 
   expect(await kindsIn(phone)).toContain('recovery-code');
 });
 
-test('a call that adds or replaces never carries out a deletion that this device has announced', async () => {
+test('addPasskey and store never carry out a deletion that this device has announced', async () => {
   const { fleet, phone } = await account();
   const add = (name: string) =>
     phone.addPasskey(oldKey, { ...PASSKEY, name, authenticators: new SoftwareAuthenticator() });
@@ -316,7 +321,7 @@ test('a call that adds or replaces never carries out a deletion that this device
   expect(await kindsIn(phone)).toEqual(['passcode', 'passkey', 'passkey']);
 });
 
-test('a replacement that fails after it has finished its announcement says that it may be active', async () => {
+test('store reports mayBeInForce if it fails after finishing its announced replacement', async () => {
   const { fleet, phone } = await account();
   const { fetch } = fleet.optionsFor('dana');
   const abort = new AbortController();
@@ -335,7 +340,7 @@ test('a replacement that fails after it has finished its announcement says that 
   expect(await phone.checkKey(key)).toBe('current');
 });
 
-test('a replacement that is aborted during its report says that it may be active', async () => {
+test('store reports mayBeInForce if a replacement is aborted during its report', async () => {
   const { fleet } = await account();
   const { fetch } = fleet.optionsFor('dana');
   for (let statuses = 1, isHit = true; isHit; statuses += 4) {
@@ -358,7 +363,7 @@ test('a replacement that is aborted during its report says that it may be active
   }
 });
 
-test('`resume` does not activate a code in an account that a login has deleted', async () => {
+test('resume does not activate a recovery code in an account that a login has deleted', async () => {
   const { fleet, phone } = await account();
   const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.account.delete();
@@ -368,7 +373,7 @@ test('`resume` does not activate a code in an account that a login has deleted',
   expect(await kindsIn(phone)).toEqual([]);
 });
 
-test('a deletion works although the fleet that the account passed through is no longer listed', async () => {
+test('delete works even if a fleet that the account passed through is no longer listed', async () => {
   const { fleet } = await account();
   for (const _ of [1, 2]) {
     fleet.replace();

@@ -1,4 +1,7 @@
-/** When something outside the SDK fails for a while, the error is retryable, and the same call works afterwards. */
+/**
+ * Tests that a transient failure outside the SDK gives a retryable error, and that the same call works
+ * afterwards.
+ */
 import './fast-signatures.ts';
 import { describe, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
@@ -26,13 +29,13 @@ const jwt = (claims: object) => `e30.${Buffer.from(JSON.stringify(claims)).toStr
 const partOf = (token: string, at: number) =>
   JSON.parse(Buffer.from(token.split('.')[at]!, 'base64url').toString());
 
-/** Its login gives an ID token, and its exchange signs under other names. */
+/** A device whose login returns an ID token, and whose token exchange signs under other names. */
 class Device {
   readonly fleet = new MemoryFleet();
   readonly texts = new Map<string, string>();
   readonly requests: string[] = [];
   user = 'dana';
-  /** These parts fail, after so many further calls. */
+  /** The parts that fail, and the number of calls that succeed first. */
   outage: { readonly parts: readonly Part[]; callsLeft: number } | undefined;
   readonly #bucket = memoryStorage();
   readonly #base = this.fleet.optionsFor('');
@@ -100,12 +103,12 @@ async function night(device: Device) {
   return result;
 }
 
-describe('with a fault at each outside call', () => {
+describe('with a transient failure at each external call', () => {
   const calls: Record<string, (vault: Vault, device: Device) => Promise<unknown>> = {
     status: async (vault) => expect(await vault.status()).toMatchObject({ kind: 'stored', guessesLeft: 10 }),
     async recover(vault) {
       const got = await vault.recover(PIN);
-      // This result asks for the same call again.
+      // Treat `unfinished` as a retryable error, because it asks for the same call again.
       if (got.kind === 'unfinished') throw new HoldfastError('no-quorum', got.kind);
       expect(got).toMatchObject({ kind: 'opened', key: KEY });
     },
@@ -129,7 +132,7 @@ describe('with a fault at each outside call', () => {
   };
 
   it.each(sample(['store', 'night'], ['status', 'recover', 'addRecoveryCode', 'setSecret']))(
-    '%s fails as retryable, and then works',
+    '%s fails with a retryable error, and then works',
     async (name) => {
       const call = calls[name]!;
       const { device, vault } = await deviceWithKey();
@@ -156,7 +159,7 @@ describe('with a fault at each outside call', () => {
   );
 });
 
-describe('what a login throws', () => {
+describe("an error that the app's login throws", () => {
   async function errorsAfter(thrown: unknown) {
     const fleet = new MemoryFleet();
     const options = fleet.optionsFor('dana');
@@ -178,7 +181,7 @@ describe('what a login throws', () => {
     Object.assign(new Error('Firebase: Error'), { code: 'auth/network-request-failed' }),
     new Error('no token', { cause: Object.assign(new Error('connect'), { code: 'ENETUNREACH' }) }),
     new HoldfastError('account-service-away', 'our server answers 503'),
-  ])('is retryable for %s', async (thrown) => {
+  ])('is retryable if it is %s', async (thrown) => {
     for (const error of await errorsAfter(thrown)) {
       expect(isRetryable(error)).toBe(true);
       expect([error, error.cause]).toContain(thrown);
@@ -189,7 +192,7 @@ describe('what a login throws', () => {
     new Error('the person has logged out'),
     new Error('Failed to fetch a token: 401'),
     new TypeError("Cannot read properties of null (reading 'getIdToken')"),
-  ])('stays final for %s', async (thrown) => {
+  ])('is final if it is %s', async (thrown) => {
     const [atConnect, later] = await errorsAfter(thrown);
     expect(atConnect).toBe(thrown);
     expect([later.code, isRetryable(later)]).toEqual(['pass-refused', false]);
@@ -197,7 +200,7 @@ describe('what a login throws', () => {
 });
 
 describe('a device that has connected before', () => {
-  it('checks a passcode without the exchange and the fleet, and goes on when they are back', async () => {
+  it('checks a passcode while the exchange and the fleet are down, and works normally once they are back', async () => {
     const { device, vault: before } = await deviceWithKey();
     device.cut('fleet', 'exchange');
     const vault = await connect(device.options);
@@ -212,7 +215,7 @@ describe('a device that has connected before', () => {
     expect(await vault.status()).toMatchObject({ kind: 'stored' });
   });
 
-  it('does not connect if the exchange refuses it', async () => {
+  it('fails to connect if the exchange refuses its login', async () => {
     const device = new Device();
     await connect(device.options);
     const answering = (status: number) =>
@@ -221,7 +224,7 @@ describe('a device that has connected before', () => {
     await answering(429);
   });
 
-  it('backs up while the fleet and the exchange are down, also beside a retiring fleet', async () => {
+  it('backs up while the fleet and the exchange are down, even if there is a retiring fleet', async () => {
     const { device } = await deviceWithKey();
     device.cut('fleet', 'exchange');
     expect(await night(device)).toMatchObject({ keyChecked: false });
@@ -230,7 +233,7 @@ describe('a device that has connected before', () => {
     expect(await night(device)).toMatchObject({ keyChecked: false });
   });
 
-  it('is told to try again if only the fleet could explain an earlier key', async () => {
+  it('gets a retryable error if it needs the unavailable fleet to identify an earlier key', async () => {
     const { device, vault } = await deviceWithKey();
     const storage = memoryStorage();
     await openHistory({ vault, key: KEY, storage }).backup([]);
@@ -245,8 +248,8 @@ describe('a device that has connected before', () => {
   });
 });
 
-describe('a night', () => {
-  it('asks for one status, which also shows a locked passcode', async () => {
+describe('a scheduled backup', () => {
+  it('sends one status request, which also reveals a locked passcode', async () => {
     const { device, vault } = await deviceWithKey();
     for (const _ of [1, 2]) {
       device.fleet.advance(24 * HOUR_MS);

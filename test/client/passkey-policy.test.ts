@@ -1,4 +1,4 @@
-/** A passkey waits as long as the passcode, like every other recovery method. */
+/** Tests that a passkey has the same waiting time as the passcode, like every other recovery method. */
 import './fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

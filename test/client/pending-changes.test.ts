@@ -1,4 +1,4 @@
-/** A pending change says what it is and when it can take effect, whatever a minority of the nodes says. */
+/** Tests that a pending change shows its kind and earliest date, whatever a minority of the nodes says. */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -21,7 +21,10 @@ import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 
 const WEEK_MS = 7 * DAY_MS;
 
-/** A reset, and on each following day a replacement and a recovery by contacts, which waits for two days. */
+/**
+ * Announces a reset, and on the following days a replacement and a recovery by contacts, which waits for two
+ * days.
+ */
 async function threeRequests() {
   const [fleet, key, codes] = [new MemoryFleet(), generateKey(), [] as string[]];
   const [owner, startMs] = [await fleet.connect('dana'), fleet.nowMs];
@@ -45,7 +48,7 @@ async function threeRequests() {
   return { owner, key, summary };
 }
 
-test('a reset, a replacement and a recovery are three requests, each with its earliest date', async () => {
+test('a reset, a replacement and a recovery are listed as three requests, each with its earliest date', async () => {
   const { owner, key, summary } = await threeRequests();
   expect(await summary()).toEqual([
     ['deletion', 0, 2, 3],
@@ -56,7 +59,7 @@ test('a reset, a replacement and a recovery are three requests, each with its ea
   expect(await owner.cancel(key)).toBe(5);
 });
 
-test('from the plain feed of earlier nodes, the kinds are unknown and the dates follow from the policy', async () => {
+test("with nodes of an earlier release, a request's kind is unknown and its date follows from the policy", async () => {
   const { summary } = await threeRequests();
   const { signQuery } = calls;
   const ignored = vi.spyOn(calls, 'signQuery').mockImplementation((client, op) => signQuery(client, op));
@@ -75,7 +78,7 @@ const LINE = { slot: NO_ID, kind: 'announced', generation: 2, digest: NO_ID, att
 const idOf = (number: number): Id => number.toString(16).padStart(64, '0') as Id;
 const anyTime = fc.integer({ min: 0, max: 8_640_000_000_000_000 });
 
-/** An honest node. `earlier`: its release tells no details, and lets nothing expire. */
+/** Generates an honest node. `earlier` means that its release reports no details, and lets nothing expire. */
 const honestNode = fc.record({
   state: fc.constantFrom('waiting', 'expired', 'expired', 'earlier', 'missed'),
   time: fc.integer({ min: 1, max: 100 * DAY_MS }),
@@ -92,7 +95,10 @@ const lie = fc.option(
   ),
 );
 
-/** A fleet in which as many nodes lie as may, and up to as many honest ones do not answer. */
+/**
+ * Generates a fleet with the most lying nodes that it tolerates, and up to as many honest ones that do not
+ * answer.
+ */
 const world = fc.constantFrom(1, 2, 3).chain((faulty) =>
   fc.record({
     change: fc.constantFrom(...KINDS),
@@ -148,7 +154,7 @@ const pendingChange: fc.Arbitrary<PendingChange> = fc
   })
   .map((change) => ({ ...change, way: change.method, generation: 2, digest: NO_ID }));
 
-test('grouping keeps each announcement once, under its own kind and no later date', () => {
+test('groupChanges lists each announcement once, under its own kind and with no later date', () => {
   fc.assert(
     fc.property(fc.array(pendingChange, { maxLength: 12 }), (all) => {
       const requests = groupChanges(all);
@@ -165,7 +171,7 @@ test('grouping keeps each announcement once, under its own kind and no later dat
   );
 });
 
-test('a reset in two fleets is one request, and a change without details is unknown and urgent', () => {
+test('groupChanges merges a reset in two fleets, and treats a change without details as unknown and urgent', () => {
   const plain = { method: RECOVERY_CODE, way: RECOVERY_CODE, generation: 2, digest: NO_ID };
   const deletion = { ...plain, kind: 'deletion', announcedMs: 1, earliestMs: WEEK_MS } as const;
   const reset = [1, 2].map((fleet) => ({ ...deletion, fleet: idOf(fleet) }));

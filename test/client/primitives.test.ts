@@ -1,4 +1,4 @@
-/** Native primitives are used only if they are right, and then change no result. */
+/** Tests that native primitives are used only if they are correct, and then change no result. */
 import * as nodeCrypto from 'node:crypto';
 import { p256 } from '@noble/curves/nist.js';
 import fc from 'fast-check';
@@ -50,7 +50,7 @@ it.each<[string, Partial<NativePrimitives>]>([
   ['encrypts without the nonce', { encrypt: (key, nonce, data) => right.encrypt(key, zeroed(nonce), data) }],
   ['decrypts without the key', { decrypt: (key, nonce, data) => right.decrypt(zeroed(key), nonce, data) }],
   ['has a fixed buffer', { deflate: (data) => right.deflate(data.subarray(0, 65_536)) }],
-])('a history refuses a primitive that %s, each time', async (_, wrong) => {
+])('a history refuses a primitive that %s, on every call', async (_, wrong) => {
   const history = openHistory({
     key: generateKey(),
     storage: memoryStorage(),
@@ -60,7 +60,7 @@ it.each<[string, Partial<NativePrimitives>]>([
     await expect(history.backup([])).rejects.toEqual(refused('configuration', `"${Object.keys(wrong)}"`));
 });
 
-it('signs as RFC 6979 says, and verifies as the library does', () => {
+it('native primitives sign as RFC 6979 says, and verify as the JavaScript library does', () => {
   const publicKey = vi.fn(right.publicKey);
   const verify = usePrimitives({ ...right, publicKey });
   fc.assert(
@@ -88,7 +88,7 @@ it("React Native's primitives work on the module that quick-crypto imitates, and
   expect(() => native.decrypt(key, key.subarray(20), tag.subarray(0, 12))).toThrow('tag');
 });
 
-it('rotates without Promise.allSettled', async () => {
+it('rotate works on an engine without Promise.allSettled', async () => {
   const missing = vi
     .spyOn(Promise, 'allSettled')
     .mockRejectedValue(new TypeError('undefined is not a function'));

@@ -1,4 +1,4 @@
-/** A client behind a proxy, as in many offices. */
+/** Tests a client behind a proxy, as in many offices. */
 
 import { ECDH, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** Nodes obey a replaced key while it has a recovery method. The client lets it act at once only on request. */
+/**
+ * Tests that the client lets a replaced key act at once only on request. Nodes obey such a key while it has a
+ * recovery method.
+ */
 import './fast-signatures.ts';
 import { describe, expect, test } from 'vitest';
 import {
@@ -37,7 +40,7 @@ const CALLS: Record<string, (tablet: Vault, options?: ReplacedKeyOptions) => Pro
     tablet.account.remove((await tablet.account.methods())[0]!, owner, options),
 };
 
-describe.each(Object.entries(CALLS))('%s', (_, call) => {
+describe.each(Object.entries(CALLS))('%s with a replaced key', (_, call) => {
   const tolerating = (work: Promise<unknown>) => work.catch(({ code }) => expect(code).toBe('cooling-off'));
 
   test.for(['open', 'locked'])('is announced and waits while the passcode is %s', async (state) => {
@@ -64,13 +67,13 @@ test('an announced replacement by the old key takes effect after its wait', asyn
   expect(await tablet.checkKey(oldKey)).toBe('current');
 });
 
-test('the old key adds no passkey', async () => {
+test('addPasskey refuses a replaced key', async () => {
   const { tablet } = await account();
   const adding = tablet.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
   await expect(adding).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
-test('a lost record does not keep another key from storing a passcode', async () => {
+test("store with replace works at once for another key of the account if the passcode's record is lost", async () => {
   const nodes = watchNodes();
   const { tablet } = await account();
   for (const { records } of nodes()) records.delete(tablet.client.slot(PASSCODE));
@@ -78,7 +81,7 @@ test('a lost record does not keep another key from storing a passcode', async ()
   expect(await tablet.checkKey(oldKey)).toBe('current');
 });
 
-test('the old key does not begin the account in a new fleet while the retiring one has a newer passcode', async () => {
+test('store refuses the old key in a new fleet while the retiring one has a newer passcode', async () => {
   const { fleet } = await account();
   fleet.replace();
   const tablet = await fleet.connect('dana', { fleet: 'active' });
@@ -86,7 +89,7 @@ test('the old key does not begin the account in a new fleet while the retiring o
   expect(await tablet.checkKey(key)).toBe('current');
 });
 
-test('the current key does not wait for a deletion that this device announced without it', async () => {
+test('delete with the current key does not wait for a deletion that this device announced without it', async () => {
   const { tablet } = await account();
   await tablet.account.delete();
   await tablet.delete(key);
@@ -94,7 +97,7 @@ test('the current key does not wait for a deletion that this device announced wi
 });
 
 test.for(['resume', 'delete'] as const)(
-  'an approval that was saved before the replacement deletes nothing by `%s`',
+  '%s deletes nothing with an approval that was saved before the key was replaced',
   async (call) => {
     const fleet = new MemoryFleet();
     const phone = await fleet.connect('dana');
@@ -108,14 +111,14 @@ test.for(['resume', 'delete'] as const)(
   },
 );
 
-test('`resume` finishes a deletion that has waited, although a stranger to the account approved it', async () => {
+test('resume finishes a deletion that has waited, even if a foreign key approved it', async () => {
   const { fleet, tablet } = await account();
   await tablet.account.delete({ owners: [ownerOf(secret(generateKey()))], allowReplacedKey: true });
   fleet.advance(7 * DAY_MS);
   expect((await tablet.account.resume())[0]).toMatchObject({ outcome: { kind: 'deposited' } });
 });
 
-test('without a passcode, `delete` still refuses a key that no method has', async () => {
+test('without a passcode, delete still refuses a key that no method has', async () => {
   const { phone, tablet } = await account();
   await phone.account.remove((await phone.account.methods())[0]!, ownerOf(secret(key)));
   await expect(tablet.delete(generateKey())).rejects.toMatchObject({ code: 'not-allowed' });

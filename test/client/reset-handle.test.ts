@@ -1,4 +1,7 @@
-/** A reset survives the loss of the device's storage, an outage and its expiry. start-over.test.ts has its other rules. */
+/**
+ * Tests that a reset survives the loss of the device's storage, an outage and its expiry. start-over.test.ts
+ * has its other rules.
+ */
 import './fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -30,7 +33,7 @@ const codeOf = (call: Promise<unknown>) =>
     ({ code }) => code,
   );
 
-test('its handle finishes it on a device without storage, and a login alone does not', async () => {
+test("a reset's handle finishes it on a device without storage, and a login alone does not", async () => {
   const { fleet, phone } = await account();
   const { untilMs, handle } = await phone.startOver();
   const later = await fleet.connect('dana');
@@ -47,7 +50,7 @@ test('its handle finishes it on a device without storage, and a login alone does
   expect(await codeOf(phone.finishStartOver(PIN, generateKey(), { handle }))).toBe('cancelled');
 });
 
-test('each request has its own handle, which serves no other account and no other call', async () => {
+test('each reset has its own handle, which works for no other account and no other call', async () => {
   const { fleet, phone } = await account();
   const { handle } = await phone.startOver();
   fleet.advance(WEEK_MS);
@@ -58,7 +61,7 @@ test('each request has its own handle, which serves no other account and no othe
   expect(await codeOf((await fleet.connect('erin')).pendingStartOver({ handle }))).toBe('not-allowed');
 });
 
-test('no outage is reported as a cancellation, or delays the reset once the nodes are back', () => {
+test('an outage is never reported as a cancellation, and does not delay the reset once the nodes are back', () => {
   const outage = fc.constantFrom<number[]>([], [1], [2], [3]);
   const invariant = fc.asyncProperty(outage, fc.array(outage, { maxLength: 2 }), async (first, later) => {
     const { fleet, phone } = await account();
@@ -80,7 +83,7 @@ test('no outage is reported as a cancellation, or delays the reset once the node
   return fc.assert(invariant, { numRuns: runs(5, 60), examples: [[[1], [[2], [3]]]] });
 });
 
-test('if a node that has the announcement stays down, one that missed it counts a new wait', async () => {
+test('a reset waits again if a node that has its announcement stays down, and another had missed it', async () => {
   const { fleet, phone } = await account();
   fleet.stop(1);
   await phone.startOver();
@@ -93,7 +96,7 @@ test('if a node that has the announcement stays down, one that missed it counts 
   await phone.finishStartOver(NEW_PIN, key);
 });
 
-test('the reset of a lost record stays pending if its finish is interrupted', async () => {
+test('the reset of an account with a lost record stays pending if finishStartOver is interrupted', async () => {
   const nodes = watchNodes();
   const { fleet, old } = await account();
   for (const { records } of nodes()) records.delete(old.client.slot(PASSCODE));
@@ -105,7 +108,7 @@ test('the reset of a lost record stays pending if its finish is interrupted', as
   expect(await phone.pendingStartOver()).toBeDefined();
 });
 
-test('another device that repeats the finish deletes the earlier keys', async () => {
+test('repeating finishStartOver on another device deletes the old key history', async () => {
   const { fleet, old, phone } = await account();
   const { key: rotated } = await old.rotate(oldKey, '74835912');
   const { handle } = await phone.startOver();
@@ -122,7 +125,7 @@ test('another device that repeats the finish deletes the earlier keys', async ()
   expect(await codeOf(old.earlierKeys(rotated))).toBe('not-allowed');
 });
 
-test('an announcement that the nodes have lost is not reported as a cancellation', async () => {
+test('finishStartOver does not report a lost announcement as a cancellation', async () => {
   const nodes = watchNodes();
   const { fleet, phone } = await account();
   const before = new Map(nodes().map((node) => [node, new Map(node.records)]));
@@ -134,7 +137,7 @@ test('an announcement that the nodes have lost is not reported as a cancellation
   expect((await phone.startOver()).untilMs).toBe(fleet.nowMs + WEEK_MS);
 });
 
-test('if one announcement has expired, nothing is deleted until that has waited anew', async () => {
+test('if one announcement has expired, finishStartOver deletes nothing until that has waited again', async () => {
   const { fleet, old, phone } = await account({ coolingOff: { expirySeconds: 30 * 86_400 } });
   await old.addContact(oldKey, 'Bob', { show: () => undefined, waitSeconds: 86_400 });
   const { handle } = await phone.startOver();
@@ -149,7 +152,7 @@ test('if one announcement has expired, nothing is deleted until that has waited 
   await phone.finishStartOver(NEW_PIN, key);
 });
 
-test('it is no longer pending if the owner holds the votes for a change of the only method', async () => {
+test('a reset is no longer pending once the owner holds the votes for a change of the only method', async () => {
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
   await (await fleet.connect('dana')).store(PIN, oldKey);
@@ -158,7 +161,7 @@ test('it is no longer pending if the owner holds the votes for a change of the o
   expect(await phone.pendingStartOver()).toBeUndefined();
 });
 
-test('a repeated announcement deletes nothing, although nodes that seemed to lack it have counted its wait', async () => {
+test('a repeated startOver deletes nothing, even if the nodes have already counted its wait', async () => {
   const { fleet, old } = await account();
   const { fetch } = fleet.optionsFor('dana');
   let hidesEvents = true;
@@ -183,7 +186,7 @@ test('a repeated announcement deletes nothing, although nodes that seemed to lac
   expect(await kindsIn(old)).toEqual(ALL);
 });
 
-test('an interrupted finish is repeated while another node is down', async () => {
+test('an interrupted finishStartOver can be repeated while another node is down', async () => {
   const { fleet } = await account();
   const phone = await cutShort(fleet, async (vault) => {
     await vault.startOver();
@@ -196,7 +199,7 @@ test('an interrupted finish is repeated while another node is down', async () =>
   await phone.finishStartOver(NEW_PIN, key);
 });
 
-test('the votes of an interrupted move are closed before anything is deleted', async () => {
+test('finishStartOver closes the votes of an interrupted move before it deletes anything', async () => {
   const { fleet } = await account();
   fleet.replace();
   await cutShort(fleet, (vault) => vault.move(oldKey));
@@ -215,7 +218,7 @@ test('the votes of an interrupted move are closed before anything is deleted', a
 });
 
 test.for(['before', 'after'])(
-  'a code whose activation arrives %s the new key does not come back beside it',
+  'an old recovery code whose activation arrives %s the new key never ends up beside that key',
   async (when) => {
     const fleet = new MemoryFleet();
     await (await fleet.connect('dana')).store(PIN, oldKey);
@@ -254,7 +257,7 @@ test.for([
   ['is not published', 'not-found'],
   ['is full', 'token-full'],
   ['has a bundle that fails a check', 'untrusted-bundle'],
-])('it deletes nothing while the fleet for the new key %s', async ([state, code]) => {
+])('finishStartOver deletes nothing while the fleet for the new key %s', async ([state, code]) => {
   const nodes = watchNodes();
   const { fleet, old, phone } = await account();
   const { handle } = await phone.startOver();
@@ -278,7 +281,7 @@ test.for([
   expect(await kindsIn(old)).toEqual(ALL);
 });
 
-test('it leaves this device nothing of the old account to resume', async () => {
+test('finishStartOver leaves no change of the old account for this device to resume', async () => {
   const fleet = new MemoryFleet();
   await (await fleet.connect('dana')).store(PIN, oldKey);
   const phone = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');

@@ -1,4 +1,7 @@
-/** What a device keeps between runs: it reads back whole, and shares do not outlive their registration there. */
+/**
+ * Tests that a device's saved state reads back intact, and that shares are not kept longer than their
+ * registration.
+ */
 import { expect, test } from 'vitest';
 import {
   forgetUnacknowledged,
@@ -64,14 +67,14 @@ test.each<[string, Seen, number | undefined]>([
   ['its lock removes it', { generation: 2, locked: true }, undefined],
   ['a newer one with too few shares removes it', { generation: 3, shares: 1 }, undefined],
   ['a newer one that is locked removes it', { generation: 3, locked: true }, undefined],
-])('a device keeps registration 2, and %s', async (_, seen, expected) => {
+])('a device that has saved registration 2 %s', async (_, seen, expected) => {
   const pendingStore = memoryPendingStore();
   await see(pendingStore, { generation: 2 });
   await see(pendingStore, seen);
   expect(await loadKept(pendingStore, slot)).toEqual(expected && depositOf(expected));
 });
 
-test('a deposit is kept without its note, and apart from the memo of its slot', async () => {
+test("keepDeposited saves a deposit without its note, and apart from the slot's pending operations", async () => {
   const pendingStore = memoryPendingStore();
   await keepDeposited(pendingStore, slot, { ...depositOf(1), note: 'private' });
   expect(await loadKept(pendingStore, slot)).toEqual(depositOf(1));
@@ -83,7 +86,7 @@ test.each([
   ['the same one', depositOf(2), false],
   ['the same one, for a node that was down', { ...depositOf(2), told: true as const }, true],
   ['a later one', depositOf(3), true],
-])('release 0.6 has kept a deposit, and %s is pending', async (_, deposit, counts) => {
+])('loadKept judges a deposit that release 0.6 saved by what is pending: %s', async (_, deposit, counts) => {
   const pendingStore = memoryPendingStore();
   await pendingStore.save(hash(utf8(`registration ${slot}`)), { deposit: depositOf(2) });
   await pendingStore.save(slot, deposit ? { deposit } : {});
@@ -94,21 +97,21 @@ test.each([
   expect(await loadKept(pendingStore, slot)).toEqual(expected);
 });
 
-test('an unfinished deposit is kept once a status shows it in force', async () => {
+test('an unfinished deposit is saved once a status shows it as active', async () => {
   const pendingStore = memoryPendingStore();
   await pendingStore.save(slot, { deposit: depositOf(2) });
   await see(pendingStore, { generation: 2 });
   expect(await loadKept(pendingStore, slot)).toEqual(depositOf(2));
 });
 
-test('a store that fails does not fail the copy of a registration', async () => {
+test("saveKept does not throw if the device's store fails", async () => {
   const refuse = () => Promise.reject(new Error('the disk is full'));
   const pendingStore = { load: refuse, save: refuse };
   await saveKept(pendingStore, slot, depositOf(1));
   expect(await loadKept(pendingStore, slot)).toBeUndefined();
 });
 
-test('each slot and each prefix has its own memo', async () => {
+test('pendingStoreIn keeps a separate record for each slot and each prefix', async () => {
   const texts = memoryTexts();
   const memo = { deposit: depositOf(1) };
   await pendingStoreIn(texts, 'a.').save(slot, memo);
@@ -119,7 +122,7 @@ test('each slot and each prefix has its own memo', async () => {
   ]).toEqual([{}, {}]);
 });
 
-test('of a memo of release 0.1, a deposit is left only if it has votes', () => {
+test('parsePending keeps a deposit of release 0.1 only if it has votes', () => {
   const read = (deposit: object) => {
     const { version: _, ...record } = JSON.parse(
       serialisePending({ deposit } as Parameters<typeof serialisePending>[0]),

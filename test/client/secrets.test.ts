@@ -1,4 +1,4 @@
-/** The app's own secrets, with the fleet in memory. */
+/** Tests the app's own secrets, with the fleet in memory. */
 import { expect, it } from 'vitest';
 import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
@@ -14,7 +14,7 @@ async function stored(fleet = new MemoryFleet()) {
   return { fleet, vault, key };
 }
 
-it('a vault of seven nodes keeps 4 KiB, and no more', async () => {
+it('setSecret stores up to 4 KiB in a fleet of seven nodes, and refuses more', async () => {
   const { vault, key } = await stored(new MemoryFleet({ nodes: 7 }));
   const name = 'n'.repeat(32);
   await vault.setSecret(key, name, bytes(4096));
@@ -24,7 +24,7 @@ it('a vault of seven nodes keeps 4 KiB, and no more', async () => {
   expect(await vault.secrets(key)).toEqual(new Map([[name, bytes(4096)]]));
 });
 
-it('a value changes only if that is meant, and only the key reads or writes', async () => {
+it("setSecret changes a value only with replace, and only the account's key reads or writes secrets", async () => {
   const { vault, key } = await stored();
   await vault.setSecret(key, 'seed', bytes(64));
   await expect(vault.setSecret(key, 'seed', bytes(64, 2))).rejects.toEqual(refused('not-allowed', 'replace'));
@@ -39,7 +39,8 @@ it('a value changes only if that is meant, and only the key reads or writes', as
   expect(await vault.secrets(key)).toEqual(new Map());
 });
 
-// A write has seven requests. One device pauses before its i-th until the other is before its j-th, or done.
+// Interleavings of two writes, each of seven requests. One device pauses before its i-th until the other is
+// before its j-th, or done.
 const ORDERS = [2, 3, 4, 5, 6].flatMap((i) => [4, 5, 6, 7].map((j) => [i, j] as const));
 
 it.each(
@@ -47,7 +48,7 @@ it.each(
     ORDERS.filter(([i, j]) => j === 7 || (i === 5 && j === 5)),
     ORDERS,
   ),
-)('two devices that write at once lose nothing (%i, %i)', async (i, j) => {
+)('two devices that write secrets at once lose none (%i, %i)', async (i, j) => {
   const { fleet, vault, key } = await stored();
   const { fetch } = fleet.optionsFor('alice');
   const [paused, resumed, ended] = [0, 1, 2].map(() => Promise.withResolvers<void>());
@@ -67,7 +68,7 @@ it.each(
   expect(Object.fromEntries(await vault.secrets(key))).toEqual({ a: bytes(1), b: bytes(2) });
 });
 
-it('secrets and contacts move with the key, can be read halfway, and are deleted in all fleets', async () => {
+it('secrets and contacts move with the key, can be read during the move, and are deleted in all fleets', async () => {
   const { fleet, vault, key } = await stored();
   const [backupKey, codes] = [new Secret(Uint8Array.from(Buffer.from(key, 'hex'))), [] as string[]];
   await vault.setSecret(key, 'seed', bytes(64));

@@ -1,4 +1,7 @@
-/** The right secret opens, however a keyboard or a messenger has spelled it. No further guess is spent on that. */
+/**
+ * Tests that the right secret opens the key however a keyboard or a messenger has spelled it, without a
+ * further guess.
+ */
 import './fast-signatures.ts';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
@@ -48,7 +51,7 @@ const altered = (text: string, changes: ((text: string) => string)[], message: s
     changes.reduce((result, change) => change(result), text),
   );
 
-test('a code and a 64-digit key are found in any spelling and message', () => {
+test('a recovery code and a 64-digit key are recognised in any spelling, even inside a message', () => {
   fc.assert(
     fc.property(codes, bytes, keyboards, messages, (code, key, changes, message) => {
       expect(readRecoveryCode(altered(code, changes, message)).reveal()).toEqual(
@@ -62,7 +65,7 @@ test('a code and a 64-digit key are found in any spelling and message', () => {
   );
 });
 
-test('two codes in a message are refused, and a mistake in one is named', () => {
+test('readRecoveryCode refuses a message with two codes, and names the group with a typing error', () => {
   const [one, other] = fc.sample(codes, 2) as [string, string];
   expect(() => readRecoveryCode(`${one} or ${other}`)).toThrow('more than one code');
   expect(() => readRecoveryCode(`My code: ${one[0] === '7' ? '8' : '7'}${one.slice(1)}.`)).toThrow('group 1');
@@ -97,16 +100,19 @@ test.each([
   ['ein „grüner“ Ofen', 'ein “grüner” Ofen'],
   ['\u06a9لید باغ 4719', '\u0643ليد باغ ٤٧١٩'],
   [PIN, '8312 0465.'],
-])('%s opens as %s with one guess, and is no new passcode', async (stored, typed) => {
-  const { vault, key } = await plainAccount();
-  await vault.store(stored, key);
-  expect(await vault.recover(typed)).toMatchObject({ key });
-  expect((await vault.client.status(PASSCODE)).reports[0]).toMatchObject({ tried: 1 });
-  expect(await vault.client.recover(PASSCODE, normalisePasscode(stored))).toMatchObject({ kind: 'opened' });
-  await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode', { isOld: true }));
-});
+])(
+  'the passcode %s typed as %s opens with one guess, and rotate does not accept it as new',
+  async (stored, typed) => {
+    const { vault, key } = await plainAccount();
+    await vault.store(stored, key);
+    expect(await vault.recover(typed)).toMatchObject({ key });
+    expect((await vault.client.status(PASSCODE)).reports[0]).toMatchObject({ tried: 1 });
+    expect(await vault.client.recover(PASSCODE, normalisePasscode(stored))).toMatchObject({ kind: 'opened' });
+    await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode', { isOld: true }));
+  },
+);
 
-test('a recovery code in place of the passcode gets a hint, and a passcode that looks like one opens', async () => {
+test('recover gives a hint for a recovery code, but accepts a passcode that looks like one', async () => {
   const { vault, key } = await plainAccount();
   const code = await vault.addRecoveryCode(key);
   for (const passcode of [PIN, fc.sample(codes, 1)[0]!]) {
@@ -119,13 +125,13 @@ test('a recovery code in place of the passcode gets a hint, and a passcode that 
   }
 });
 
-test("a contact's link is found in a message", async () => {
+test("recoverWithContacts finds a contact's link inside a message", async () => {
   const { vault, key } = await plainAccount();
   const message = `Here: https://example.org/#contact/${await invite(vault, key, 'Bob')}/ (sent 30/12)`;
   expect(await vault.recoverWithContacts([message])).toMatchObject({ kind: 'waiting' });
 });
 
-test('keys and secrets may be arrays of another realm', async () => {
+test('keys and secrets may be Uint8Arrays of another JavaScript realm', async () => {
   const { vault, key } = await plainAccount();
   const foreign = (hex: string) =>
     runInNewContext('Uint8Array.from(bytes)', { bytes: Buffer.from(hex, 'hex') });

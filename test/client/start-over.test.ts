@@ -1,4 +1,7 @@
-/** "I forgot my PIN". test/account mixes these calls with all others, and vault-faults.test.ts cuts them short. */
+/**
+ * Tests the reset for a forgotten passcode. test/account mixes these calls with all others, and
+ * vault-faults.test.ts interrupts them.
+ */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
@@ -26,7 +29,7 @@ const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ m
 const fails = (call: Promise<unknown>, code: string, evidence = {}) =>
   expect(call).rejects.toMatchObject({ code, evidence });
 
-test('all works until the person finishes it, and then no earlier key has any power', async () => {
+test('the old key works until finishStartOver, and afterwards no earlier key has any power', async () => {
   const { fleet, old, phone } = await account();
   const { key: rotated } = await old.rotate(oldKey, '74835912');
   const code = await old.addRecoveryCode(rotated);
@@ -56,7 +59,7 @@ test.each<[string, (old: Vault, fleet: MemoryFleet) => Promise<unknown>]>([
   ['cancels', (old) => old.cancel(oldKey)],
   ['adds a secret', (old) => old.setSecret(oldKey, 'seed', SEED)],
   ['holds the votes for a new passcode', (_, fleet) => cutShort(fleet, (vault) => vault.store(PIN, oldKey))],
-])('nothing is deleted if the owner %s', async (_, act) => {
+])('finishStartOver deletes nothing if the owner %s', async (_, act) => {
   const { fleet, old, phone } = await account();
   await old.addRecoveryCode(oldKey);
   await phone.startOver();
@@ -67,7 +70,7 @@ test.each<[string, (old: Vault, fleet: MemoryFleet) => Promise<unknown>]>([
   expect(await kindsIn(old)).toContain('recovery-code');
 });
 
-test("a method with a short wait stays until the longest is over, also if the device's clock is ahead", async () => {
+test("a reset deletes no method until the longest wait is over, even if the device's clock is ahead", async () => {
   const { fleet, old } = await account();
   await old.addContact(oldKey, 'Bob', { show: () => undefined, waitSeconds: 60 });
   let aheadMs = 0;
@@ -79,7 +82,7 @@ test("a method with a short wait stays until the longest is over, also if the de
   expect(await kindsIn(old)).toEqual(['passcode', 'contacts']);
 });
 
-test('without a waiting time, announcing deletes nothing, and finishing only what was there then', async () => {
+test('without a waiting time, startOver deletes nothing, and finishStartOver only what existed then', async () => {
   const { old, phone } = await account({ coolingOffSeconds: 0 });
   for (const vault of [old, phone]) await vault.startOver();
   expect(await old.checkKey(oldKey)).toBe('current');
@@ -87,7 +90,7 @@ test('without a waiting time, announcing deletes nothing, and finishing only wha
   await fails(phone.finishStartOver(NEW_PIN, generateKey()), 'cancelled');
 });
 
-test('it empties a retiring fleet, where votes that the old key holds become worthless', async () => {
+test('finishStartOver empties a retiring fleet, and voids the votes that the old key holds there', async () => {
   const { fleet } = await account();
   const holder = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();
@@ -100,7 +103,7 @@ test('it empties a retiring fleet, where votes that the old key holds become wor
   expect([await phone.checkKey(key), await phone.residualAccess(key)]).toEqual(['current', []]);
 });
 
-test('it stores no key beside a method that the old key adds during the deletions', async () => {
+test('finishStartOver stores no key if the old key adds a method during the deletion', async () => {
   const { fleet, old } = await account();
   const { fetch } = fleet.optionsFor('dana');
   const phone = await fleet.connect('dana', {
@@ -115,7 +118,7 @@ test('it stores no key beside a method that the old key adds during the deletion
   expect(await phone.account.resume()).toEqual([]);
 });
 
-test('after `store` with `replace`, the old code says so, its key deletes nothing, and each key has its week', async () => {
+test("after store with replace, the old code reports replaced, and each key's deletion has its own wait", async () => {
   const { fleet, old, phone } = await account();
   const code = await old.addRecoveryCode(oldKey);
   await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
@@ -135,7 +138,7 @@ test('after `store` with `replace`, the old code says so, its key deletes nothin
   expect(await phone.residualAccess(third)).toEqual([]);
 });
 
-test("the old key's votes in a retiring fleet do not keep `delete` from emptying the active one", async () => {
+test("the old key's votes in a retiring fleet do not keep delete from emptying the active one", async () => {
   const { fleet } = await account();
   await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();
@@ -146,13 +149,13 @@ test("the old key's votes in a retiring fleet do not keep `delete` from emptying
   expect(await phone.client.holds(PASSCODE)).toBe('nothing');
 });
 
-test('a change that the nodes deny is not saved', async () => {
+test('a change that the nodes refuse is not saved for resume', async () => {
   const { old } = await account();
   await fails(old.store(NEW_PIN, oldKey, { policy: { coolingOffSeconds: 300 * 86_400 } }), 'not-allowed');
   expect(await old.account.resume()).toEqual([]);
 });
 
-test('an announcement that too few nodes have got does not count, nor does the date of an earlier one', async () => {
+test("a reset that too few nodes received is not pending, and does not inherit an earlier reset's date", async () => {
   const { fleet, old } = await account();
   const { fetch } = fleet.optionsFor('dana');
   let isDown = false;
@@ -169,7 +172,7 @@ test('an announcement that too few nodes have got does not count, nor does the d
   await fails(phone.finishStartOver(NEW_PIN, key), 'not-allowed');
 });
 
-test("a finish that is cut short can be repeated, keeps to the tenant's limits, and ends the device's other changes", async () => {
+test("an interrupted finishStartOver can be repeated, keeps the tenant's limits, and drops other changes", async () => {
   const fleet = new MemoryFleet({ coolingOff: { minSeconds: 14 * 86_400 } });
   const policy = { coolingOffSeconds: 14 * 86_400 };
   await (await fleet.connect('dana')).store(PIN, oldKey, { policy });
@@ -184,14 +187,14 @@ test("a finish that is cut short can be repeated, keeps to the tenant's limits, 
   expect(await phone.recover(NEW_PIN)).toMatchObject({ key });
 });
 
-test('a backup gives no date for a replacement that the owner has cancelled', async () => {
+test('a history backup names no date for a replacement that the owner has cancelled', async () => {
   const { old, phone } = await account();
   await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
   await old.cancel(oldKey);
   await fails(backUp(phone), 'superseded');
 });
 
-test('`resume` drops a change on hold that is saved as announced, as release 0.6 left it', async () => {
+test('resume drops a change on hold that release 0.6 saved as announced', async () => {
   const { fleet } = await account();
   await cutShort(fleet, (vault) => vault.store(NEW_PIN, key, { replace: oldKey }));
   const tablet = await cutShort(fleet, (vault) => vault.delete(oldKey), 'events');

@@ -1,4 +1,4 @@
-/** What `connect` refuses before it sends anything, and how a session renews its access token. */
+/** Tests what `connect` refuses before it sends anything, and how a session renews its access token. */
 import { argon2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -22,7 +22,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test('a profile may be text as people save it, or parsed with its entry; the client key stays', async () => {
+test('connect accepts a profile as a saved string or as a parsed object, and keeps the client key', async () => {
   const login = vi.fn(options.login);
   const saved = `\ufeff${JSON.stringify(profile, undefined, 2).replaceAll('\n', '\r\n')}`;
   const one = await connect({ ...options, login, profile: saved });
@@ -36,7 +36,7 @@ test.each([
   [{ profile: { entry } }, 'tenant'],
   [{ profile: { tenant: 'example', rootFile: 'root.json' } }, 'Only Node reads'],
   [{ storage: undefined as never }, 'pass `storage`'],
-])('wrong options are named (%#)', async (changed, why) => {
+])('connect names a wrong option in its error (%#)', async (changed, why) => {
   await expect(connect({ ...options, ...changed })).rejects.toEqual(refused('configuration', why));
 });
 
@@ -53,18 +53,18 @@ test.each<[string, Argon2id]>([
     (password, ...rest) => hashing('argon2id')(Buffer.from(`${Buffer.from(password)}`), ...rest),
   ],
   ['hex for a result', () => 'ab'.repeat(32) as never],
-])('an Argon2id with %s is refused before the login', async (_, argon2id) => {
+])('connect refuses an Argon2id with %s before the login', async (_, argon2id) => {
   await connect({ ...options, argon2id: hashing('argon2id') });
   const connecting = connect({ ...options, argon2id, login: () => expect.fail('it logged in') });
   await expect(connecting).rejects.toEqual(refused('configuration', 'argon2id'));
 });
 
-test('a platform without random bytes is refused', async () => {
+test('connect refuses a platform without crypto.getRandomValues', async () => {
   vi.stubGlobal('crypto', undefined);
   await expect(connect(options)).rejects.toEqual(refused('configuration', 'crypto.getRandomValues'));
 });
 
-test('a key or a passcode of another form is refused', async () => {
+test('the vault refuses a key or a passcode of the wrong type or length', async () => {
   const vault = await connect(options);
   for (const key of ['secret', new Uint8Array(16), undefined as never])
     await expect(vault.store('83120465', key)).rejects.toEqual(refused('malformed', '64 hex digits'));
@@ -77,7 +77,7 @@ const refusingFirst = async (accessToken: Secret<string>) => {
   if (accessToken === first) throw new HoldfastError('pass-refused', 'expired');
 };
 
-test('calls that are refused at the same time share one renewal', async () => {
+test('calls whose access token is refused at the same time share one renewal', async () => {
   const renew = vi.fn(async () => second);
   const accessToken = new RenewingAccessToken({ accessToken: first, renewAccessToken: renew }, () => 0);
   await Promise.all([accessToken.use(refusingFirst), accessToken.use(refusingFirst)]);
@@ -94,7 +94,7 @@ test('an access token is renewed before it expires, and a fast clock does not re
   expect(renew).toHaveBeenCalledOnce();
 });
 
-test("a renewal that fails, or brings somebody else's access token, is a refused access token", async () => {
+test("a renewal that fails, or returns another user's access token, gives pass-refused", async () => {
   const cause = new Error('signed out');
   const failing = new RenewingAccessToken(
     { accessToken: first, renewAccessToken: () => Promise.reject(cause) },

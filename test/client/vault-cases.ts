@@ -1,4 +1,7 @@
-/** A call of every method of `Vault` and `Vault.account`, and what holds after it, for vault-faults.test.ts. */
+/**
+ * Lists a call of every method of `Vault` and `Vault.account`, and what holds after it, for
+ * vault-faults.test.ts.
+ */
 import './fast-signatures.ts';
 import { expect } from 'vitest';
 import { pendingStoreIn } from '../../src/client/device-state/pending-store.ts';
@@ -32,16 +35,16 @@ export class Person {
 export interface Case {
   readonly method: keyof Vault | `account.${keyof AccountManager}`;
   readonly about?: string;
-  /** By default the key is stored. */
+  /** Starts with an empty account. By default the key is already stored. */
   readonly isNew?: true;
   readonly before?: (vault: Vault, person: Person) => Promise<unknown>;
   readonly call: (vault: Vault, person: Person, options: { signal?: AbortSignal }) => Promise<unknown>;
-  /** What holds once the call has returned this. */
+  /** Checks what must hold once the call has returned this result. */
   readonly after: (result: unknown, person: Person) => unknown;
   readonly guesses?: number;
-  /** How many changes it announces, however often it is repeated. */
+  /** How many changes the call announces, however often it is repeated. */
   readonly announces?: number;
-  /** A short run tries all kinds of faults only at these. */
+  /** Whether even a short run tries all kinds of faults on this call. */
   readonly isCentral?: true;
 }
 
@@ -54,7 +57,7 @@ const withRequest: Case['before'] = async (vault, person) => {
   await person.other.recoverWithContacts(person.codes);
 };
 
-/** The fleet in memory cannot be restored, so this saves what a device would have found. */
+/** Saves a conflict as a device would after a restore, because the in-memory fleet cannot be restored. */
 function withConflict({ account, client }: Vault, { device }: Person): Promise<void> {
   const pendingStore = pendingStoreIn(device.options.storage, `holdfast.memo.${client.fleet}.`);
   const conflicts = [{ slot: account.id, kind: 'passcode', state: 'missing' }] as const;
@@ -325,7 +328,7 @@ export const CASES: readonly Case[] = [
   {
     method: 'account.dismissConflicts',
     before: withConflict,
-    // With a full storage the dismissal waits in memory, like all that only records (checked-stores.ts).
+    // With a full storage the dismissal is kept in memory, like every optional write (checked-stores.ts).
     call: ({ account }, _, options) => account.dismissConflicts(options).then(() => account.conflicts()),
     after: (got) => expect(got).toEqual([]),
   },
@@ -372,7 +375,7 @@ export const CASES: readonly Case[] = [
       fleet.advance(7 * DAY_MS);
     },
     call: ({ account }, _, options) => account.resume(options),
-    // It reports a failure in its result, and the next call goes on.
+    // `resume` reports a failure in its result, and the next call continues.
     after: async (_, { device, other }) => {
       await (await device.connect()).account.resume();
       expect(await other.client.activeMethods()).toEqual([]);

@@ -1,7 +1,7 @@
 /**
- * Every method of `Vault` and `Vault.account`, cut at each request, with a storage that throws from each write on, and with a second
- * call beside it. No secret takes effect that the person has not seen, none that they hold stops working unless
- * a call said so, and one intent costs one guess.
+ * Tests every method of `Vault` and `Vault.account`, interrupted at each request, with a storage that throws
+ * from each write on, and with a second call beside it. No secret takes effect that the person has not seen,
+ * none that they hold stops working unless a call said so, and one intent costs one guess.
  */
 import './fast-signatures.ts';
 import { describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ async function begin({ isNew, before }: Case): Promise<[Person, Vault]> {
   return [person, vault];
 }
 
-/** The passcode and the recovery code that are in force. */
+/** Returns the digests of the active passcode and recovery code. */
 const inForce = ({ other }: Person) =>
   Promise.all(
     [PASSCODE, RECOVERY_CODE].map(async (method) => (await other.client.registration(method))?.digest),
@@ -32,7 +32,10 @@ async function expectDone(one: Case, result: unknown, person: Person): Promise<v
   await one.after(result, person);
 }
 
-/** @returns the operation that was sent last; undefined if the call has fewer steps */
+/**
+ * Runs a case with a fault at one step, and checks the outcome.
+ * @returns the operation that was sent last; undefined if the call has fewer steps
+ */
 async function interrupt(one: Case, fault: Fault, step: number): Promise<string | undefined> {
   const [person, vault] = await begin(one);
   const { device } = person;
@@ -53,7 +56,7 @@ async function interrupt(one: Case, fault: Fault, step: number): Promise<string 
     const { code, evidence } = result as HoldfastError;
     expect(code).toBe({ write: 'device-storage', abort: 'aborted' }[fault as string] ?? 'no-quorum');
     if (before.join() !== after.join()) expect(evidence['mayBeInForce']).toBe(true);
-    // Calls that only read put nothing in force.
+    // Calls that only read must activate nothing.
     await again.prepare();
     if (one.method === 'addRecoveryCode') {
       const seen = person.codes.at(before[1] === after[1] ? 0 : -1) ?? '';
@@ -75,7 +78,7 @@ function methodsOf(prototype: object): readonly string[] {
   return [...own, ...methodsOf(Object.getPrototypeOf(prototype))];
 }
 
-it('the cases name every method', () => {
+it('the test cases cover every method of Vault and AccountManager', () => {
   const methods = [
     ...methodsOf(Vault.prototype),
     ...methodsOf(AccountManager.prototype).map((name) => `account.${name}`),
@@ -84,7 +87,7 @@ it('the cases name every method', () => {
 });
 
 const FAULTS: Fault[] = ['reply', 'write', 'request', 'abort'];
-/** Statuses in a row differ only in their slot, so a short run takes every eighth. */
+/** Consecutive status requests differ only in their slot, so a short run tries every eighth. */
 const STATUS_STRIDE = sample([8], [1]).at(-1) ?? 1;
 
 describe.each(CASES.map((one) => [`${one.method} ${one.about ?? ''}`, one] as const))('%s', (_, one) => {
@@ -102,7 +105,7 @@ describe.each(CASES.map((one) => [`${one.method} ${one.about ?? ''}`, one] as co
     },
   );
 
-  it('is one intent if it is called twice at once, also through a second connection', async () => {
+  it('takes effect once if it is called twice at the same time, even through a second connection', async () => {
     const [person, vault] = await begin(one);
     const second = await person.device.connect();
     const [first, twin] = await Promise.allSettled(

@@ -1,4 +1,7 @@
-/** What an app asks of its vault, with the fleet in memory. vault-faults.test.ts interrupts each call. */
+/**
+ * Tests an app's everyday calls of its vault, with the fleet in memory. vault-faults.test.ts interrupts each
+ * call.
+ */
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
@@ -14,7 +17,10 @@ import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 
-/** Two statuses, the votes, and the status of the compare-and-swap. */
+/**
+ * The requests of `store` before its activation: two statuses, the votes, and the status of the
+ * compare-and-swap.
+ */
 const REQUESTS_BEFORE_ACTIVATION = 4;
 
 async function stored(changed = {}, fleet = new MemoryFleet()) {
@@ -28,8 +34,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-describe('the fleet in memory', () => {
-  it("allows the waiting times of a node, or the tenant's", async () => {
+describe('MemoryFleet', () => {
+  it("enforces a node's default limits on waiting times, or the tenant's", async () => {
     const waiting = (days: number) => ({ policy: { coolingOffSeconds: days * 86_400 } });
     await stored(waiting(30));
     await expect(stored(waiting(31))).rejects.toEqual(refused('not-allowed'));
@@ -53,7 +59,7 @@ describe('the fleet in memory', () => {
     await expect(vault.status()).rejects.toEqual(refused('no-quorum'));
   });
 
-  it("delays guesses and locks by its clock, after as many as the app's policy allows", async () => {
+  it("delays guesses by its own clock, and locks after as many as the app's policy allows", async () => {
     const { fleet, vault } = await stored(
       { policy: { guesses: 2 } },
       new MemoryFleet({ guessDelaysMs: [60_000] }),
@@ -68,7 +74,7 @@ describe('the fleet in memory', () => {
 });
 
 describe('a passcode', () => {
-  it('of any length opens if the low-level client stored it, or an app with another policy', async () => {
+  it('of any length opens the key if the low-level client or an app with another policy stored it', async () => {
     const { fleet, vault, key } = await stored();
     const opens = async (typed: string) => {
       await vault.client.deposit(PASSCODE, new Secret(Buffer.from(key, 'hex')), normalisePasscode(typed));
@@ -98,7 +104,7 @@ describe('a passcode', () => {
     ['request', 'no-effect'],
     ['reply', 'took-effect'],
   ] as const)(
-    'whose change lost the %s of its activation costs no guess, and the status says %s',
+    'costs no guess after its change lost the %s of its activation, and the status says %s',
     async (fault, interrupted) => {
       const { device, vault, key } = await stored();
       for (const isAsked of [true, false]) {
@@ -115,7 +121,7 @@ describe('a passcode', () => {
     },
   );
 
-  it('of a store that threw keeps its key once the app was told, or another device has it', async () => {
+  it('from a store that threw keeps its key, once the app was told or another device has recovered it', async () => {
     for (const isTold of [true, false]) {
       const fleet = new MemoryFleet();
       const [device, other] = [new Device(fleet, 'alice'), await fleet.connect('alice')];
@@ -130,7 +136,7 @@ describe('a passcode', () => {
     }
   });
 
-  it('replaces a lost key after the waiting time', async () => {
+  it('with a new key replaces a lost key after the waiting time', async () => {
     const { fleet } = await stored();
     const [vault, next] = [await fleet.connect('alice'), generateKey()];
     await expect(vault.store(NEW_PIN, next, { replace: true })).rejects.toEqual(refused('cooling-off'));
@@ -140,7 +146,7 @@ describe('a passcode', () => {
     expect(await vault.recover(NEW_PIN)).toMatchObject({ key: next });
   });
 
-  it('is checked against the one that another device has set since, also in another fleet', async () => {
+  it('is checked against the one that another device has set since, even in another fleet', async () => {
     const { fleet, key } = await stored();
     const device = new Device(fleet, 'alice');
     await (await device.connect()).recover(PIN);
@@ -182,7 +188,7 @@ describe('a passcode', () => {
   });
 });
 
-it('reminders get rarer with right answers, and more frequent with wrong ones', () => {
+it('nextReminder makes reminders rarer after right answers, and more frequent after wrong ones', () => {
   let last = nextReminder(0);
   const days = [true, true, true, true, true, false, false, false, false, false].map((wasRight) => {
     last = nextReminder(5, last, wasRight);
@@ -191,7 +197,7 @@ it('reminders get rarer with right answers, and more frequent with wrong ones', 
   expect([nextReminder(0).dueMs, days]).toEqual([DAY_MS, [3, 7, 14, 28, 28, 14, 7, 3, 1, 1]]);
 });
 
-it('each damaged item of the storage is named, and `resetStorage` is the way out', async () => {
+it('the error names each damaged item of the storage, and resetStorage repairs it', async () => {
   const texts = new Map<string, string>();
   const storage = { getItem: (name: string) => texts.get(name), setItem: texts.set.bind(texts) };
   const { fleet, key } = await stored({ storage });
@@ -206,15 +212,24 @@ it('each damaged item of the storage is named, and `resetStorage` is the way out
   }
 });
 
-it.each([600_000, -600_000, DAY_MS])('a clock that is %i ms off costs one request more', async (offMs) => {
-  const fleet = new MemoryFleet();
-  const { device, vault, key } = await stored({ clock: () => fleet.nowMs + offMs }, fleet);
-  device.sent.length = 0;
-  expect([await vault.recover(PIN), device.sent]).toMatchObject([{ key }, ['status', 'attempt', 'confirm']]);
-});
+it.each([600_000, -600_000, DAY_MS])(
+  "recover needs one more request if the device's clock is %i ms off",
+  async (offMs) => {
+    const fleet = new MemoryFleet();
+    const { device, vault, key } = await stored({ clock: () => fleet.nowMs + offMs }, fleet);
+    device.sent.length = 0;
+    expect([await vault.recover(PIN), device.sent]).toMatchObject([
+      { key },
+      ['status', 'attempt', 'confirm'],
+    ]);
+  },
+);
 
 describe('overloaded nodes', () => {
-  /** The next requests of this operation are refused at the door, or by the members behind the coordinator. */
+  /**
+   * Returns a vault whose next attempts are refused as overloaded, by the public listener (`door`) or by the
+   * members behind it.
+   */
   async function overloaded(times: number, by: 'door' | 'members') {
     const { fleet, key } = await stored();
     const { fetch: served } = fleet.optionsFor('alice');
@@ -248,15 +263,18 @@ describe('overloaded nodes', () => {
   it.each([
     ['door', 6],
     ['members', 2],
-  ] as const)('at the %s are asked again after the time that they name, for one guess', async (by, times) => {
-    const { vault, refusedMs } = await overloaded(times, by);
-    expect(await whileTimePasses(vault.recover(WRONG))).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
-    const pauseMs = Number(refusedMs.at(-1)) - Number(refusedMs[0]);
-    expect([pauseMs >= 2000, pauseMs <= 4000]).toEqual([true, true]);
-  });
+  ] as const)(
+    '(refusing at the %s) are asked again after the time that they name, and count one guess',
+    async (by, times) => {
+      const { vault, refusedMs } = await overloaded(times, by);
+      expect(await whileTimePasses(vault.recover(WRONG))).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
+      const pauseMs = Number(refusedMs.at(-1)) - Number(refusedMs[0]);
+      expect([pauseMs >= 2000, pauseMs <= 4000]).toEqual([true, true]);
+    },
+  );
 
   it.each(['door', 'members'] as const)(
-    'at the %s end the call with `overloaded` if they stay so',
+    '(refusing at the %s) end the call with overloaded if they do not recover',
     async (by) => {
       const { vault } = await overloaded(Infinity, by);
       expect(await whileTimePasses(vault.recover(PIN))).toEqual(refused('overloaded'));

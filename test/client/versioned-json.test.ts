@@ -1,6 +1,6 @@
 /**
- * Every later release reads what a device keeps, and earlier ones refuse it. The golden files hold what
- * version 1 writes. A later version gets files of its own, and these stay.
+ * Tests that every later release reads what a device keeps, and earlier ones refuse it. The golden files hold
+ * what version 1 writes. A later version gets files of its own, and these stay.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ const later = { code: 'unrecognised', message: expect.stringContaining('update t
 describe.each([
   ['memo', (text: string) => serialisePending(parsePending(text))],
   ['known', (text: string) => serialiseTrustState(parseTrustState(text))],
-])('%s', (name, around) => {
+])('the saved record "%s"', (name, around) => {
   test('of version 1 is read, and written back unchanged', () => {
     expect(around(golden(name))).toBe(golden(name));
   });
@@ -39,7 +39,7 @@ describe.each([
   );
 });
 
-describe('the files of a device', () => {
+describe("a device's state files", () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-memos-'));
   const slot = 'ab'.repeat(32) as Id;
   const load = (text: string) => {

@@ -2,7 +2,11 @@ import { onTestFinished, vi } from 'vitest';
 import { MemoryNode } from '../../src/client/testing/node.ts';
 import type { SlotState } from '../../src/protocol/quorum/effects.ts';
 
-/** @returns a function that gives the nodes that have answered so far */
+/**
+ * Starts to watch the in-memory nodes.
+ * @returns a function that lists the nodes that have answered so far
+ * @returns a function that gives the nodes that have answered so far
+ */
 export function watchNodes(): () => readonly MemoryNode[] {
   const handle = vi.spyOn(MemoryNode.prototype, 'handle');
   onTestFinished(() => handle.mockRestore());
@@ -15,7 +19,10 @@ export const fillToken = (node: MemoryNode): (() => void) => changeRoom(node, { 
 /** Leaves a node's token only its reserve. */
 export const fillToReserve = (node: MemoryNode): (() => void) => changeRoom(node, { isInReserve: true });
 
-/** @returns a function that undoes the change */
+/**
+ * Overrides how much room a node's token reports.
+ * @returns a function that undoes the change
+ */
 function changeRoom(node: MemoryNode, room: Partial<SlotState>): () => void {
   const inner = node as unknown as { conditions(slot: string): object };
   const conditions = inner.conditions.bind(node);

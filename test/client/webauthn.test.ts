@@ -1,4 +1,4 @@
-/** Which passkeys are made, and what a browser's refusal to ask one is called. */
+/** Tests which passkeys are created, and how a browser's refusals are reported. */
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { createPasskey } from '../../src/client/passkeys/create-passkey.ts';
@@ -20,25 +20,28 @@ const create = (authenticator: Authenticators) =>
 it.each([
   ['works', 3],
   ['windows-hello', 2],
-] as const)('an authenticator whose PRF is "%s" makes a passkey in %i prompts', async (prf, prompts) => {
-  const authenticator = Object.assign(new SoftwareAuthenticator(), { prf });
-  expect((await create(authenticator)).value.reveal()).toHaveLength(32);
-  expect(authenticator.asked).toBe(prompts);
-});
+] as const)(
+  'createPasskey with an authenticator whose PRF is "%s" needs %i prompts',
+  async (prf, prompts) => {
+    const authenticator = Object.assign(new SoftwareAuthenticator(), { prf });
+    expect((await create(authenticator)).value.reveal()).toHaveLength(32);
+    expect(authenticator.asked).toBe(prompts);
+  },
+);
 
-it('a library that speaks JSON, as react-native-passkeys on iOS, makes a passkey', async () => {
+it('createPasskey works with a JSON library, such as react-native-passkeys on iOS', async () => {
   const made = await create(jsonAuthenticators(reactNativePasskeys(new SoftwareAuthenticator())));
   expect(made.value.reveal()).toHaveLength(32);
 });
 
-it("a passkey is made from its attestation object alone, as Apple's framework gives it", async () => {
+it("createPasskey works with only an attestation object, as Apple's framework returns it", async () => {
   const library = reactNativePasskeys(new SoftwareAuthenticator());
   const asApple = async (options: object) => {
     const { response, ...made } = await library.create(options);
     const point = Buffer.from(Reflect.get(response, 'publicKey'), 'base64url').toString('hex');
     const key = `a5 0102 0326 2001 215820${point.slice(0, 64)} 225820${point.slice(64)}`;
     const authData = `${'11'.repeat(32)} 5d ${'00'.repeat(20)} 0020 ${Buffer.from(made.id, 'base64url').toString('hex')} ${key}`;
-    // {"fmt": "none", "attStmt": {}, "authData": ...}
+    // The CBOR of {"fmt": "none", "attStmt": {}, "authData": ...}.
     const cbor = `a3 63666d74 646e6f6e65 6761747453746d74 a0 686175746844617461 58a4 ${authData}`;
     const attestationObject = Buffer.from(cbor.replaceAll(' ', ''), 'hex').toString('base64url');
     return { ...made, response: { clientDataJSON: response.clientDataJSON, attestationObject } };
@@ -46,7 +49,7 @@ it("a passkey is made from its attestation object alone, as Apple's framework gi
   expect((await create(jsonAuthenticators({ ...library, create: asApple }))).value.reveal()).toHaveLength(32);
 });
 
-it('a PRF value that comes as text is refused', async () => {
+it('createPasskey refuses a PRF value that is a string', async () => {
   const authenticator = Object.assign(new SoftwareAuthenticator(), { prf: 'text' });
   await expect(create(authenticator)).rejects.toEqual(refused('passkey-unsuitable', 'must be 32 bytes'));
 });
@@ -57,7 +60,7 @@ it.each<['ES256' | 'EdDSA' | 'RS256', Forged, string]>([
   ['RS256', { key: generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey }, 'signature is not by'],
   ['ES256', { relyingParty: 'other.example' }, 'another relying party'],
   ['ES256', { crossOrigin: true }, 'inside another site'],
-])('a passkey of %s that nodes would refuse is not made (%#)', async (algorithm, forged, why) => {
+])('createPasskey refuses a %s passkey that the nodes would refuse (%#)', async (algorithm, forged, why) => {
   const authenticator = Object.assign(new SoftwareAuthenticator(undefined, algorithm), { forged });
   await expect(create(authenticator)).rejects.toEqual(refused('passkey-unsuitable', why));
 });

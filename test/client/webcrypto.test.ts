@@ -1,5 +1,6 @@
 /**
- * A client verifies Ed25519 by WebCrypto ahead of the checks, and comes to the verdict that nodes come to.
+ * Tests that a client, which verifies Ed25519 with WebCrypto ahead of the checks, reaches the same verdict as
+ * a node.
  */
 import { canonicalize } from '@tufjs/canonical-json';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -21,7 +22,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('no signature of a bundle can be changed without the verdict that a node gives', async () => {
+test('client and node reach the same verdict whichever signature of a bundle is changed', async () => {
   const signatures = [
     ...`${entry}${proof}${roots.join()}`.matchAll(/(?<=— \S+ .{40}).{20}|(?<="sig":")[0-9a-f]{20}/g),
   ].map(([one]) => one);
@@ -33,7 +34,7 @@ test('no signature of a bundle can be changed without the verdict that a node gi
   }
 });
 
-test('the answers serve for a recovery under expired roots, with what was seen and without it', async () => {
+test('the precomputed verifications also serve a recovery under expired roots, with or without saved state', async () => {
   const { seenAfter: seen, fleet } = requireTrusted(verifyBundle(line, options));
   const later = {
     ...options,
@@ -66,7 +67,7 @@ test('a forged root costs few verifications, however many signatures it has', as
   expect(verify.mock.calls.length).toBeLessThan(100);
 });
 
-test('a signature that was not verified ahead does not pass', async () => {
+test('a signature that was not verified ahead of the checks fails them', async () => {
   const { trusted, checks } = verifyBundleWith(line, options, await algorithmsFor('another bundle', options));
   expect(trusted).toBe(false);
   expect(checks[1]).toMatchObject({

@@ -1,6 +1,7 @@
 /**
- * What an account is to its owner (docs/understand/account.md). The files of this folder import nothing of the product,
- * and know no node. Their functions return all outcomes that are allowed: there are several only after a cut or a disaster.
+ * Models an account as its owner sees it (docs/understand/account.md). The files of this folder import
+ * nothing of the product, and know no node. Their functions return all outcomes that are allowed: there are
+ * several only after an interruption or a disaster.
  */
 
 export const GUESSES = 10;
@@ -9,22 +10,31 @@ export const WAIT_DAYS = 7;
 export const PARTS = ['passcode', 'code', 'passkey', 'contacts', 'secrets'] as const;
 export type Part = (typeof PARTS)[number];
 
-/** A recovery method, or the secrets. `id` names the call that made it, and so its passcode, code or value. Below 0 it has removed the last secret. */
+/**
+ * A recovery method, or the secrets. `id` names the call that made it, and so its passcode, code or value. A
+ * negative id means that the call has removed the last secret.
+ */
 export interface Item {
   readonly id: number;
   readonly key: number;
-  /** Of a passcode: the keys that rotations have replaced, the latest first. */
+  /** For a passcode: the keys that rotations have replaced, the latest first. */
   readonly earlierKeys?: readonly number[] | undefined;
 }
 export type Items = { readonly [P in Part]?: Item | undefined };
 
-/** What somebody without the key has asked for. It ends when its part changes, or the account's keys do. */
+/**
+ * A change that somebody without the key has requested. It ends when its part changes, or the account's keys
+ * do.
+ */
 export interface Announcement {
   readonly call: 'startOver' | 'replaceByLogin' | 'deleteByLogin' | 'recoverWithContacts';
   readonly part: Part;
-  /** It waits at least until this day. */
+  /** The earliest day on which the wait ends. */
   readonly until: number;
-  /** It waits at most until this day. Infinite after a repair or a cut call, which may have ended it. */
+  /**
+   * The latest day on which the wait ends. Infinite after a repair or an interrupted call, which may have
+   * ended the announcement.
+   */
   readonly latest: number;
   /** The contacts have got the key. */
   readonly isAnswered?: boolean;
@@ -32,7 +42,7 @@ export interface Announcement {
 
 export interface Guesses {
   readonly left: number;
-  /** Wrong ones in a row. Guesses that a disaster has cut are none. */
+  /** The wrong guesses in a row. Guesses that a disaster has taken away do not count. */
   readonly wrong: number;
 }
 
@@ -47,13 +57,16 @@ export interface Account {
   readonly guesses: Guesses;
   readonly day: number;
   readonly announced: readonly Announcement[];
-  /** What calls that were cut have left for `resume`, which makes a part only while that is as in `before`. */
+  /**
+   * The changes that interrupted calls have left for `resume`. It applies one only while that part is as in
+   * `before`.
+   */
   readonly unfinished: readonly (Known & {
     readonly before?: Items;
     readonly day?: number;
     readonly predatesRestore?: boolean;
   })[];
-  /** Until this day a restored account takes no change from its key. */
+  /** The day until which a restored account accepts no change from its key. */
   readonly holdUntil: number;
   /** Most tokens did not take part in the restore, and so know of no hold. */
   readonly holdMayEnd?: boolean;
@@ -62,7 +75,7 @@ export interface Account {
   readonly snapshot?: Pick<Account, 'items' | 'guesses' | 'unfinished'> | undefined;
   /** The states since the snapshot. */
   readonly later: readonly Known[];
-  /** Those that a restore has undone, while they can still come back. */
+  /** The states that a restore has undone, while they can still come back. */
   readonly undone: readonly Known[];
   readonly atDisaster?: Pick<Account, 'items' | 'guesses'>;
   /** The snapshot that was restored, until a passcode is set. */
@@ -85,7 +98,10 @@ export const EMPTY: Account = {
 
 export const partsIn = (items: Items): Part[] => PARTS.filter((part) => items[part] !== undefined);
 
-/** The passcode's comes first. There are further ones after a replacement, or after half a rotation. */
+/**
+ * Lists the account's keys, the passcode's first. There are several after a replacement, or during a
+ * rotation.
+ */
 export const keysIn = (items: Items): number[] => [
   ...new Set(partsIn(items).map((part) => items[part]!.key)),
 ];
@@ -93,7 +109,7 @@ export const keysIn = (items: Items): number[] => [
 export const differences = (items: Items, other: Items): Part[] =>
   PARTS.filter((part) => items[part]?.id !== other[part]?.id || items[part]?.key !== other[part]?.key);
 
-/** Puts other items in force, as a call or a restore does. */
+/** Makes other items the active ones, as a call or a restore does. */
 export function withItems(account: Account, items: Items): Account {
   const parts = differences(items, account.items);
   const hasSameKeys = `${keysIn(items).sort()}` === `${keysIn(account.items).sort()}`;
@@ -104,7 +120,7 @@ export function withItems(account: Account, items: Items): Account {
   return { ...account, items, announced: hasSameKeys ? announced : announced.map(doubted) };
 }
 
-/** A change by a call. The first one after a restore shuts out what is undone. */
+/** Applies a call's change. The first change after a restore keeps the undone states from coming back. */
 export function changed(account: Account, items: Items, device?: string): Account {
   const parts = differences(items, account.items);
   if (parts.length === 0) return account;
@@ -127,7 +143,7 @@ export const only = (items: Items, isKept: (part: Part) => boolean): Items =>
     PARTS.filter((part) => part in items && isKept(part)).map((part) => [part, items[part]]),
   );
 
-/** All accounts in which each part is as it is, or as in one of the others that name it. */
+/** Returns all combinations in which each part is as it is now, or as in one of the others that have it. */
 export function mixtures(items: Items, others: readonly Items[]): Items[] {
   let all = [items];
   for (const part of PARTS) {

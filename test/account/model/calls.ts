@@ -1,4 +1,4 @@
-/** What each call does to an account. */
+/** Models what each call does to an account. */
 import {
   type Account,
   ALL_GUESSES,
@@ -26,7 +26,7 @@ export type Call =
   | { readonly name: 'set'; readonly part: Part; readonly item: Item }
   | { readonly name: 'remove'; readonly part: Part; readonly key: number }
   | { readonly name: 'replace'; readonly key: number; readonly item: Item }
-  /** The person gives all keys that they have had, so that nothing is left behind. */
+  /** The person passes all keys that they have had, so that nothing is left behind. */
   | { readonly name: 'rotate'; readonly key: number; readonly item: Item; readonly keys: readonly number[] }
   | { readonly name: 'finishStartOver' | 'replaceByLogin'; readonly item: Item }
   | { readonly name: 'delete' | 'cancel' | 'move' | 'checkKey' | 'read'; readonly key: number }
@@ -35,9 +35,9 @@ export type Call =
 
 export type Outcome = readonly [result: string, account: Account];
 
-/** A call that runs to its end. */
+/** Returns the allowed outcomes of a call that runs to its end. */
 export function complete(account: Account, device: string, call: Call): Outcome[] {
-  // A first passcode that was cut may keep the account for its key, for an hour.
+  // An interrupted first passcode may reserve the account for its key, for an hour.
   const isTaken = ({ items: { passcode } }: Known): boolean =>
     passcode !== undefined && 'item' in call && passcode.key !== call.item.key;
   const mayWait = partsIn(account.items).length === 0 && account.unfinished.some(isTaken);
@@ -47,7 +47,9 @@ export function complete(account: Account, device: string, call: Call): Outcome[
   return [...outcomes, ...refusals, ...holds, ...(mayWait ? [['waiting', account] as const] : [])];
 }
 
-/** A new key that was cut may keep the old one from making changes, for an hour. */
+/**
+ * Returns the outcome "on hold" if an interrupted key replacement may block the old key, which lasts an hour.
+ */
 function holdAfterCut(account: Account, next: Items): Outcome[] {
   const { items, unfinished } = account;
   const isBeingReplaced = unfinished.some(
@@ -57,7 +59,10 @@ function holdAfterCut(account: Account, next: Items): Outcome[] {
   return isBeingReplaced && differences(next, items).length > 0 ? [['on hold', account]] : [];
 }
 
-/** A replaced key keeps its last method while the change of another method is cut short. */
+/**
+ * Returns the refusals that an interrupted change allows: a replaced key's last method cannot be removed
+ * meanwhile.
+ */
 function refusalsAfterCut(account: Account, device: string, { name }: Call, next: Items): Outcome[] {
   const { items, unfinished } = account;
   const parts = differences(next, items);
@@ -214,7 +219,7 @@ function outcomesOf(account: Account, device: string, call: Call): Outcome[] {
   }
 }
 
-/** Announces a call, unless that is done. Nothing makes the wait shorter. */
+/** Announces a call unless it already is, and finishes it after the wait. Nothing shortens the wait. */
 function afterWait(
   account: Account,
   call: Announcement['call'],
@@ -236,7 +241,10 @@ function afterWait(
   return account.day < known.latest ? [finish(known), waiting] : [finish(known)];
 }
 
-/** A call that lost its connection. Each part is as before, or as the call would have left it. */
+/**
+ * Returns the allowed states after a call has lost its connection. Each part is as before, or as the call
+ * would have left it.
+ */
 export function cutShort(account: Account, device: string, call: Call): Account[] {
   const finished = complete(account, device, call).map(([, next]) => next);
   return [account, ...finished].flatMap((next) => {
@@ -245,7 +253,7 @@ export function cutShort(account: Account, device: string, call: Call): Account[
     );
     const announced = next.announced.map(doubted);
     const unfinished = [...account.unfinished, { device, items, before: account.items, day: account.day }];
-    // A key's passcode comes first, and goes last.
+    // A key's passcode is written first, and deleted last.
     const isInOrder = (mixture: Items): boolean =>
       differences(mixture, account.items).length === 0 ||
       (next.items.passcode === undefined

@@ -1,4 +1,4 @@
-/** What an account loses when something happens to its fleet. */
+/** Models what an account loses when something happens to its fleet. */
 import {
   type Account,
   ALL_GUESSES,
@@ -24,17 +24,20 @@ export const passDays = (account: Account, days: number): Account => ({
   day: account.day + days,
 });
 
-/** An outage, a heal, an old disk or a takeover loses no key and no guess. Guesses that were cut may count for the delay. */
+/**
+ * Models an outage, a heal, an old disk or a takeover, which lose no key and no guess. Guesses that an
+ * earlier disaster took away may count for the delay.
+ */
 export function repair(account: Account): Account {
   const { left } = account.guesses;
   return { ...account, guesses: { left, wrong: GUESSES - left }, announced: account.announced.map(doubted) };
 }
 
-/** A later token has not seen the snapshot that was restored. */
+/** Models a takeover by a spare, which has not seen the snapshot that was restored. */
 export const takeOver = (account: Account): Account =>
   repair({ ...account, restored: account.restored && { ...account.restored, mayBeForgotten: true } });
 
-/** After this takeover, the tokens that took part in the last restore are a minority. */
+/** Models a takeover after which the tokens that took part in the last restore are a minority. */
 export const takeOverMajority = (account: Account): Account => takeOver({ ...account, holdMayEnd: true });
 
 export const readmit = (account: Account): Account => ({ ...account, guesses: cut(account.guesses) });
@@ -44,7 +47,7 @@ export function takeSnapshot(account: Account): Account {
   return { ...account, snapshot: { items, guesses, unfinished }, later: [] };
 }
 
-/** If a node survives, it has all that came after the snapshot. */
+/** Models a restore with a surviving node, which has all changes since the snapshot. */
 export function restoreBesideSurvivor(account: Account): Account {
   const announced = account.announced.map(doubted);
   const hold = { holdUntil: account.day + WAIT_DAYS, holdMayEnd: false };
@@ -66,8 +69,9 @@ export function restore(account: Account): Account {
 }
 
 /**
- * After a restore, a device may bring back what was in force, and nothing else. No part goes back in time, and the
- * device must bring back what it has changed. After the hold it takes nothing from an account without a passcode.
+ * Models what a device brings back after a restore: only what was once active. No part goes back in time, and
+ * the device must bring back what it has changed. After the hold, it takes nothing from an account without a
+ * passcode.
  */
 export function bringBack(account: Account, device: string): Account[] {
   const { items, undone } = account;
@@ -90,8 +94,9 @@ export function bringBack(account: Account, device: string): Account[] {
 }
 
 /**
- * A node that was absent brings back the account as it was at the disaster, unless that has no passcode that works. It also
- * brings the guesses that it has counted, unless the owner has had all of theirs again.
+ * Models the return of an absent node. It brings back the account as it was at the disaster, unless that has
+ * no passcode that works. It also brings the guesses that it has counted, unless the owner has had all of
+ * theirs again.
  */
 export function returnNode(account: Account): Account[] {
   const { items, guesses } = account.atDisaster!;
@@ -119,13 +124,13 @@ function withLate(account: Account, items: Items): Account {
   return withItems({ ...account, guesses: isOther ? cut(ALL_GUESSES) : account.guesses }, items);
 }
 
-/** The operator begins a new fleet, to which each account has to move. */
+/** Models the start of a new fleet, to which each account has to move. */
 export const succeed = (account: Account): Account => ({
   ...account,
   mustMove: partsIn(account.items).length > 0,
 });
 
-/** What the notice of a restore may say of the passcode: that it is later than the snapshot, or not. */
+/** Returns what the notice of a restore may say about the passcode: whether it is later than the snapshot. */
 export function noticesOf({ items: { passcode }, restored }: Account): string[] {
   if (passcode === undefined || restored === undefined) return ['none'];
   const unknown = restored.mayBeForgotten ? ['unknown'] : [];

@@ -1,4 +1,7 @@
-/** The connection of one call to the nodes. It can pause or break at a request, and tells the history of each. */
+/**
+ * The connection of one call to the nodes. It can pause or break at a request, and records each request in
+ * the history.
+ */
 import type { Fetch } from '../../../src/client/index.ts';
 import { decodeJson, requests } from '../../../src/protocol/exports/api.ts';
 import type { LaggingFleet } from './fleet.ts';
@@ -25,12 +28,15 @@ export class Connection {
     this.#send = send;
   }
 
-  /** Call it once the vault has connected: the requests of `connect` are no part of the call. */
+  /**
+   * Begins to apply a call's faults. Call it once the vault has connected, because the requests of `connect`
+   * are no part of the call.
+   */
   watch(call: Call, faults: Faults, meanwhile: () => Promise<void>): void {
     this.#watched = { ...faults, call, meanwhile };
   }
 
-  /** Serves concurrent requests in turn, so that a pause holds up all of them. */
+  /** Serves concurrent requests one at a time, so that a pause holds up all of them. */
   readonly fetch: Fetch = (url, init) => {
     const response = this.#queue.then(() => this.#serve(url, init));
     this.#queue = response.catch(() => undefined);

@@ -1,4 +1,7 @@
-/** Import it before the SDK. Arithmetic in JavaScript would take most of a scenario's time, and has its own tests. */
+/**
+ * Speeds up the curve arithmetic, which would take most of a scenario's time and has its own tests. Import it
+ * before the SDK.
+ */
 import '../../client/fast-signatures.ts';
 import { vi } from 'vitest';
 import { useNativeBase64url } from '../../../src/platform/native-base64url.ts';

@@ -58,7 +58,9 @@ export class LaggingFleet {
       for (const [slot, { place }] of records) if (place.method.kind === kind) records.delete(slot);
   }
 
-  /** Cuts the node with this URL off from its peers during `serve`, which must reach the node synchronously. */
+  /**
+   * Isolates the node with this URL from its peers during `serve`, which must reach the node synchronously.
+   */
   isolate<T>(url: string, serve: () => T): T {
     const peers = this.#fleets.flat().filter(({ id, isUp }) => isUp && !url.includes(id.slice(0, 16)));
     this.isDegraded = true;
@@ -114,7 +116,10 @@ export class LaggingFleet {
     for (const nodes of this.#fleets) for (const [index, node] of nodes.entries()) node.isUp = isUp(index);
   }
 
-  /** `MemoryFleet` does not expose its nodes, but `advance` visits each one that is up. */
+  /**
+   * Collects the nodes of the newest fleet. `MemoryFleet` does not expose them, but `advance` visits each one
+   * that is up.
+   */
   #findNewNodes(): void {
     const member = vi.spyOn(MemoryNode.prototype, 'member', 'get');
     this.memory.advance(0);

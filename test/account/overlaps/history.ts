@@ -5,9 +5,9 @@ import type { Action } from './steps.ts';
 export interface ActiveSlot {
   readonly name: string;
   readonly fleet: number;
-  /** Of its recovery method. */
+  /** The kind of the slot's recovery method. */
   readonly kind: string;
-  /** As a request carries it. */
+  /** The registration, encoded as a request carries it. */
   readonly registration: string;
   /** Undefined for a tombstone. A copy has the `id` of its original. */
   readonly content: { readonly id: string; readonly owner: string } | undefined;
@@ -15,22 +15,22 @@ export interface ActiveSlot {
   readonly isAtMajority: boolean;
 }
 
-/** Moments are positions in the history, unless their name ends in `Ms`. */
+/** One call of the SDK. Its times are positions in the history, unless their name ends in `Ms`. */
 export interface Call {
   readonly device: string;
   readonly action: Action;
-  /** The key that it proves. Keys and passcodes are named by numbers. */
+  /** The key that the call proves to have. Keys and passcodes are named by numbers. */
   readonly key?: number | undefined;
-  /** The passcode that it stores, and the key under that. */
+  /** The passcode that the call stores, and the key under it. */
   readonly stores?: { readonly passcode: number; readonly key: number } | undefined;
   readonly startedAt: number;
-  /** When the nodes first told it the passcode's status. */
+  /** When the call first read the passcode's status. */
   readAt?: number;
-  /** When they last did so before its first write. */
+  /** When the call last read the passcode's status before its first write. */
   plannedAt?: number;
   /** `done`, `waiting`, another outcome or an error code. Undefined while it runs. */
   result?: string;
-  /** Set if it threw. */
+  /** Set if the call threw. */
   error?: { readonly message: string; readonly mayBeInForce: boolean };
 }
 
@@ -51,7 +51,7 @@ export interface Change {
   readonly author: Call;
   /** The call that activated it. That can be a repetition or `resume`. */
   readonly actor: Call;
-  /** When it first reached a node. An announcement waits from then. */
+  /** When the change first reached a node. An announcement waits from then. */
   readonly sentAt: number;
   readonly waitedMs: number;
   /** The item that the account has lost, and the one that it has gained. */
@@ -82,7 +82,7 @@ export class History {
     return this.#states[moment]!;
   }
 
-  /** While an account is in two fleets, the newer one decides. */
+  /** Returns the current passcode at a moment. While an account is in two fleets, the newer one decides. */
   passcodeAt(moment = this.now): Item | undefined {
     return this.itemsAt(moment).find(({ kind }) => kind === 'passcode');
   }
@@ -93,7 +93,10 @@ export class History {
     return this.#occupied.every(({ fleet }) => fleets.includes(fleet));
   }
 
-  /** Call it also for a request that is lost, because the device has saved its registration. */
+  /**
+   * Records who sent a registration. Call it even for a lost request, because the device has saved the
+   * registration.
+   */
   noteSent(author: Call, registration: string): void {
     if (!this.#authors.has(registration)) this.#authors.set(registration, author);
   }

@@ -1,6 +1,7 @@
 /**
- * What must hold however calls overlap (docs/understand/account.md). Each invariant reads the whole history, because a
- * call can confirm a passcode after another has overwritten it. This file imports nothing of the product.
+ * Checks what must hold however calls overlap (docs/understand/account.md). Each invariant reads the whole
+ * history, because a call can confirm a passcode after another has overwritten it. This file imports nothing
+ * of the product.
  */
 import { WAIT_DAYS } from '../model/account.ts';
 import type { Call, Change, History, Item } from './history.ts';
@@ -188,7 +189,10 @@ const INVARIANTS: Record<string, Invariant> = {
   },
 };
 
-/** @returns the first violation, with the name of its invariant */
+/**
+ * Checks all invariants.
+ * @returns the first violation, with the name of its invariant
+ */
 export function findViolation(history: History, calls: readonly Call[]): string | undefined {
   for (const [name, invariant] of Object.entries(INVARIANTS))
     for (const violation of invariant(history, calls)) return `${name}: ${violation}`;

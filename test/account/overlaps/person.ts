@@ -1,4 +1,7 @@
-/** One person's devices, and their calls of the SDK. A device learns a key only by making or recovering it. */
+/**
+ * Simulates one person's devices, and their calls of the SDK. A device learns a key only by making or
+ * recovering it.
+ */
 import { type ConnectOptions, memoryTexts, type Vault } from '../../../src/client/index.ts';
 import { toHex } from '../../../src/protocol/exports/base.ts';
 import { SoftwareAuthenticator } from '../../client/authenticator.ts';
@@ -34,7 +37,7 @@ const WITHOUT_KEY: readonly Action[] = [
 export class Person {
   #lastId = 0;
   readonly #devices = new Map<string, Device>();
-  /** The person or the backend keeps these outside any device. */
+  /** The handles of a reset and a deletion, which the person or the backend keeps outside any device. */
   readonly #handles: { startOver?: string; deletion?: string } = {};
 
   device(name: CallStep['device']): Device {
@@ -47,7 +50,10 @@ export class Person {
     return this.#findKey((id) => toHex(ownerOfKey(id).publicKey) === owner);
   }
 
-  /** @returns undefined if the call needs a key or a handle, and there is none */
+  /**
+   * Chooses the arguments of a call.
+   * @returns undefined if the call needs a key or a handle, and there is none
+   */
   prepare(device: Device, action: Action, typed: number): Request | undefined {
     const id = ++this.#lastId;
     if (action === 'passcode') device.key ??= id;
@@ -62,7 +68,10 @@ export class Person {
     return { action, id, typed, key, stores };
   }
 
-  /** @returns `done`, or the call's other outcome */
+  /**
+   * Makes a call with the SDK.
+   * @returns `done`, or the call's other outcome
+   */
   async perform(vault: Vault, device: Device, request: Request): Promise<string> {
     const result = (await this.#send(vault, device, request)) ?? 'done';
     if (request.stores !== undefined) this.#learn(device, request.stores.key);

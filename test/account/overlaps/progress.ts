@@ -1,7 +1,7 @@
 /** Says which calls must succeed. Without that, a client that refuses everything would keep all invariants. */
 import type { Call, History } from './history.ts';
 
-/** The votes of a failed change of the key can hold up other changes for so long. */
+/** How long the votes of a failed key change can hold up other changes. */
 const HOLD_MS = 3_600_000;
 
 interface Circumstances {
@@ -13,7 +13,8 @@ interface Circumstances {
 }
 
 /**
- * For a call that overlaps no other, while all nodes are up to date. Ask before it starts.
+ * Returns the result that a call must have if it overlaps no other, and all nodes are up to date. Ask before
+ * it starts.
  * @returns undefined if it may fail
  */
 export function requiredResult(
@@ -41,7 +42,8 @@ export function requiredResult(
     case 'code':
       return isOwner && isFree && !isRetiring ? 'done' : undefined;
     case 'replace':
-      // The votes of any other failed change can keep the old key from going, until that is repeated.
+      // The votes of any other failed change can block the removal of the old key, until that change is
+      // repeated.
       return isOwner && (isRepetition || sinceFailureMs === Infinity) && !isRetiring ? 'done' : undefined;
     default:
       return undefined;

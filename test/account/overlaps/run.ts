@@ -12,14 +12,14 @@ import type { CallStep, Step } from './steps.ts';
 
 const USER = 'dana';
 
-/** `MemoryFleet` also gives it little memory, but computes it in JavaScript. */
+/** A native Argon2id with little memory. That of `MemoryFleet` also uses little, but runs in JavaScript. */
 const argon2id: ConnectOptions['argon2id'] = (password, salt, given) =>
   nativeArgon2id(password, salt, { ...given, memoryKiB: 64 });
 
 export interface Failure {
   readonly steps: readonly Step[];
   readonly violation: string;
-  /** What each call gave, for the report. */
+  /** The result of each call, for the report. */
   readonly log: readonly string[];
 }
 
@@ -56,7 +56,7 @@ class Run {
   }
 
   async #act(step: CallStep): Promise<void> {
-    // A device's calls take turns, so this one would wait for ever.
+    // Skip the step: a device's calls run one at a time, so this one would wait for ever.
     if (step.device !== 'new' && this.#paused.includes(step.device)) return;
     const device = this.#person.device(step.device);
     const typed = this.#history.passcodeAt()?.author.stores?.passcode ?? 0;

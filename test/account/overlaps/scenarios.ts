@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import type { Action, CallStep, FleetStep, Point, Step } from './steps.ts';
 
-/** The calls that write at once. Each seed overlaps each of them with each. */
+/** The calls that write without a waiting time. Each seed overlaps every pair of them. */
 const MAIN: readonly Action[] = ['passcode', 'replace', 'rotate', 'code', 'move', 'delete'];
 const WITH_KEY: readonly Action[] = [
   ...MAIN,
@@ -14,7 +14,7 @@ const WITH_KEY: readonly Action[] = [
   'removePasscode',
   'cancel',
 ];
-/** What a device with a replaced key could do harm with. */
+/** The calls with which a device that has a replaced key could do harm. */
 const DESTRUCTIVE: readonly Action[] = [
   'storeAnyway',
   'storeAnyway',
@@ -35,7 +35,7 @@ const ALL: readonly Action[] = [...WITH_KEY, ...FINISHING, 'announceDeletion', '
 
 type Steps = fc.Arbitrary<readonly Step[]>;
 interface Odds {
-  /** That the account has a recovery code. The nodes obey a replaced key while its code is left. */
+  /** The odds that the account has a recovery code. The nodes obey a replaced key while its code is left. */
   readonly codePercent: number;
   /** Scales the odds of outages, interruptions, repetitions and an earlier change of the key. */
   readonly faultPercent: number;
@@ -59,7 +59,7 @@ const call = (
 const oneOf = (actions: readonly Action[], steps: (action: Action) => Steps): Steps =>
   fc.constantFrom(...actions).chain(steps);
 
-/** A call has read all that it decides by, and has changed nothing yet. */
+/** The point at which a call has read all that it needs, and has changed nothing yet. */
 const firstWrite: fc.Arbitrary<Point> = fc.constant({ unit: 'write', index: 0 });
 const pointIn = (unit: Point['unit'], ...limits: number[]): fc.Arbitrary<Point> =>
   fc.record({
@@ -67,7 +67,10 @@ const pointIn = (unit: Point['unit'], ...limits: number[]): fc.Arbitrary<Point> 
     index: fc.oneof(...limits.map((limit) => fc.nat(limit))),
     isServed: fc.boolean(),
   });
-/** Most calls have two writes and a few reads. A deletion or a rotation has many more. */
+/**
+ * Any point in a call. Most calls have two writes and a few reads, and a deletion or a rotation has many
+ * more.
+ */
 const anyPoint = fc.oneof(
   pointIn('write', 1, 3, 9),
   pointIn('write', 1, 3, 9),
@@ -82,13 +85,19 @@ const perhapsInterrupted = (device: Device, action: Action, percent: number): St
 
 const outage: Steps = fc.nat(4).map((node) => [{ event: 'outage', node }]);
 
-/** A call without the key runs on the laptop. One with a handle may also run on a device with an empty storage. */
+/**
+ * Chooses the device for a call. One without the key runs on the laptop, and one with a handle may also run
+ * on a new device.
+ */
 function deviceFor(action: Action, usual: Device): fc.Arbitrary<Device> {
   if (action === 'finishDeletion' || action === 'finishStartOver') return fc.constantFrom('laptop', 'new');
   return fc.constant(FINISHING.includes(action) ? 'laptop' : usual);
 }
 
-/** Both devices have the key. Then the phone may change it, which leaves the tablet with the old one. */
+/**
+ * Generates the account's past. Both devices get the key, and then the phone may change it, which leaves the
+ * tablet with the old one.
+ */
 function past(actions: readonly Action[], { codePercent, faultPercent }: Odds): Steps {
   const announcements = actions.flatMap((action) => ANNOUNCED_BY[action] ?? []);
   const replacedByLogin = inOrder(
@@ -143,7 +152,10 @@ function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faul
   });
 }
 
-/** What the devices have saved gets its chance, after any waiting time. In the end the account must still work. */
+/**
+ * Generates the final steps. The devices resume their saved changes after any waiting time, and then the
+ * account must still work.
+ */
 function aftermath(faultPercent: number): Steps {
   const anyCall = fc
     .constantFrom<Device>('phone', 'tablet')
@@ -177,8 +189,9 @@ const anyScenario = fc
   .chain(([paused, other]) => scenario(paused, other, anyPoint, { codePercent: 75, faultPercent: 30 }));
 
 /**
- * Begins with each pair of the main calls, paused at the first write, with and without a recovery code: random pairs
- * would need thousands of scenarios to cover those. The others have any calls, any point and faults.
+ * Generates a seed's scenarios. They begin with each pair of the main calls, paused at the first write, with
+ * and without a recovery code: random pairs would need thousands of scenarios to cover those. The others have
+ * any calls, any point and faults.
  */
 export function scenariosOf(seed: number, randomCount: number): (readonly Step[])[] {
   const pairs = [100, 0].flatMap((codePercent) =>

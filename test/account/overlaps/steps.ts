@@ -37,7 +37,7 @@ export interface Point {
 }
 
 export interface CallStep {
-  /** `new` has an empty storage and no key each time. */
+  /** The device that makes the call. `new` has an empty storage and no key each time. */
   readonly device: 'phone' | 'tablet' | 'laptop' | 'new';
   readonly action: Action;
   /** The node that the device asks first. */

@@ -1,4 +1,7 @@
-/** What a device awaits beside failed calls, running backups and prunes (docs/reference/history-without-marks.md, "Awaited items"). */
+/**
+ * Tests which items a device still awaits from a restore after failed calls, concurrent backups and prunes
+ * (docs/reference/history-without-marks.md, "Awaited items").
+ */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
@@ -41,21 +44,21 @@ async function phoneWith(items: readonly Given[] = ITEMS) {
   };
 }
 
-describe('an open that fails', () => {
-  it('keeps the photos that are gone', async () => {
+describe('after a failed open()', () => {
+  it('backup keeps the previous snapshot if a photo is gone', async () => {
     const { history, failToOpen } = await phoneWith();
     await failToOpen();
     expect(await backUp(history, REST)).toEqual(RESEMBLES);
   });
 
-  it('does not keep one that a later restore has brought', async () => {
+  it('backup counts a missing photo as deleted if a later restore had brought it', async () => {
     const { history, snapshot, failToOpen } = await phoneWith();
     await failToOpen();
     await restored(snapshot);
     expect(await backUp(history, REST)).toEqual(CONTINUES);
   });
 
-  it('does not let the second backup continue what the first one could not', async () => {
+  it('a second backup does not descend from a snapshot that the first one conflicted with', async () => {
     const { history, snapshot, beforeManifest, failToOpen } = await phoneWith();
     await cut(snapshot);
     beforeManifest.push(failToOpen);
@@ -63,8 +66,8 @@ describe('an open that fails', () => {
   });
 });
 
-describe('a finished restore awaits nothing', () => {
-  it('when the former phone has pruned its snapshot', async () => {
+describe('after a finished restore', () => {
+  it('backup counts a missing photo as deleted, even if the former phone has pruned the snapshot', async () => {
     const { site, history: former } = await phoneWith();
     const next = site.device();
     await restored(await next.open());
@@ -74,7 +77,7 @@ describe('a finished restore awaits nothing', () => {
     expect(await backUp(next, [...REST, photo(20, 100)])).toEqual(CONTINUES);
   });
 
-  it('when its snapshot was a rival, and is deleted', async () => {
+  it('backup counts a missing photo as deleted, even if the restored snapshot was deleted', async () => {
     const { site, history } = await phoneWith();
     const { id } = await site.device().backup([photo(70, 100)]);
     await restored(await history.open({ id }));
@@ -82,7 +85,7 @@ describe('a finished restore awaits nothing', () => {
     expect(await backUp(history, REST)).toEqual(CONTINUES);
   });
 
-  it('until it is repeated, and cut', async () => {
+  it('backup awaits missing photos again once a repeated restore is interrupted', async () => {
     const { history, snapshot } = await phoneWith();
     await restored(snapshot);
     await cut(snapshot);
@@ -90,7 +93,7 @@ describe('a finished restore awaits nothing', () => {
   });
 });
 
-it('awaits in a running backup what was pending at its start', async () => {
+it('a running backup keeps an item that was pending when it started, even if it arrives meanwhile', async () => {
   const { history, snapshot } = await phoneWith();
   await cut(snapshot, named(LOST));
   const { data, ...slow } = photo(99, 100);
@@ -102,7 +105,7 @@ it('awaits in a running backup what was pending at its start', async () => {
   expect(await backUp(history, [...REST, { ...slow, data: restoreMeanwhile }])).toEqual(RESEMBLES);
 });
 
-it('does not continue with the start of a large database', async () => {
+it('backup keeps the previous snapshot if an interrupted restore left only the start of a large database', async () => {
   const { history, snapshot } = await phoneWith();
   await cut(snapshot);
   expect(await backUp(history, [database(30), ...ITEMS.slice(1)])).toEqual(RESEMBLES);
@@ -112,22 +115,25 @@ it.each([
   ['fewer bytes', [...REST, { ...photo(0, 50), version: '2' }], RESEMBLES],
   ['fewer items', [...REST.slice(0, -1), photo(99, 1000)], RESEMBLES],
   ['as much', ITEMS, CONTINUES],
-])('compares the totals if its own manifest is damaged: %s', async (_, items, expected) => {
-  const { site, history, snapshot } = await phoneWith();
-  await cut(snapshot);
-  site.flip(`manifests/${snapshot.info.id}`);
-  expect(await backUp(history, items)).toEqual(expected);
-});
+])(
+  'backup compares the totals if the manifest of its last snapshot is damaged: %s',
+  async (_, items, expected) => {
+    const { site, history, snapshot } = await phoneWith();
+    await cut(snapshot);
+    site.flip(`manifests/${snapshot.info.id}`);
+    expect(await backUp(history, items)).toEqual(expected);
+  },
+);
 
-describe("the device's state", () => {
-  it('does not change by a restore of nothing', async () => {
+describe("the device's saved state", () => {
+  it('is unchanged by a restore that selects no items', async () => {
     const { snapshot, activity } = await phoneWith();
     const before = await activity();
     await restored(snapshot, () => false);
     expect(await activity()).toBe(before);
   });
 
-  it('has no positions from a list of items that is partly lost', async () => {
+  it('records no item positions from a manifest that is partly lost', async () => {
     const [site, state, many] = [new Site(), memoryTexts(), photos(900, 10)];
     const history = site.device({ format: 2, state });
     await history.backup(many);
@@ -138,15 +144,15 @@ describe("the device's state", () => {
     expect(await state.getItem('holdfast.history.main.activity')).toMatch(/"pending":\s*\[\s*0,\s*901\s*\]/);
   });
 
-  it('names a bounded number of snapshots', async () => {
+  it('lists at most ten snapshots after many interrupted restores', async () => {
     const { site, history, activity } = await phoneWith();
     const other = site.device();
     for (let day = 0; day < 15; day++) await cut(await history.open(await other.backup([photo(day, 10)])));
-    // Its own, the last eight, and one for all before them.
+    // Expect the device's own snapshot, the last eight, and one entry that stands for all earlier ones.
     expect((await activity()).match(/"id"/g)).toHaveLength(10);
   });
 
-  it('has a bounded number of ranges', { timeout: 60_000 }, async () => {
+  it('holds at most 2,000 ranges of pending items', { timeout: 60_000 }, async () => {
     const data = new Uint8Array();
     const { snapshot, activity } = await phoneWith(
       Array.from({ length: 4100 }, (_, at) => ({ name: `${at}`, version: '1', data })),
@@ -156,7 +162,7 @@ describe("the device's state", () => {
   });
 });
 
-describe('an item that the app has whole, and whose pieces it does not read', () => {
+describe('an item whose pieces the app does not read during a restore', () => {
   it.each([
     ['is restored if "offset" says so', 100, CONTINUES],
     ['is awaited if a byte is missing', 99, DIFFERS],
@@ -168,7 +174,7 @@ describe('an item that the app has whole, and whose pieces it does not read', ()
     expect(await backUp(history, REST)).toEqual(expected);
   });
 
-  it('is awaited if it is empty, because the app may have skipped it', async () => {
+  it('stays awaited if it is empty, because the app may have skipped it', async () => {
     const { history, snapshot } = await phoneWith([...REST, photo(0, 0)]);
     await snapshot.restore(async ({ name }, pieces) => name === LOST || buffer(pieces));
     expect(await backUp(history, REST)).toEqual(DIFFERS);

@@ -1,4 +1,4 @@
-/** What a history uploads, reads and gives back. */
+/** Tests what a history uploads, reads and restores. */
 import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -24,7 +24,7 @@ import {
   Site,
 } from './site.ts';
 
-/** Overwrites each piece, as a reader with one buffer does. */
+/** Yields data in pieces, and overwrites each afterwards, as a reader with a single buffer does. */
 function* inPieces(data: Uint8Array, size: number): Generator<Uint8Array> {
   for (let at = 0; at < data.length; at += size) {
     const piece = new Uint8Array(data.subarray(at, at + size));
@@ -33,7 +33,7 @@ function* inPieces(data: Uint8Array, size: number): Generator<Uint8Array> {
   }
 }
 
-it('gives back any item from any offset, whichever primitives wrote it', () => {
+it('restore returns any item from any offset, whichever primitives wrote it', () => {
   const shape = fc.record({
     bytes: fc.oneof(fc.nat(30_000), fc.constantFrom(0, 8191, 8192, 16_384, MIB, MIB + 1)),
     inPlace: fc.boolean(),
@@ -73,7 +73,7 @@ it('gives back any item from any offset, whichever primitives wrote it', () => {
   return fc.assert(property, { numRuns: 20 });
 });
 
-it('uploads only changed pages, reads no unchanged item, and fetches one photo alone', async () => {
+it('backup uploads only changed pages and reads no unchanged item, and one photo can be fetched alone', async () => {
   const site = new Site();
   const database = { name: 'db', inPlace: true, data: noise('db', MIB) };
   await site.device().backup([database, ...photos(20)]);
@@ -88,7 +88,7 @@ it('uploads only changed pages, reads no unchanged item, and fetches one photo a
   expect(seen.at(-1)?.downloadedBytes).toBeLessThan(140_000);
 });
 
-it('moves what is left out of a mostly unused pack, without reading the item', async () => {
+it('backup copies the remaining chunks out of a mostly unused pack, without reading the item', async () => {
   const site = new Site();
   const { id } = await site.device().backup(photos(20));
   for (const _ of [1, 2]) await site.device().backup([absent(photo(7))], { replaces: [id] });
@@ -97,7 +97,7 @@ it('moves what is left out of a mostly unused pack, without reading the item', a
   expect(await site.restored()).toEqual(contentOf([photo(7)]));
 });
 
-it('finishes a backup that is cut again and again, and repeats little, also with prunes between', async () => {
+it('a repeatedly interrupted backup finishes and uploads little twice, even with prunes in between', async () => {
   const site = new Site();
   await site.device().backup([]);
   const items = photos(64, MIB);
@@ -124,7 +124,7 @@ it('finishes a backup that is cut again and again, and repeats little, also with
   expect(await site.restored()).toEqual(contentOf(items));
 });
 
-it('a slow backup is newer than those that finished meanwhile', async () => {
+it('a slow backup counts as newer than those that finished while it ran', async () => {
   const site = new Site();
   const data = async (): Promise<Uint8Array> => {
     for (const seed of [1, 2]) await site.device().backup([photo(seed)]);
@@ -136,7 +136,7 @@ it('a slow backup is newer than those that finished meanwhile', async () => {
   expect(await site.restored(id)).toEqual(contentOf([photo(0)]));
 });
 
-it('an abort ends a call whose storage or source hangs', async () => {
+it('an abort ends a backup whose storage or data source hangs', async () => {
   const site = new Site();
   const never = () => new Promise<never>(() => {});
   const stuck = { name: 'a', data: () => new ReadableStream({ pull: never }) };
@@ -146,7 +146,7 @@ it('an abort ends a call whose storage or source hangs', async () => {
     });
 });
 
-it('leaves the bytes alone that an adapter keeps', async () => {
+it('a history does not reuse or free the bytes that a storage adapter keeps', async () => {
   const site = new Site();
   const storage: HistoryStorage = {
     ...site.storage,
@@ -159,7 +159,7 @@ it('leaves the bytes alone that an adapter keeps', async () => {
     expect(await restored(await site.device({ storage }).open())).toEqual(contentOf(photos(2)));
 });
 
-it('restores the other items when the app skips one', async () => {
+it('restore delivers the other items when the app skips one', async () => {
   const history = new Site().device();
   await history.backup(photos(3));
   const got: string[] = [];
@@ -169,7 +169,7 @@ it('restores the other items when the app skips one', async () => {
   expect(got).toEqual(Object.values(contentOf([photo(0), photo(2)])));
 });
 
-describe('a storage that observes', () => {
+describe('a storage that observes sizes and requests', () => {
   async function observe(item: Given) {
     const site = new Site();
     const ranges: ByteRange[] = [];
@@ -184,18 +184,18 @@ describe('a storage that observes', () => {
     return { ranges, sizes: [...site.objects.values()].map(({ length }) => length) };
   }
 
-  it('sees the same for files of about the same size', async () => {
+  it('sees no difference between files of about the same size', async () => {
     expect(await observe({ ...photo(1, 100_000), name: 'secret' })).toEqual(await observe(photo(2, 110_000)));
   });
 
-  it('sees how well an item compresses, unless that is switched off', async () => {
+  it('sees how well an item compresses, unless compression is switched off', async () => {
     const text = { name: 'a', data: Buffer.alloc(100_000, 'secret') };
     expect(await observe(text)).not.toEqual(await observe(photo(1)));
     expect(await observe({ ...text, compress: false })).toEqual(await observe(photo(1)));
   });
 });
 
-describe('refuses, and stores nothing,', () => {
+describe('invalid input', () => {
   const data = Uint8Array.of(1);
   it.each<[string, unknown[]]>([
     ...['', '/a', '../a', 'a/./b', 'a//b', 'a\\b', '.. /a', 'x'.repeat(256), 7].map(
@@ -219,18 +219,21 @@ describe('refuses, and stores nothing,', () => {
     ['Uint8Array', [{ name: 'a', data: 'text' }]],
     ['Uint8Array', [{ name: 'a', data: () => ['text'] }]],
     ['Uint8Array', [{ name: 'a', data: () => new Blob(['text']) }]],
-  ])('bad items: %s (%#)', async (message, items) => {
+  ])('backup refuses bad items and stores nothing: %s (%#)', async (message, items) => {
     const site = new Site();
     await expect(site.device().backup(items as Item[])).rejects.toThrow(message);
     expect(site.objects.size).toBe(0);
   });
 
-  it.each(Object.keys(nodePrimitives))('a wrong %s', async (name) => {
-    const history = new Site().device({ primitives: { [name]: () => new Uint8Array(32) } });
-    await expect(history.backup([])).rejects.toThrow(`"${name}" is missing or gives wrong results`);
-  });
+  it.each(Object.keys(nodePrimitives))(
+    'backup refuses a primitive %s that gives wrong results',
+    async (name) => {
+      const history = new Site().device({ primitives: { [name]: () => new Uint8Array(32) } });
+      await expect(history.backup([])).rejects.toThrow(`"${name}" is missing or gives wrong results`);
+    },
+  );
 
-  it.each([0, -1, 1.5, Number.NaN])('to keep %d snapshots', (keep) =>
+  it.each([0, -1, 1.5, Number.NaN])('prune refuses to keep %d snapshots', (keep) =>
     expect(new Site().device().prune({ keep })).rejects.toThrow('"keep"'),
   );
 });

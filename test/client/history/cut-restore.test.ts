@@ -1,6 +1,7 @@
 /**
- * Restores into a folder that still has files. The law: wherever a restore is cut short, the next backup and prune
- * lose no item that it had not brought back. Once an item is back, the app may delete it again.
+ * Tests restores into a folder that still has files. The invariant: wherever a restore is interrupted, the
+ * next backup and prune lose no item that it had not brought back. Once an item is back, the app may delete
+ * it again.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,7 +45,10 @@ class Phone {
     await restoreToFolder(await this.history.open(), this.folder, { ...(only && { only }) });
   }
 
-  /** From this call of the file system on, every call fails. @returns whether the restore got that far */
+  /**
+   * Restores with a file system whose calls all fail from this step on.
+   * @returns whether the restore got that far
+   */
   async restoreUntil(step: number, only: (item: ItemInfo) => boolean = () => true): Promise<boolean> {
     let steps = 0;
     const failing = Object.entries(nodeFileSystem).map(([name, call]) => [
@@ -77,7 +81,7 @@ class Phone {
   }
 }
 
-describe('wherever a whole restore is cut, no item is lost', () => {
+describe('an interrupted restore loses no item at the next backup and prune, if', () => {
   it.each<[string, () => Promise<Phone>]>([
     ['three photos are missing', () => Phone.with(PHOTOS, PHOTOS.slice(3))],
     ['the database has grown', () => Phone.with(ALL, [database(5), ...PHOTOS.slice(3)])],
@@ -103,13 +107,13 @@ describe('wherever a whole restore is cut, no item is lost', () => {
     }
   });
 
-  it('it has chosen only the database, which is there', async () => {
+  it('it has selected only the database, which is already there', async () => {
     const phone = await Phone.with(ALL, ALL.slice(0, -3));
     await phone.restoreUntil(5, isDatabase);
     expect((await phone.night()).lost).toEqual([]);
   });
 
-  it('a download could not get its name', async () => {
+  it('a downloaded file could not be renamed', async () => {
     const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
     const rename = () => {
       throw new Error('cut');
@@ -124,7 +128,7 @@ describe('wherever a whole restore is cut, no item is lost', () => {
     expect((await phone.night()).lost).toEqual([]);
   });
 
-  it('the app has made a new database in the place of its own', async () => {
+  it('the app has meanwhile replaced its database with a new one', async () => {
     const phone = await Phone.with(ALL, PHOTOS);
     await phone.restoreUntil(0);
     writeFileSync(join(phone.folder, 'db'), database(5).data);
@@ -135,25 +139,25 @@ describe('wherever a whole restore is cut, no item is lost', () => {
 it.each([
   ['downloaded', PHOTOS.slice(3)],
   ['found in its place', ALL.slice(0, -3)],
-])('awaits the photos after the database alone was %s', async (_, present) => {
+])('backup keeps the photos if only the database was %s', async (_, present) => {
   const phone = await Phone.with(ALL, present);
   await phone.restore(isDatabase);
   expect(await phone.night()).toEqual({ isDefault: false, rivals: 1, lost: [] });
 });
 
-it('keeps the one photo that a cut restore has not brought, and stays the default', async () => {
+it('backup keeps the one photo that an interrupted restore has not brought, and becomes the default', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
   await phone.restoreUntil(3, ({ name }) => name === 'media/0');
   expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
-it('keeps a small database that had no room, because the app has another in its place', async () => {
+it('backup keeps the snapshot of a small database that was not restored because another is in its place', async () => {
   const phone = await Phone.with(ALL, [database(5), ...PHOTOS]);
   await phone.restore();
   expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 1 });
 });
 
-it('syncs the files that it finds in their place', async () => {
+it('restoreFiles also syncs the files that are already in place', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS);
   const synced: string[] = [];
   const syncFile = async (path: string) => void synced.push(path);
@@ -161,7 +165,7 @@ it('syncs the files that it finds in their place', async () => {
   expect(synced).toHaveLength(10);
 });
 
-describe('the app may delete a photo', () => {
+describe('deleting a photo creates no conflicting snapshot', () => {
   it.each<[string, (phone: Phone) => Promise<unknown>]>([
     ['after a whole restore', (phone) => phone.restore()],
     [
@@ -196,7 +200,7 @@ describe('the app may delete a photo', () => {
   });
 });
 
-it('stays the default if a photo is deleted after a cut restore of one snapshot, and a whole one of another', async () => {
+it('backup becomes the default if a photo is deleted after one interrupted and one finished restore', async () => {
   const phone = await Phone.with(ALL, ALL);
   const { id } = (await phone.history.open()).info;
   await phone.history.backup(ALL.slice(0, -1));
@@ -206,14 +210,14 @@ it('stays the default if a photo is deleted after a cut restore of one snapshot,
   expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
-it('does not end a cut restore by fetching one photo', async () => {
+it('fetching one photo does not mark an interrupted restore as finished', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS.slice(3));
   await phone.restoreUntil(0);
   await phone.restore(({ name }) => name === 'media/0');
   expect((await phone.night()).lost).toEqual([]);
 });
 
-it('does not await an item that the restored snapshot lacks', async () => {
+it('backup becomes the default without an item that the restored snapshot lacks', async () => {
   const phone = await Phone.with(PHOTOS, []);
   const snapshot = await phone.history.open();
   await phone.history.backup([...PHOTOS, photo(99, 1000)]);

@@ -1,4 +1,4 @@
-/** A storage that changes, swaps, loses or hides what it was given. */
+/** Tests a history against a storage that changes, swaps, loses or hides objects. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { HistoryStorage } from '../../../src/client/history/index.ts';
@@ -17,7 +17,7 @@ async function threeDays() {
   return { site, phone, ids };
 }
 
-it('names any damage, restores the rest, and repairs it with the backup after a check', () => {
+it('restore reports any damage and delivers the rest, and the backup after a check repairs it', () => {
   const harm = fc.record({
     kind: fc.constantFrom('flip', 'cut', 'swap', 'lose'),
     object: fc.nat(8),
@@ -56,7 +56,7 @@ it('names any damage, restores the rest, and repairs it with the backup after a 
   return fc.assert(property, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 2000 : 60 });
 });
 
-it('damaged snapshots do not push out the last good one', async () => {
+it('prune keeps the last intact snapshot if the later ones are damaged', async () => {
   const { site, phone, ids } = await threeDays();
   site.flip(site.names('packs/')[1]!);
   await phone.check();
@@ -64,16 +64,19 @@ it('damaged snapshots do not push out the last good one', async () => {
   expect((await phone.check()).intact).toEqual([ids[0]]);
 });
 
-it.each([0, 1, 2])('notices that snapshot %i is hidden, and deletes nothing that it needs', async (day) => {
-  const { site, phone, ids } = await threeDays();
-  for (const folder of ['snapshots', 'manifests']) site.objects.delete(`${folder}/${ids[day]}`);
-  expect(await phone.list()).toContainEqual({ id: ids[day], status: 'missing', earlierKey: false });
-  if (day === 2) await expect(phone.open()).rejects.toMatchObject(UNFAITHFUL);
-  expect((await phone.backup([])).missing).toEqual([ids[day]]);
-  expect(await phone.prune({ keep: 4 })).toEqual({ removed: [], freedBytes: 0, blockedBy: [ids[day]] });
-});
+it.each([0, 1, 2])(
+  'a device notices that the storage hides snapshot %i, and prune deletes nothing that it needs',
+  async (day) => {
+    const { site, phone, ids } = await threeDays();
+    for (const folder of ['snapshots', 'manifests']) site.objects.delete(`${folder}/${ids[day]}`);
+    expect(await phone.list()).toContainEqual({ id: ids[day], status: 'missing', earlierKey: false });
+    if (day === 2) await expect(phone.open()).rejects.toMatchObject(UNFAITHFUL);
+    expect((await phone.backup([])).missing).toEqual([ids[day]]);
+    expect(await phone.prune({ keep: 4 })).toEqual({ removed: [], freedBytes: 0, blockedBy: [ids[day]] });
+  },
+);
 
-it('ignores snapshots and floors that the storage invents', async () => {
+it('list ignores snapshots and floors that the storage has invented', async () => {
   const { site, phone, ids } = await threeDays();
   site.objects.set(`snapshots/${ids[0]!.replace('-00000001-', '-ffffffff-')}`, new Uint8Array(1024));
   site.objects.set('snapshots/.DS_Store', new Uint8Array(1));
@@ -82,16 +85,19 @@ it('ignores snapshots and floors that the storage invents', async () => {
   expect((await phone.list()).map(({ status }) => status)).toEqual(['ok', 'ok', 'missing']);
 });
 
-it.each(['packs/', 'manifests/', 'snapshots/'])('a backup fails if the storage drops %s', async (prefix) => {
-  const site = new Site();
-  const put: HistoryStorage['put'] = async (name, ...rest) =>
-    name.startsWith(prefix) ? undefined : site.storage.put(name, ...rest);
-  await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toMatchObject(
-    UNFAITHFUL,
-  );
-});
+it.each(['packs/', 'manifests/', 'snapshots/'])(
+  'backup fails if the storage silently drops %s',
+  async (prefix) => {
+    const site = new Site();
+    const put: HistoryStorage['put'] = async (name, ...rest) =>
+      name.startsWith(prefix) ? undefined : site.storage.put(name, ...rest);
+    await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toMatchObject(
+      UNFAITHFUL,
+    );
+  },
+);
 
-it('the backup after a check inherits no damage from one that was cut', () => {
+it('the backup after a check reuses no damaged pack of an interrupted backup', () => {
   const property = fc.asyncProperty(fc.noBias(fc.nat()), fc.subarray(ITEMS), async (at, between) => {
     const site = new Site();
     const put: HistoryStorage['put'] = (name, ...rest) =>
@@ -106,17 +112,17 @@ it('the backup after a check inherits no damage from one that was cut', () => {
   return fc.assert(property, { numRuns: 15 });
 });
 
-/** As a fault of the writer's memory, after the item was hashed. */
+/** Flips one bit, as a memory fault of the writer would after the item was hashed. */
 const spoiled = (data: Uint8Array) => (data.length === 50_000 ? data.with(7, data[7]! ^ 1) : data);
 
-it('a restore names a chunk that its writer compressed wrongly', async () => {
+it('restore reports a chunk that its writer compressed wrongly', async () => {
   const site = new Site();
   const primitives = { deflate: (data: Uint8Array) => nodePrimitives.deflate(spoiled(data)) };
   await site.device({ primitives }).backup([{ name: 'text', data: new Uint8Array(50_000) }]);
   expect(await site.restored()).toEqual({ text: 'failed' });
 });
 
-it('a check names a chunk that its writer encrypted wrongly', async () => {
+it('check reports a chunk that its writer encrypted wrongly', async () => {
   const encrypt: typeof nodePrimitives.encrypt = (key, nonce, data) =>
     nodePrimitives.encrypt(key, nonce, spoiled(data));
   const phone = new Site().device({ primitives: { encrypt } });

@@ -1,4 +1,4 @@
-/** The rules of docs/spec/history.md, "Retention". */
+/** Tests `keepDays` against the rules of docs/spec/history.md, "Retention". */
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { type Item, memoryStorage } from '../../../src/client/history/index.ts';
@@ -6,14 +6,17 @@ import { runs } from '../../sweep.ts';
 import { idsOf, Phone } from './marked.ts';
 import { database, NEW_KEY, photo, photos, Site } from './site.ts';
 
-/** @returns the ids, the newest first */
+/**
+ * Makes one backup on each of these days.
+ * @returns the ids, the newest first
+ */
 async function backUpOn(phone: Phone, days: readonly number[], hasMarks = true): Promise<string[]> {
   const ids: string[] = [];
   for (phone.day of days) ids.unshift((await (hasMarks ? phone.backUp([]) : phone.history.backup([]))).id);
   return ids;
 }
 
-it("keeps what restic's --keep-last and --keep-daily describe, whatever the clock does", () => {
+it("prune keeps what restic's --keep-last and --keep-daily would, even if the clock jumps", () => {
   const steps = fc.array(fc.tuple(fc.constantFrom(0, 0, 1, 1, 400, -1), fc.boolean()), {
     minLength: 8,
     maxLength: 12,
@@ -35,14 +38,17 @@ it("keeps what restic's --keep-last and --keep-daily describe, whatever the cloc
   return fc.assert(law, { numRuns: runs(10, 500) });
 });
 
-it.each([true, false])('leaves no rival when it thins out a busy day (marks: %s)', async (hasMarks) => {
-  const phone = new Phone();
-  await backUpOn(phone, [1, ...Array<number>(19).fill(2)], hasMarks);
-  await phone.prune(30);
-  expect(await phone.history.list()).toMatchObject([{ isDefault: true }, { isRival: false }]);
-});
+it.each([true, false])(
+  'prune leaves no conflicting snapshot when it thins out a day with many backups (marks: %s)',
+  async (hasMarks) => {
+    const phone = new Phone();
+    await backUpOn(phone, [1, ...Array<number>(19).fill(2)], hasMarks);
+    await phone.prune(30);
+    expect(await phone.history.list()).toMatchObject([{ isDefault: true }, { isRival: false }]);
+  },
+);
 
-it('keeps the days of each phone, although the former one backs up later', async () => {
+it('prune keeps the daily snapshots of each phone, even if the former phone backs up later', async () => {
   const former = new Phone();
   await former.backUp([]);
   const phone = former.successor();
@@ -50,7 +56,7 @@ it('keeps the days of each phone, although the former one backs up later', async
   expect(await phone.prune(2)).toHaveLength(4);
 });
 
-it("counts no day of an earlier key, so a thief's snapshots push out none", async () => {
+it("prune counts no day under an earlier key, so a thief's snapshots push out none", async () => {
   const phone = new Phone();
   const [real] = await backUpOn(phone, [1]);
   await backUpOn(phone.successor(), [2, 3, 4]);
@@ -59,7 +65,7 @@ it("counts no day of an earlier key, so a thief's snapshots push out none", asyn
   expect(await phone.prune(2)).toContain(real);
 });
 
-it("keeps a day's last good snapshot beside a damaged one", async () => {
+it("prune keeps a day's last intact snapshot as well as a later damaged one", async () => {
   const phone = new Phone();
   await phone.backUp([database(1)]);
   await phone.backUp([database(1), photo(1, 10)]);
@@ -69,14 +75,14 @@ it("keeps a day's last good snapshot beside a damaged one", async () => {
   expect(await phone.prune(2)).toHaveLength(3);
 });
 
-it('keeps no snapshot for its day if its manifest does not open', async () => {
+it('prune does not keep a snapshot for its day if its manifest does not open', async () => {
   const phone = new Phone();
   const [third, second, first] = await backUpOn(phone, [1, 2, 3]);
   phone.site.flip(`manifests/${second}`);
   expect(await phone.prune(30)).toEqual([third, first]);
 });
 
-it('downloads no earlier day in a night, but a check does', async () => {
+it('a scheduled backup downloads no snapshot of an earlier day, but check does', async () => {
   const site = new Site();
   const read: string[] = [];
   const get: Site['storage']['get'] = (name, ...rest) => {
@@ -95,7 +101,7 @@ it('downloads no earlier day in a night, but a check does', async () => {
   expect((await phone.history.check()).damage).toMatchObject([{ snapshot: second }, { snapshot: first }]);
 });
 
-it('downloads a long manifest only while it is a head, and no pack of parts that it has written', async () => {
+it('a backup downloads a large manifest only while it has no descendant, and never its own parts', async () => {
   const site = new Site();
   const get = vi.fn(site.storage.get);
   const downloads = (folder: string) =>
@@ -120,7 +126,7 @@ it('downloads a long manifest only while it is a head, and no pack of parts that
   expect(downloads('packs/')).toEqual([]);
 });
 
-it('downloads each kept manifest of a program without marks', async () => {
+it('prune downloads each kept manifest if the app passes no marks', async () => {
   const { history, site } = new Phone();
   const ids: string[] = [];
   for (const _ of [1, 2, 3]) ids.push((await history.backup(photos(200, 1))).id);
@@ -129,11 +135,11 @@ it('downloads each kept manifest of a program without marks', async () => {
   expect((await history.prune({ keep: 2 })).removed).toEqual([]);
 });
 
-it.each([-1, 1.5, Number.NaN])('refuses %d days', async (keepDays) => {
+it.each([-1, 1.5, Number.NaN])('prune refuses a keepDays of %d', async (keepDays) => {
   await expect(new Phone().prune(keepDays)).rejects.toThrow('"keepDays" must');
 });
 
-it('does not count the days as rivals', async () => {
+it('prune does not count daily snapshots against keepRivals', async () => {
   const phone = new Phone();
   await backUpOn(phone, [1, 2, 3], false);
   expect((await phone.history.prune({ keep: 1, keepDays: 30, keepRivals: 0 })).removed).toEqual([]);

@@ -1,4 +1,4 @@
-/** The sample of docs/integrate/history-erase.md that erases deleted data. */
+/** Tests the sample of docs/integrate/history-erase.md, which erases deleted data. */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { sequenceOf } from '../../../src/client/history/format/epoch.ts';
@@ -34,12 +34,12 @@ async function afterDeletion() {
   };
 }
 
-it('leaves no earlier object, not even of a cut backup, and no deleted row', async () => {
+it('erase leaves no deleted row and no earlier object, not even of an interrupted backup', async () => {
   const { site, erase } = await afterDeletion();
   await deviceWithCuts(site, false).cutBackup([{ name: 'b', data: noise('b', 500) }, ...ALL]);
   const before = site.names('');
   expect(await erase()).toBe(true);
-  // The progress of the nightly checks has nothing of the data.
+  // Only the progress of the scheduled checks may remain, which holds none of the data.
   expect(before.filter((name) => site.objects.has(name))).toEqual([expect.stringMatching(/^checks\//)]);
   const snapshot = await site.device().open();
   expect(sequenceOf(snapshot.info.id), "above the cut backup's manifest").toBe(3);
@@ -47,7 +47,7 @@ it('leaves no earlier object, not even of a cut backup, and no deleted row', asy
   expect(Buffer.from(await snapshot.read('messages.db')).includes('regretted')).toBe(false);
 });
 
-it('deletes nothing if the person declines, the new backup is damaged, or there is a rival', async () => {
+it('erase deletes nothing if the person declines, the new backup is damaged, or a snapshot conflicts', async () => {
   const { site, id, media, erase } = await afterDeletion();
   writeFileSync(`${media}/a`, 'shrunk');
   for (const _ of [1, 2])
@@ -58,7 +58,7 @@ it('deletes nothing if the person declines, the new backup is damaged, or there 
   expect(await site.restored(id)).toHaveProperty('media/b');
 });
 
-it('stores the last copy of an unreadable item anew', async () => {
+it('a backup with repack stores the last copy of an unreadable item again', async () => {
   const phone = new Phone();
   await phone.backUp();
   const packs = phone.site.names('packs/');
@@ -67,7 +67,7 @@ it('stores the last copy of an unreadable item anew', async () => {
   expect(await phone.site.restored()).toEqual(contentOf(ALL));
 });
 
-it('reads an item again although its version is known', async () => {
+it('a backup with repack reads an item again although its version is unchanged', async () => {
   const phone = new Phone();
   const photoOf = (text: string) => ({ name: 'a', version: '1', data: noise(text, 500) });
   await phone.backUp([photoOf('regretted')]);

@@ -1,6 +1,7 @@
 /**
- * Generated days of several phones on which nobody deletes anything (docs/reference/history-without-marks.md, "Unused items").
- * The law: no export of another snapshot lets a prune remove a message or photo that was ever backed up.
+ * Runs generated scenarios of several phones on which nobody deletes anything
+ * (docs/reference/history-without-marks.md, "Unused items"). The invariant: exporting another snapshot never
+ * lets a prune remove a message or photo that was backed up.
  */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -11,13 +12,16 @@ import { type Given, noise, photo, restored, Site } from './site.ts';
 const PAGE_BYTES = 8192;
 const PAGES = 40;
 
-/** Each number is that of the step that made it. */
+/** A phone's data. Each message or photo is the number of the step that made it. */
 interface Data {
   readonly messages: readonly number[];
   readonly photos: readonly number[];
 }
 
-/** As in SQLite, a message changes the header and one page. Some need a new page, and the others fill free room. */
+/**
+ * Builds a database with these messages. As in SQLite, a message changes the header and one page. Some need a
+ * new page, and the others fill free room.
+ */
 function databaseOf(messages: readonly number[]): Given {
   const pages = Array.from({ length: PAGES }, (_, at) => `page ${at}`);
   for (const message of messages) {
@@ -30,14 +34,14 @@ function databaseOf(messages: readonly number[]): Given {
 
 class Household {
   readonly #site = new Site();
-  /** By the id of a snapshot. */
+  /** The data of each snapshot, by its id. */
   readonly #backedUp = new Map<string, Data>();
   readonly #phones = [0, 1, 2].map(() => {
     const state = memoryTexts();
     return {
       history: this.#site.device({ state }),
       exports: this.#site.device({ state, stateName: 'export' }),
-      // They got it from the same former phone.
+      // All phones got their first data from the same former phone.
       data: { messages: [], photos: [100, 101, 102, 103] } as Data,
       lastId: '',
     };
@@ -85,7 +89,10 @@ interface Step {
   readonly snapshot: number;
 }
 
-/** A phone's turn. It often begins with a restore or an export, and often ends with a night. */
+/**
+ * Generates a few steps of one phone. They often begin with a restore or an export, and often end with a
+ * scheduled backup.
+ */
 const turn = fc
   .record({
     phone: fc.constantFrom(0, 0, 1, 1, 2),
@@ -106,7 +113,9 @@ const OPENING: Step[] = [
   { act: 'night', phone: 1, snapshot: 0 },
 ];
 
-it('keeps all that was backed up, whatever the phones export', { timeout: 300_000 }, async () => {
+it('prune keeps all data that was backed up, whatever snapshots the phones export', {
+  timeout: 300_000,
+}, async () => {
   let exportsAfterOwnPrune = 0;
   const law = fc.asyncProperty(fc.array(turn, { minLength: 2, maxLength: 5 }), async (turns) => {
     const household = new Household();

@@ -1,5 +1,6 @@
 /**
- * What is restored is what was there: files that change or vanish, and the recipes for databases.
+ * Tests that files restore as they were, even if they change or vanish during a backup, and tests the recipes
+ * for databases.
  * @needs sqlcipher
  */
 import '../fast-signatures.ts';
@@ -26,7 +27,7 @@ function withFile() {
   return { site, path, phone: site.device(), items: [fileItem('a', path, { version: '1' })] };
 }
 
-it('reads a file again only if it changed, also with the same size and time', async () => {
+it('backup reads a file again only if it changed, even if its size and time are the same', async () => {
   const { site, path, phone, items } = withFile();
   for (const text of ['one', 'two']) {
     writeFileSync(path, text);
@@ -38,7 +39,7 @@ it('reads a file again only if it changed, also with the same size and time', as
   expect((await phone.open()).items[0]?.version).toBe('1');
 });
 
-it('stores no mixture of two states, and keeps the last copy of what it cannot read', async () => {
+it('backup never stores a mixture of two states of a file, and keeps the last copy of an unreadable one', async () => {
   const { site, path, phone, items } = withFile();
   const rewriting = (times: number) => ({
     onProgress: ({ bytes }: HistoryProgress) =>
@@ -60,7 +61,7 @@ it('stores no mixture of two states, and keeps the last copy of what it cannot r
   expect(await site.restored()).toEqual(content);
 });
 
-it("SQLite's recipe has what is in the log, and a restore reports another log", async () => {
+it('the SQLite recipe includes the write-ahead log, and a restore reports a leftover log', async () => {
   const { copySqlite } = await importOldPage('history-databases');
   const { path, phone } = withFile();
   using database = new DatabaseSync(path);
@@ -84,7 +85,7 @@ it("SQLite's recipe has what is in the log, and a restore reports another log", 
 });
 
 it.runIf(existsSync('/usr/bin/sqlcipher'))(
-  "SQLCipher's recipe uploads only changed pages, and the vault has the key",
+  'the SQLCipher recipe uploads only changed pages, and keeps the database key in the vault',
   async () => {
     const { copySqlcipher, keepDatabaseKey, databaseKeyOf } = await importOldPage('history-databases');
     const { path, phone } = withFile();
@@ -124,7 +125,7 @@ it.runIf(existsSync('/usr/bin/sqlcipher'))(
   },
 );
 
-it('keeps the files of a folder that it cannot read', async () => {
+it('backup keeps the files of a folder that it cannot read', async () => {
   const site = new Site();
   const phone = site.device();
   await phone.backup(photos(2, 9));

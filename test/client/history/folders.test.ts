@@ -1,4 +1,4 @@
-/** The contract of storages, and restores into a folder. */
+/** Tests the storage contract, and restores into a folder. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -30,7 +30,7 @@ const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
 afterAll(() => rmSync(top, { recursive: true }));
 
-it('memory and folders keep the contract', async () => {
+it('memoryStorage and folderStorage pass testStorage', async () => {
   await testStorage(memoryStorage());
   await testStorage(folderStorage(join(top, 'new/folder')), 5);
 });
@@ -47,7 +47,7 @@ it.each<[string, (storage: HistoryStorage) => Partial<HistoryStorage>]>([
     ({ put }) => ({ put: (name, bytes, call) => put(name, new Uint8Array(bytes.buffer), call) }),
   ],
   ['deletes nothing', () => ({ delete: async () => {} })],
-])('the contract test finds an adapter that %s', async (_, fault) => {
+])('testStorage rejects an adapter that %s', async (_, fault) => {
   const storage = memoryStorage();
   await expect(testStorage({ ...storage, ...fault(storage) })).rejects.toThrow('breaks its contract');
 });
@@ -61,7 +61,7 @@ async function snapshotOf(items: readonly Given[]) {
 it.each([
   ['keeps what it has', false, 3 * MIB],
   ['replaces what a power cut has spoiled', true, 9 * MIB],
-])('a restore that was cut %s', async (_, isSpoiled, bytesMax) => {
+])('restoreToFolder after an interruption %s', async (_, isSpoiled, bytesMax) => {
   const items = [photo(0, 0), photo(1, MIB), photo(2, 8 * MIB)];
   const [snapshot, folder] = [await snapshotOf(items), newFolder()];
   const controller = new AbortController();
@@ -85,7 +85,7 @@ it.each([
   expect(readdirSync(folder)).toEqual(['media']);
 });
 
-it('overwrites nothing, follows no link, and may run twice at once', async () => {
+it('restoreToFolder overwrites nothing, follows no link, and may run twice at once', async () => {
   const [folder, outside] = [newFolder(), newFolder()];
   mkdirSync(join(folder, 'media'));
   writeFileSync(join(folder, 'media/1'), 'mine');
@@ -96,7 +96,7 @@ it('overwrites nothing, follows no link, and may run twice at once', async () =>
   expect([readFileSync(join(folder, 'media/1'), 'utf8'), readdirSync(outside)]).toEqual(['mine', []]);
 });
 
-it('two restores that do not know of each other leave no wrong file', async () => {
+it('two concurrent restores through different paths to one folder leave no wrong file', async () => {
   const [folder, alias] = [newFolder(), join(top, 'alias')];
   symlinkSync(folder, alias);
   const { name, data } = photo(1, 6 * MIB);
@@ -106,7 +106,7 @@ it('two restores that do not know of each other leave no wrong file', async () =
 });
 
 it.each(['mkdir', 'mkfifo'])(
-  'restores the other items after a %s in the place of a pack',
+  'restoreToFolder restores the other items if a pack is replaced by %s',
   async (command) => {
     const folder = newFolder();
     const history = new Site().device({ storage: folderStorage(folder) });
@@ -120,7 +120,7 @@ it.each(['mkdir', 'mkfifo'])(
   },
 );
 
-it('does not overwrite a file that appears during the download', async () => {
+it('restoreToFolder does not overwrite a file that appears during the download', async () => {
   const folder = newFolder();
   const path = join(folder, 'media/1');
   const onProgress = ({ done }: HistoryProgress) => done === 0 && writeFileSync(path, 'mine');
@@ -128,7 +128,7 @@ it('does not overwrite a file that appears during the download', async () => {
   expect([failed.length, readFileSync(path, 'utf8')]).toEqual([1, 'mine']);
 });
 
-it('does not place a database beside a log that appears during the download', async () => {
+it('restoreToFolder does not place a database beside a log that appears during the download', async () => {
   const folder = newFolder();
   const onProgress = ({ bytes }: HistoryProgress) =>
     bytes > 0 && writeFileSync(join(folder, 'db-wal'), 'log');
@@ -137,7 +137,7 @@ it('does not place a database beside a log that appears during the download', as
   expect(readdirSync(folder)).toEqual(['db-wal']);
 });
 
-it('does not take a longer file for the item with which it begins', async () => {
+it('restoreToFolder does not mistake a longer file for an item with the same beginning', async () => {
   const folder = newFolder();
   const item = database(1);
   writeFileSync(join(folder, 'db'), Buffer.concat([item.data, item.data]));
@@ -145,11 +145,11 @@ it('does not take a longer file for the item with which it begins', async () => 
   expect(failed).toEqual([{ name: 'db', why: expect.stringContaining('another file') }]);
 });
 
-it('a restore stops making folders when it is aborted, and the next one finishes', async () => {
+it('restoreToFolder stops making folders when it is aborted, and the next call finishes', async () => {
   const items = Array.from({ length: 200 }, (_, i) => ({ ...photo(i, 10), name: `chat-${i}/photo` }));
   const [snapshot, folder] = [await snapshotOf(items), newFolder()];
   const controller = new AbortController();
-  // As an event does, this aborts only once the restore lets the event loop run.
+  // Like a real event, this aborts only once the restore lets the event loop run.
   const only = () => Boolean(setImmediate(() => controller.abort()));
   await expect(restoreToFolder(snapshot, folder, { signal: controller.signal, only })).rejects.toThrow(
     'aborted',
@@ -159,7 +159,7 @@ it('a restore stops making folders when it is aborted, and the next one finishes
   expect(readdirSync(folder)).toHaveLength(200);
 });
 
-it('takes no item for deleted that a restore, aborted while it planned, has not reached', async () => {
+it('backup counts no item as deleted after a restore was aborted during its planning', async () => {
   const items = Array.from({ length: 10 }, (_, i) => photo(i, 1000));
   const history = new Site().device();
   await history.backup(items);
@@ -170,7 +170,7 @@ it('takes no item for deleted that a restore, aborted while it planned, has not 
   expect(await history.backup(items.slice(3))).toMatchObject({ isDefault: false });
 });
 
-it('gives an item that has the name of the staging folder, though not as a file', async () => {
+it('an item named like the staging folder can be read, but is not restored as a file', async () => {
   const item = { ...photo(1), name: '.holdfast-partial' };
   const snapshot = await snapshotOf([item]);
   const { failed } = await restoreToFolder(snapshot, newFolder());

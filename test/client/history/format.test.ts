@@ -1,4 +1,6 @@
-/** The stored bytes are those of docs/spec/history.md, and a manifest past its limits is refused. */
+/**
+ * Tests that the stored bytes follow docs/spec/history.md, and that a manifest beyond its limits is refused.
+ */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -16,7 +18,7 @@ const ITEMS = [
 ];
 const specified = specifiedHistory(KEY, NEW_KEY);
 
-it('reads the history of the test vectors with the newest key alone', async () => {
+it('a history reads the test vectors with the newest key alone', async () => {
   expect(specified.vectors).toEqual(VECTORS);
   const site = new Site();
   for (const [name, bytes] of specified.objects) site.objects.set(name, bytes);
@@ -27,7 +29,7 @@ it('reads the history of the test vectors with the newest key alone', async () =
   expect(site.names('floors/')).toEqual([VECTORS.floorOfNewest]);
 });
 
-it('writes the history of the test vectors, with a lineage', async () => {
+it('a history writes exactly the test vectors, with a lineage', async () => {
   let ids = 0;
   vi.stubGlobal('crypto', {
     getRandomValues: (bytes: Uint8Array) => bytes.fill(bytes.length === 12 ? ++ids : 1),
@@ -44,7 +46,7 @@ it('writes the history of the test vectors, with a lineage', async () => {
   expect(digests(site.objects)).toEqual(digests(specifiedHistory(KEY, NEW_KEY, 'phone').objects));
 });
 
-it('does not download a manifest that is too large', async () => {
+it('open refuses a manifest that is too large, without downloading it', async () => {
   const site = new Site();
   await site.device().backup([]);
   const list = async (prefix: string) =>
@@ -56,18 +58,23 @@ it('does not download a manifest that is too large', async () => {
   );
 });
 
-it.each([0, 4, 8])('refuses a count past its limit, at byte %i', (at) => {
+it.each([0, 4, 8])('decodeManifest refuses a count beyond its limit, at byte %i', (at) => {
   const manifest = Buffer.from(MANIFEST);
   manifest.writeUInt32BE(2_000_001, at);
   expect(() => decodeManifest(manifest)).toThrow('at most');
 });
 
-it.each(['../a', '/etc/a', 'a/../../b', '..\\a', 'a\0'])('refuses a manifest with the name %j', (name) => {
-  const items = new Map([[name, { name, version: undefined, bytes: 0, inPlace: false, firstRow: 0 }]]);
-  expect(() => decodeManifest(encodeManifest({ items, chunks: new ChunkTable() }))).toThrow('relative path');
-});
+it.each(['../a', '/etc/a', 'a/../../b', '..\\a', 'a\0'])(
+  'decodeManifest refuses an item named %j',
+  (name) => {
+    const items = new Map([[name, { name, version: undefined, bytes: 0, inPlace: false, firstRow: 0 }]]);
+    expect(() => decodeManifest(encodeManifest({ items, chunks: new ChunkTable() }))).toThrow(
+      'relative path',
+    );
+  },
+);
 
-it('reads a changed manifest as what it says, or refuses it with a code', () => {
+it('decodeManifest either decodes a corrupted manifest consistently, or refuses it with an error code', () => {
   const change = fc.tuple(fc.nat(MANIFEST.length - 1), fc.nat(255));
   const property = fc.property(fc.array(change, { maxLength: 3 }), (changes) => {
     const changed = Buffer.from(MANIFEST);
@@ -82,7 +89,7 @@ it('reads a changed manifest as what it says, or refuses it with a code', () => 
   fc.assert(property, { numRuns: 1000 });
 });
 
-it('takes exactly the names of the specification, and gives them back unchanged', () => {
+it('decodeManifest accepts exactly the item names of the specification, and returns them unchanged', () => {
   const piece = fc.constantFrom(...'///.. a\n\\\0\ufeff', '€'.repeat(85), 'x'.repeat(254));
   const isPart = (part: string) =>
     /[^. ]/.test(part) && !/[\\\0]/.test(part) && Buffer.byteLength(part) <= 255;
@@ -99,7 +106,7 @@ it.each([
   ['pack', 44],
   ['offset', 48],
   ['length', 52],
-])('refuses a row whose %s is out of range', (_, at) => {
+])('decodeManifest refuses a row whose %s is out of range', (_, at) => {
   const manifest = Buffer.from(MANIFEST);
   manifest.writeUInt32BE(2 ** 31, at);
   expect(() => decodeManifest(manifest)).toThrow('outside of every pack');

@@ -1,4 +1,4 @@
-/** What `httpStorage` does with a server that fails. test/e2e/history.test.ts runs it against a real store. */
+/** Tests `httpStorage` against a server that fails. test/e2e/history.test.ts runs it against a real store. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { type HistoryStorage, httpStorage } from '../../../src/client/history/index.ts';
 import { isRetryable } from '../../../src/client/transport/retryable.ts';
 
-/** Gives these answers in turn, and then 200. */
+/** Returns a storage whose server gives these answers in order, and then 200. */
 async function answering(answers: (number | 'lost' | 'never')[], body = ''): Promise<HistoryStorage> {
   const timeoutMs = answers.includes('never') ? 50 : 60_000;
   const server = createServer((request, response) => {
@@ -25,7 +25,7 @@ async function answering(answers: (number | 'lost' | 'never')[], body = ''): Pro
 const put = (storage: HistoryStorage) => storage.put('packs/a', Uint8Array.of(1), {});
 
 it.each([500, 503, 'lost', 'never'] as const)(
-  'does not repeat a put that may yet arrive: %s',
+  'httpStorage does not repeat a put that may still arrive: %s',
   async (answer) => {
     await expect(put(await answering([answer]))).rejects.toMatchObject({
       code: 'unreachable',
@@ -34,7 +34,7 @@ it.each([500, 503, 'lost', 'never'] as const)(
   },
 );
 
-it('repeats a put that was turned away, and a get that was lost', async () => {
+it('httpStorage repeats a put that was turned away, and a get whose answer was lost', async () => {
   await put(await answering([503], '<Code>SlowDown</Code>'));
   const storage = await answering(['lost'], 'abc');
   expect(await storage.get('packs/a', { offset: 1, length: 1 }, {})).toEqual(Uint8Array.of(98));
@@ -45,15 +45,15 @@ it.each([
   [403, '<Code>AccessDenied</Code><Message>Request has expired</Message>'],
   [408, ''],
   [500, ''],
-])('repeats a delete after %i %s', async (status, body) => {
+])('httpStorage repeats a delete after the answer %i %s', async (status, body) => {
   await (await answering([status], body)).delete('packs/a', {});
 });
 
-it('does not take the login page of a network for a success', async () => {
+it("httpStorage does not mistake a network's login page for a success", async () => {
   await expect(put(await answering([], '<!DOCTYPE html>'))).rejects.toSatisfy(isRetryable);
 });
 
-it('names the reason for a refusal', async () => {
+it("httpStorage names the store's reason in the error for a refusal", async () => {
   await expect(put(await answering([403], '<Code>AccessDenied</Code>'))).rejects.toThrow(
     '403 (AccessDenied)',
   );
@@ -63,7 +63,7 @@ it.concurrent.for([
   '<html>Sign in to this network</html>',
   '<ListBucketResult><IsTruncated>false</IsTruncated>',
   '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>',
-])('does not take %s for an empty storage', async (body, { expect }) => {
+])('httpStorage does not mistake the listing %s for an empty storage', async (body, { expect }) => {
   const storage = httpStorage({ sign: async () => '', fetch: async () => new Response(body) });
   await expect(storage.list('packs/', {})).rejects.toThrow('no complete');
 });

@@ -1,4 +1,7 @@
-/** A night in which items are unreadable loses nothing that would be kept without it (docs/reference/history-without-marks.md, "Lineage"). */
+/**
+ * Tests that a backup with unreadable items loses nothing that would be kept without that backup
+ * (docs/reference/history-without-marks.md, "Lineage").
+ */
 import { expect, it } from 'vitest';
 import type { Item } from '../../../src/client/history/index.ts';
 import { Dice } from './network.ts';
@@ -12,14 +15,14 @@ const SKIP = { skipUnreadable: true };
 
 const folder = (name: string): Item => ({ name, mayBeFolder: true, data: killed });
 
-/** Each way in which an app gives an item that it cannot read. */
+/** The ways in which an app can pass an item that it cannot read. */
 const UNREADABLE: readonly ((item: Given) => Item)[] = [
   (item) => ({ ...item, data: killed }),
   (item) => ({ ...item, data: killed, fingerprint: killed }),
   ({ name }) => folder(name),
 ];
 
-/** The items that an app may change each day, by what the person wrote. */
+/** Builds the items that an app may change each day, from the text that the person wrote. */
 const CHANGING: readonly ((text: string) => Given)[] = [
   (text) => pages(`header ${text}`, `leaf ${text}`),
   (text) => ({ name: 'settings', version: '1', fingerprint: () => text, data: noise(text, 100) }),
@@ -35,7 +38,11 @@ type Phone = Data & ReturnType<typeof deviceWithCuts>;
 
 const itemsOf = ({ changing, media }: Data): Given[] => [...changing, ...media];
 
-/** @returns the story, and which items of its backups any snapshot has at its end */
+/**
+ * Runs one generated scenario.
+ * @returns its steps, and the backed-up items that any snapshot still has at the end
+ * @returns the story, and which items of its backups any snapshot has at its end
+ */
 async function play(seed: number, hasUnreadableNights: boolean) {
   const dice = new Dice(seed);
   const pick = <T>(all: readonly T[]): T => all[dice.below(all.length)]!;
@@ -105,14 +112,14 @@ async function play(seed: number, hasUnreadableNights: boolean) {
     for (const digest of Object.values(await site.restored(id))) digests.add(digest);
   const kept = made.flatMap(({ changing, media }, day) =>
     [...changing, ...media]
-      // What the person went on from is in the last snapshot.
+      // Leave out the person's own latest data, which the last snapshot has anyway.
       .filter(({ data }) => digests.has(digestOf(data)) && !own.has(digestOf(data)))
       .map(({ name }) => `${name} of ${day}`),
   );
   return { story: story.join(', '), kept };
 }
 
-it('keeps, after nights with unreadable items, all that it keeps without them', {
+it('prune keeps the same data whether or not some backups had unreadable items', {
   timeout: 900_000,
 }, async () => {
   const losses: string[] = [];

@@ -1,4 +1,7 @@
-/** Which copy an unreadable item keeps, and when that copy is in doubt (docs/reference/history-without-marks.md, "Unreadable items"). */
+/**
+ * Tests which copy an unreadable item keeps, and when that copy is in doubt
+ * (docs/reference/history-without-marks.md, "Unreadable items").
+ */
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { type History, type Item, openHistory } from '../../../src/client/history/index.ts';
@@ -53,9 +56,9 @@ async function goneBack(history: History): Promise<History> {
   return history;
 }
 
-describe('the last copy', () => {
+describe('the copy that backup keeps for an unreadable item', () => {
   it.each(KINDS)(
-    "of %s is the device's own, after it read a photo from a newer snapshot",
+    "is the device's own for %s, even after it read a photo from a newer snapshot",
     async (_, itemOf, unreadable) => {
       const site = new Site();
       const history = site.device();
@@ -66,7 +69,7 @@ describe('the last copy', () => {
     },
   );
 
-  it("is the device's own, although its restore of media has outlasted that backup", async () => {
+  it("is the device's own, even if its restore of media ended after that backup began", async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -77,7 +80,7 @@ describe('the last copy', () => {
     await expectCopies(site, history, [DATABASE, ...COMMON], [day(2), ...COMMON]);
   });
 
-  it('has the version that the app gives', async () => {
+  it('has the version that the app passes', async () => {
     const site = new Site();
     const history = site.device();
     await history.backup([settings(1), ...COMMON]);
@@ -86,19 +89,16 @@ describe('the last copy', () => {
     await expectCopies(site, history, [{ ...next, fingerprint: killed }, ...COMMON], [next, ...COMMON]);
   });
 
-  it.each(['restore', 'read'])(
-    'is that of the former phone, after a %s of only the database',
-    async (how) => {
-      const site = new Site();
-      await site.device().backup([day(1), ...COMMON]);
-      const history = site.device();
-      const snapshot = await history.open();
-      await (how === 'read' ? snapshot.read('db') : restored(snapshot, named('db')));
-      await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
-    },
-  );
+  it.each(['restore', 'read'])("is the former phone's, after a %s of only the database", async (how) => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    const snapshot = await history.open();
+    await (how === 'read' ? snapshot.read('db') : restored(snapshot, named('db')));
+    await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
+  });
 
-  it('is the awaited one, if the restore of a photo was cut', async () => {
+  it('is the awaited one, if the restore of a photo was interrupted', async () => {
     const site = new Site();
     await site.device().backup([...COMMON, X]);
     const history = site.device();
@@ -106,7 +106,7 @@ describe('the last copy', () => {
     await expectCopies(site, history, [MEDIA], [...COMMON, X]);
   });
 
-  it('is that of the last snapshot, if the list of sources is damaged', async () => {
+  it("comes from the last snapshot, if the device's list of sources is damaged", async () => {
     const [site, state] = [new Site(), memoryTexts()];
     const history = site.device({ state });
     await history.backup([day(1), ...COMMON]);
@@ -114,7 +114,7 @@ describe('the last copy', () => {
     await expectCopies(site, history, [DATABASE, MEDIA], [day(1), ...COMMON]);
   });
 
-  it('is not from a cut backup under an earlier key, whose record a thief may have replaced', async () => {
+  it('never comes from an interrupted backup under an earlier key, whose record a thief may have replaced', async () => {
     const [site, state] = [new Site(), memoryTexts()];
     const { history, cutBackup } = deviceWithCuts(site, true, state);
     await history.backup([day(1), ...COMMON]);
@@ -123,14 +123,14 @@ describe('the last copy', () => {
     await expectCopies(site, site.device({ state }), [DATABASE, ...COMMON], [day(1), ...COMMON]);
   });
 
-  it('is not from under an earlier key, without a state', async () => {
+  it('never comes from a snapshot under an earlier key, on a device without saved state', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     site.keys.unshift(NEW_KEY);
     await expectCopies(site, withoutState(site), [DATABASE, ...COMMON], COMMON);
   });
 
-  it('is not taken by a version under an earlier key, if only the fingerprint fails', async () => {
+  it('is not chosen by its version under an earlier key, if only the fingerprint is unreadable', async () => {
     const site = new Site();
     await site.device().backup([settings(1), ...COMMON]);
     site.keys.unshift(NEW_KEY);
@@ -139,7 +139,7 @@ describe('the last copy', () => {
     await expectCopies(site, history, [{ ...settings(2), fingerprint: killed }], [settings(2)]);
   });
 
-  it('does not exist if the device has neither had nor asked for the item', async () => {
+  it('does not exist if the device has never had or requested the item', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -150,7 +150,7 @@ describe('the last copy', () => {
   it.each([
     ['exists for a photo that was read', false, 'media/0', true],
     ['does not exist for its neighbour under an earlier key', true, 'media/1', false],
-  ])('%s, where a part of the manifest is damaged', async (_, rotates, name, kept) => {
+  ])('%s, if a part of the manifest is damaged', async (_, rotates, name, kept) => {
     const site = new Site();
     await site.device({ format: 2 }).backup([database(300), ...photos(600, 10)]);
     if (rotates) site.keys.unshift(NEW_KEY);
@@ -161,7 +161,7 @@ describe('the last copy', () => {
   });
 });
 
-describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
+describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (nights) => {
   async function afterNights(history: History, unreadable: Item[], next: Given[]) {
     for (let night = 0; night < nights; night++) await history.backup(unreadable, SKIP);
     return twoNights(history, next);
@@ -182,7 +182,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
   );
 
   it.each([false, true])(
-    'a photo that the restored ancestor lacks (the first night is cut: %s)',
+    'a photo that the restored ancestor lacks (the first backup is interrupted: %s)',
     async (isCut) => {
       const site = new Site();
       const { history, cutBackup } = deviceWithCuts(site);
@@ -196,7 +196,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
     },
   );
 
-  it.each([THEIRS, X])("another phone's $name that the app has only shown", async (shown) => {
+  it.each([THEIRS, X])("another phone's $name that the app has only displayed", async (shown) => {
     const site = new Site();
     const history = site.device();
     const mine = shown === X ? COMMON : [day(1), ...COMMON];
@@ -215,7 +215,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
     expect(await isKept(site, day(2))).toBe(true);
   });
 
-  it("another phone's shown database, if the own snapshot was pruned", async () => {
+  it("another phone's database that was only displayed, if the device's own snapshot was pruned", async () => {
     const site = new Site();
     const [history, other] = [site.device(), site.device()];
     await history.backup([day(1), ...COMMON]);
@@ -228,7 +228,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
   });
 
   it.each(['snapshots', 'manifests'])(
-    'the later database, if the last of their %s is damaged',
+    'the later database, if the newest object in %s is damaged',
     async (folder) => {
       const site = new Site();
       const history = await goneBack(site.device());
@@ -255,7 +255,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
     expect(await isKept(site, settings(1))).toBe(true);
   });
 
-  it("another phone's database that a process without a state has kept", async () => {
+  it("another phone's database that a process without saved state has carried over", async () => {
     const site = new Site();
     await site.device().backup([THEIRS, ...COMMON]);
     await afterNights(withoutState(site), [DATABASE, ...COMMON], [day(3), ...COMMON]);
@@ -263,7 +263,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
   });
 });
 
-describe('an unreadable night makes no rival', () => {
+describe('skipping unreadable items creates no conflicting snapshot', () => {
   it.each([false, true])('on a new phone (after a rotation: %s)', async (rotates) => {
     const site = new Site();
     await site.device().backup([day(1), settings(1), ...COMMON]);
@@ -286,7 +286,7 @@ describe('an unreadable night makes no rival', () => {
     expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
-  it('on a new phone that has taken its database with "read"', async () => {
+  it('on a new phone that has fetched its database with read()', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -296,7 +296,7 @@ describe('an unreadable night makes no rival', () => {
   });
 
   it.each([false, true])(
-    'on a new phone without media, whose backups are cut (the record arrives: %s)',
+    'on a new phone without media, whose backups are interrupted (the record arrives: %s)',
     async (arrives) => {
       const site = new Site();
       await site.device().backup([day(1), ...COMMON]);
@@ -310,7 +310,7 @@ describe('an unreadable night makes no rival', () => {
     },
   );
 
-  it('if the person deletes an awaited photo after it has come', async () => {
+  it('if the person deletes an awaited photo after it has arrived', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -330,7 +330,7 @@ describe('an unreadable night makes no rival', () => {
     expect(await twoNights(history, [day(1), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
-  it("because the app once read a photo from a tablet's snapshot", async () => {
+  it("if the app once read a photo from a tablet's snapshot", async () => {
     const site = new Site();
     const history = site.device();
     await history.backup([day(1), ...COMMON]);
@@ -342,7 +342,7 @@ describe('an unreadable night makes no rival', () => {
     expect((await history.backup([day(3), ...COMMON])).rivals).toMatchObject([{ id: tablet.id }]);
   });
 
-  it('after a failed open', async () => {
+  it('after a failed open()', async () => {
     const history = new Site().device();
     await history.backup([day(1), ...COMMON]);
     await expect(history.open({ signal: AbortSignal.abort() })).rejects.toThrow();
@@ -362,7 +362,7 @@ describe('an unreadable night makes no rival', () => {
     expect((await history.backup([day(3), MEDIA], SKIP)).rivals).toEqual([]);
   });
 
-  it("beside the former phone's, on a new phone that lists only the photos that it has fetched", async () => {
+  it("other than the former phone's, on a new phone that lists only the photos that it has fetched", async () => {
     const site = new Site();
     const { id } = await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -383,7 +383,7 @@ describe('an unreadable night makes no rival', () => {
   });
 });
 
-it('keeps the later database after going back, through many cut backups in which it is unreadable', async () => {
+it('prune keeps the later database after a rollback, through many interrupted backups that cannot read it', async () => {
   const site = new Site();
   const { history, cutBackup } = deviceWithCuts(site, false);
   await goneBack(history);

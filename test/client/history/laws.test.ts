@@ -1,4 +1,7 @@
-/** The laws of docs/spec/history.md, while devices with wrong clocks back up, prune and rotate at once. */
+/**
+ * Checks the invariants of docs/spec/history.md, while devices with wrong clocks back up, prune and rotate at
+ * once.
+ */
 import fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
@@ -24,7 +27,7 @@ const stories = fc.record({
 });
 type Story = typeof stories extends fc.Arbitrary<infer T> ? T : never;
 
-/** Few different contents, so that a backup often wants what a prune is deleting. */
+/** Picks a backup's items from few contents, so that it often needs what a prune is deleting. */
 function itemsFor(dice: Dice): Given[] {
   const database = { name: 'db', inPlace: true, data: noise(`db ${dice.below(3)}`, 8200) };
   return [database, photo(dice.below(3), 100)];
@@ -51,7 +54,7 @@ class World {
     this.#story = story;
     this.#fault = fault;
     this.#dice = new Dice(story.seed);
-    // Ids decide the order of simultaneous snapshots, so a story repeats only if they do.
+    // Seed the random ids. They order simultaneous snapshots, so a scenario repeats only if they do.
     let drawn = 0;
     vi.stubGlobal('crypto', {
       getRandomValues: ({ length }: Uint8Array) => new Uint8Array(noise(`${story.seed} ${drawn++}`, length)),
@@ -126,7 +129,7 @@ class World {
     if (call === 'delete') return this.#delete(history);
     if (call === 'check') return expect((await history.check()).damage, 'false alarm').toEqual([]);
     const items = itemsFor(this.#dice);
-    // No other backup has this item, so only the app's word lets this snapshot go.
+    // No other backup has this item, so this snapshot may be pruned only if the app names it in `replaces`.
     const isUnique = this.#dice.oneIn(5);
     if (isUnique) items.push(photo(10 + this.#dice.below(60_000), 20_000));
     const replaces = this.#recorded.filter((id) => this.#returned.has(id) && !this.#unique.has(id));
@@ -146,7 +149,10 @@ class World {
       .catch((error) => ['missing', 'not-allowed'].includes(error.code) || Promise.reject(error));
   }
 
-  /** Judges a copy of the storage as it is now, if all deletes of packs arrive. */
+  /**
+   * Checks that the kept snapshots restore from a copy of the storage in which all pending deletes of packs
+   * have arrived.
+   */
   async #keptSnapshotsRestore(): Promise<void> {
     const copy = new Site();
     copy.keys.splice(0, 1, ...this.#site.keys);
@@ -156,7 +162,7 @@ class World {
       Epoch.of(secretOf(copy.keys[0]!)),
       copy.keys.map((key) => Epoch.of(secretOf(key))),
     );
-    // What appears under a replaced key is untrusted, and so no rival.
+    // A snapshot that appears under a replaced key is untrusted, and so need not be kept as a conflict.
     const rivals = [...this.#unique].filter((id) => order.isCurrent(id));
     const kept = new Set([...order.newestFirst(this.#recorded).slice(0, this.#story.keep), ...rivals]);
     for (const id of [...kept].filter((id) => !this.#deleted.has(id))) {
@@ -173,7 +179,7 @@ class World {
       ).toEqual([]);
   }
 
-  /** Whatever was left behind, quiet days remove it. */
+  /** Checks that a few days of undisturbed backups remove all leftovers. */
   async #recovers(): Promise<void> {
     const history = this.#site.device();
     for (let day = 0; day < 9; day += 1) {
@@ -195,14 +201,17 @@ afterEach(() => void vi.unstubAllGlobals());
 
 const lawsWith = (fault?: Fault) => fc.asyncProperty(stories, (story) => new World(story, fault).run());
 
-it('kept snapshots restore at every moment, nothing is falsely reported, and no waste stays', () =>
+it('under concurrent calls, kept snapshots always restore, no damage is falsely reported, and no waste stays', () =>
   fc.assert(lawsWith(), { numRuns: RUNS, endOnFailure: true }));
 
 const withoutPuts =
   (prefix: string): Fault =>
   ({ put }) => ({ put: async (name, ...rest) => (name.startsWith(prefix) ? undefined : put(name, ...rest)) });
 
-/** One kind of call goes on believing that what it has once listed is there, or that nothing else is. */
+/**
+ * Returns a fault that gives one kind of call stale listings: they still show deleted objects, or miss new
+ * ones.
+ */
 const withStaleListing =
   (
     faulty: Call,
@@ -236,7 +245,7 @@ it.each<[string, Fault]>([
     'a prune takes a failed delete as done',
     (storage) => ({ delete: (name, call) => storage.delete(name, call).catch(() => undefined) }),
   ],
-])('finds the fault that %s', { tags: 'long' }, async (_, fault) => {
+])('the invariants detect the planted fault that %s', { tags: 'long' }, async (_, fault) => {
   const { errorInstance } = await fc.check(lawsWith(fault), { numRuns: 1000, endOnFailure: true });
   expect(String(errorInstance)).toMatch(LOST);
 });

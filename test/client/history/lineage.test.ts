@@ -1,4 +1,4 @@
-/** Which snapshot gives way to which, and what only an explicit call deletes. */
+/** Tests which snapshots are pruned in favour of later ones, and what only an explicit call deletes. */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import type { History, Snapshot } from '../../../src/client/history/index.ts';
@@ -37,7 +37,7 @@ describe.each(['the same', 'a new', 'a stateless'])('on %s device', (which) => {
     ['most items', FULL.slice(0, 4)],
     ['most bytes', [database(8), ...photos(10, 1).map((item) => ({ ...item, version: '2' }))]],
     ['the messages', [database(1, 'empty'), ...PHOTOS]],
-  ])('a snapshot that lacks %s is a rival until the app says otherwise', async (_, items) => {
+  ])('a backup that lacks %s conflicts with the default until the app passes replaces', async (_, items) => {
     const { site, phone, stateless, id } = await begin();
     const kept = which === 'a new' ? site.device() : phone;
     const device = () => (which === 'a stateless' ? stateless() : kept);
@@ -55,7 +55,7 @@ describe.each(['the same', 'a new', 'a stateless'])('on %s device', (which) => {
 });
 
 it.each([true, false])(
-  'a successor continues, and the former phone does not (state: %s)',
+  "a new phone's backup descends from the default, and the former phone's does not (state: %s)",
   async (hasState) => {
     const { site, phone, stateless, id } = await begin();
     const successor = site.device();
@@ -69,7 +69,7 @@ it.each([true, false])(
 );
 
 it.each([true, false])(
-  'a restore counts only once it has finished (the state is older: %s)',
+  'a backup becomes the default only once its restore has finished (the state is older: %s)',
   async (isOlder) => {
     const { site, phone } = await begin();
     const device = isOlder ? phone : site.device();
@@ -80,7 +80,7 @@ it.each([true, false])(
   },
 );
 
-it('photos that come back continue the default, and a database that grows again does not', async () => {
+it('a backup descends from the default again if its photos come back, but not if a new database grows', async () => {
   const { phone } = await begin();
   await night(phone, [database(9)]);
   expect(await night(phone, [database(10), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [] });
@@ -88,7 +88,7 @@ it('photos that come back continue the default, and a database that grows again 
     expect((await night(phone, [database(pages, 'new'), ...PHOTOS])).isDefault).toBe(false);
 });
 
-it('a late restore keeps the messages that it displaces', async () => {
+it('a late restore keeps the snapshot with the messages that it overwrites', async () => {
   const { site } = await begin();
   const phone = site.device();
   const { id } = await night(phone, [database(3, 'new')]);
@@ -96,7 +96,7 @@ it('a late restore keeps the messages that it displaces', async () => {
   expect(await night(phone, [database(9), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [{ id }] });
 });
 
-it('keeps the largest rivals up to the bound, and notices a hidden one', async () => {
+it('prune keeps the largest conflicting snapshots up to keepRivals, and open notices a hidden one', async () => {
   const { site, phone, id } = await begin();
   for (const size of [3, 1, 2, 4]) await site.device().backup([photo(100 + size, size)]);
   await phone.prune({ keep: 1, keepRivals: 2 });
@@ -106,7 +106,7 @@ it('keeps the largest rivals up to the bound, and notices a hidden one', async (
   expect((await phone.prune({ keep: 1 })).blockedBy).toEqual([id]);
 });
 
-it('lets near copies go before the rival that alone has the earlier messages', async () => {
+it('prune removes near copies before the only conflicting snapshot with the earlier messages', async () => {
   const { site, phone, id } = await begin();
   for (const pages of [9, 10, 11, 12]) {
     await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow();
@@ -118,7 +118,7 @@ it('lets near copies go before the rival that alone has the earlier messages', a
   expect(await site.restored(id)).toEqual(contentOf(FULL));
 });
 
-it('counts a rival in full if it alone has a large database', async () => {
+it('prune ranks a conflicting snapshot by its full size if it alone has a large database', async () => {
   const phone = new Site().device({ device: 'first' });
   const album = photos(4, 200_000);
   const { id } = await phone.backup([database(40), ...album]);
@@ -132,7 +132,7 @@ it('counts a rival in full if it alone has a large database', async () => {
   expect(await phone.list()).toMatchObject([{ isDefault: true }, { id }]);
 });
 
-it('deletes a snapshot and a history only if a fleet confirms the key, and goes on afterwards', async () => {
+it('delete and deleteHistory work only if a fleet confirms the key, and backups work afterwards', async () => {
   const { site, phone, id } = await begin();
   const second = await phone.backup([...FULL, photo(99)]);
   site.isFleetUp = false;
@@ -161,7 +161,7 @@ it("a stale tablet that stores its old key again harms none of the later key's p
   );
 });
 
-it('deletes a forgotten history, but not one half of it', async () => {
+it('deleteHistory deletes a forgotten history, but refuses to delete only one of its two keys', async () => {
   const { site } = await begin();
   site.keys.unshift(NEW_KEY);
   await site.device().backup(FULL);
@@ -183,7 +183,7 @@ it.each<[string, (snapshot: Snapshot) => Promise<unknown>, boolean]>([
     (snapshot) => snapshot.restore((_, pieces) => buffer(pieces), { confirm: async () => new Set() }),
     false,
   ],
-])('does not take a photo for deleted that %s', async (_, fetch, isLate) => {
+])('backup does not count a photo as deleted that %s', async (_, fetch, isLate) => {
   const phone = (await begin()).site.device();
   const snapshot = await phone.open();
   await restored(snapshot, ({ name }) => name !== 'media/9');
@@ -192,7 +192,7 @@ it.each<[string, (snapshot: Snapshot) => Promise<unknown>, boolean]>([
   expect((await phone.backup([...FULL.slice(0, -1), { name: 'note', data }])).isDefault).toBe(false);
 });
 
-it('neither another database nor a damaged manifest hides the loss of the messages', async () => {
+it('a backup that has lost the messages keeps its parent, despite another database or a damaged manifest', async () => {
   const { site, phone } = await begin();
   const index = { ...database(20, 'index'), name: 'index' };
   const { id } = await phone.backup([...FULL, index]);
@@ -205,19 +205,22 @@ it.each([
   ['a new database', true, 8, 1],
   ['a day of messages', false, 8, 0],
   ['a day of messages, in a large database', true, 80, 0],
-])('an `open` that was cut puts a small database in doubt: %s', async (_, isCut, pages, rivals) => {
-  const phone = new Site().device();
-  await night(phone, [database(pages)]);
-  if (isCut) await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
-  await phone.open();
-  for (const added of [1, 2]) {
-    const result = await night(phone, [database(pages + added)]);
-    expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
-  }
-});
+])(
+  'backup keeps the earlier snapshot of a small database only if open() was interrupted: %s',
+  async (_, isCut, pages, rivals) => {
+    const phone = new Site().device();
+    await night(phone, [database(pages)]);
+    if (isCut) await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+    await phone.open();
+    for (const added of [1, 2]) {
+      const result = await night(phone, [database(pages + added)]);
+      expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
+    }
+  },
+);
 
 it.each([true, false])(
-  'after a rotation, a vanished photo keeps only a copy that was restored: %s',
+  'after a rotation, an unreadable photo keeps its copy only if the device had restored it: %s',
   async (isRestored) => {
     const { site } = await begin();
     site.keys.unshift(NEW_KEY);
@@ -235,7 +238,7 @@ it.each([true, false])(
 it.each([
   ['a small database', 8, database(9)],
   ['a large one that shares under a tenth', 40, { ...database(40), data: database(40).data.fill(0, 8192) }],
-])('a restore that was cut casts doubt on %s', async (_, pages, next) => {
+])('after an interrupted restore, backup keeps the earlier snapshot of %s', async (_, pages, next) => {
   const phone = new Site().device();
   const { id } = await night(phone, [database(pages)]);
   const snapshot = await phone.open();
@@ -244,7 +247,7 @@ it.each([
 });
 
 it.each(['voice/1', 'voice'])(
-  'does not take %s for deleted if it is unreadable, and its last copy is out of reach',
+  'backup does not count %s as deleted if it is unreadable and its last copy is lost',
   async (name) => {
     const site = new Site();
     const phone = site.device();
@@ -258,9 +261,12 @@ it.each(['voice/1', 'voice'])(
 it.each([
   [8, 1],
   [80, 0],
-])('a database of %i pages that shrinks a little leaves %i rivals', async (pages, rivals) => {
-  const phone = new Site().device();
-  await night(phone, [database(pages)]);
-  const result = await night(phone, [database(pages - 1)]);
-  expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
-});
+])(
+  'a backup of a database of %i pages that has shrunk a little leaves %i conflicting snapshots',
+  async (pages, rivals) => {
+    const phone = new Site().device();
+    await night(phone, [database(pages)]);
+    const result = await night(phone, [database(pages - 1)]);
+    expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
+  },
+);

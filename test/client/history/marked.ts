@@ -27,7 +27,7 @@ export class Phone {
     this.options = { state: memoryTexts(), clock: () => this.day * DAY_MS, ...options };
   }
 
-  /** Opened anew for each call, as an app may do. */
+  /** Opens the history anew for each call, as an app may do. */
   get history(): History {
     return this.site.device(this.options);
   }
@@ -37,12 +37,15 @@ export class Phone {
     return this.history.backup(items, { marks: this.marks, ...options });
   }
 
-  /** Another phone, with this one's database. */
+  /** Returns another phone that has this one's database. */
   successor(): Phone {
     return Object.assign(new Phone(this.site), { marks: [...this.marks], day: this.day });
   }
 
-  /** @returns the ids that stay, the newest first */
+  /**
+   * Prunes the history.
+   * @returns the ids that stay, the newest first
+   */
   async prune(keepDays = 0, keep = 1): Promise<string[]> {
     await this.history.prune({ keep, keepDays });
     return idsOf(await this.history.list());
@@ -57,7 +60,7 @@ export async function usedPhone() {
   return { phone, site: phone.site, id: (await phone.backUp()).id };
 }
 
-/** Lets something happen while a backup reads its database. */
+/** Returns a database item that runs `event` while a backup reads it. */
 export const databaseAfter = (event: () => Promise<unknown>): Item => ({
   ...database(1),
   data: () => event().then(() => database(1).data),

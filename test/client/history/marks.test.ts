@@ -1,4 +1,4 @@
-/** The rules of docs/spec/history.md, "Lineage". */
+/** Tests backups with marks against the rules of docs/spec/history.md, "Lineage". */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runs } from '../../sweep.ts';
@@ -6,7 +6,7 @@ import { ALL, ALONE, databaseAfter, FEWER, idsOf, PHOTOS, Phone, usedPhone } fro
 import { absent, contentOf, database, KEY, NEW_KEY, photo, restored } from './site.ts';
 import { cutAfter, deviceWithCuts } from './stories.ts';
 
-it('keeps exactly the snapshots from which no other has grown, whatever their contents', () => {
+it('prune keeps exactly the snapshots that have no descendant, whatever their contents', () => {
   const step = fc.tuple(fc.constantFrom('stay', 'move', 'go back', 'log out'), fc.nat(), fc.boolean());
   const law = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 10 }), async (steps) => {
     const phones = [new Phone()];
@@ -28,15 +28,15 @@ it('keeps exactly the snapshots from which no other has grown, whatever their co
   return fc.assert(law, { numRuns: runs(10, 500) });
 });
 
-it('bounds the rivals with marks only on request', async () => {
+it('prune limits conflicting snapshots with marks only if keepRivals is passed', async () => {
   const { phone, site } = await usedPhone();
   for (let count = 0; count < 12; count += 1) await new Phone(site).backUp([]);
   expect(await phone.prune()).toHaveLength(13);
   expect((await phone.history.prune({ keep: 1, keepRivals: 1 })).removed).toHaveLength(10);
 });
 
-describe('the default', () => {
-  it('moves with the data, and the former phone does not take it back, even after a rotation', async () => {
+describe('the default snapshot', () => {
+  it('follows the data to a new phone, and the former phone does not take it back, even after a rotation', async () => {
     const { phone, site } = await usedPhone();
     const next = phone.successor();
     const { id } = await phone.backUp();
@@ -47,7 +47,7 @@ describe('the default', () => {
     expect((await next.backUp()).isDefault).toBe(true);
   });
 
-  it('goes to unrelated data only by `replaces`, which keeps the rival if an item is skipped', async () => {
+  it('goes to unrelated data only with replaces, which keeps the old snapshot if an item is skipped', async () => {
     const { phone, id } = await usedPhone();
     phone.marks = [];
     expect((await phone.backUp()).isDefault).toBe(false);
@@ -70,7 +70,7 @@ describe('the default', () => {
     expect((await phone.backUp()).isDefault).toBe(false);
   });
 
-  it('comes back from a thief with an earlier key', async () => {
+  it('returns to the owner after a rotation, if a thief with the earlier key had taken it', async () => {
     const { phone, site, id } = await usedPhone();
     await new Phone(site).backUp([], { replaces: [id] });
     site.keys.unshift(NEW_KEY);
@@ -78,14 +78,14 @@ describe('the default', () => {
   });
 });
 
-describe('a loss', () => {
+describe('a loss of data', () => {
   it.each([
     ['half of the items', [database(4), photo(0, 0)], false],
     ['most items', [database(4)], true],
     ['half of the bytes', [database(2), photo(0, 0), photo(1, 0), photo(2, 0)], false],
     ['half of the items, while another shrinks', [database(3), photo(0, 0)], false],
     ['most bytes', [database(1), photo(0, 0), photo(1, 0), photo(2, 0)], true],
-  ])('of %s', async (_, items, isHeld) => {
+  ])('protects the parent only if it is more than half: %s', async (_, items, isHeld) => {
     const phone = new Phone();
     const { id } = await phone.backUp([database(4), photo(0, 0), photo(1, 0), photo(2, 0)]);
     for (const _ of [1, 2]) {
@@ -96,7 +96,7 @@ describe('a loss', () => {
     expect(await phone.prune()).toHaveLength(1);
   });
 
-  it('is reported by names and sizes', async () => {
+  it('is reported in gone, with names and sizes', async () => {
     const { phone } = await usedPhone();
     expect((await phone.backUp([...ALL.slice(0, -2), { ...photo(4, 30), version: '2' }])).gone).toEqual([
       { name: 'media/4', bytes: 70, isAbsent: false },
@@ -104,7 +104,7 @@ describe('a loss', () => {
     ]);
   });
 
-  it('is reported until a backup has returned, wherever those before were cut', () => {
+  it('is reported until a backup has returned, wherever earlier backups were interrupted', () => {
     const step = fc.record({ loses: fc.boolean(), requests: fc.nat(45), isRepeat: fc.boolean() });
     const law = fc.asyncProperty(fc.array(step, { maxLength: 3 }), async (steps) => {
       const { phone, site } = await usedPhone();
@@ -126,13 +126,13 @@ describe('a loss', () => {
     return fc.assert(law, { numRuns: runs(25, 500) });
   });
 
-  it('is reported beside a snapshot without marks', async () => {
+  it('is also reported if the parent has no marks', async () => {
     const phone = new Phone();
     await phone.history.backup(ALL);
     expect((await phone.backUp([database(1)])).gone).toHaveLength(6);
   });
 
-  it('is measured by the latest mark, although an earlier one arrived later', async () => {
+  it('is measured against the snapshot with the latest mark, even if an earlier one arrived later', async () => {
     const phone = new Phone();
     phone.marks = Array.from({ length: 5 }, () => crypto.randomUUID());
     await phone.backUp();
@@ -140,7 +140,7 @@ describe('a loss', () => {
     expect((await phone.backUp(FEWER)).gone).toHaveLength(1);
   });
 
-  it('still holds a snapshot that was hidden for a while', async () => {
+  it('still protects a snapshot that the storage hid for a while', async () => {
     const { phone, site, id } = await usedPhone();
     await phone.backUp([]);
     const record = site.objects.get(`snapshots/${id}`)!;
@@ -150,7 +150,7 @@ describe('a loss', () => {
     expect((await phone.backUp([])).held).toEqual([id]);
   });
 
-  it('holds the nearest whole ancestor if the parent is damaged', async () => {
+  it('protects the nearest intact ancestor if the parent is damaged', async () => {
     const { phone, site, id } = await usedPhone();
     site.flip(`manifests/${(await phone.backUp()).id}`);
     for (const _ of [1, 2]) await phone.backUp([]);
@@ -158,7 +158,7 @@ describe('a loss', () => {
   });
 });
 
-it('ignores the marks of an untrusted snapshot', async () => {
+it('backup ignores the marks of an untrusted snapshot', async () => {
   const { phone, site } = await usedPhone();
   const thief = new Phone();
   site.keys.unshift(NEW_KEY);
@@ -168,7 +168,7 @@ it('ignores the marks of an untrusted snapshot', async () => {
   expect(await phone.history.backup(ALL, { marks: phone.marks })).toMatchObject(ALONE);
 });
 
-it('continues a history without marks, uploads no pack, and keeps what the old rules keep', async () => {
+it('the first backup with marks descends from one without, uploads no pack, and keeps earlier conflicts', async () => {
   const phone = new Phone();
   await phone.history.backup(ALL);
   const rival = await new Phone(phone.site).history.backup([photo(9)]);
@@ -179,12 +179,15 @@ it('continues a history without marks, uploads no pack, and keeps what the old r
   expect(await phone.prune()).toEqual([result.id, rival.id]);
 });
 
-it.each([[[]], [['1']], [['a'.repeat(65)]], [[KEY, KEY]], [KEY]])('refuses the marks %j', async (marks) => {
-  await expect(new Phone().backUp(ALL, { marks: marks as string[] })).rejects.toThrow('"marks" must');
-});
+it.each([[[]], [['1']], [['a'.repeat(65)]], [[KEY, KEY]], [KEY]])(
+  'backup refuses the marks %j',
+  async (marks) => {
+    await expect(new Phone().backUp(ALL, { marks: marks as string[] })).rejects.toThrow('"marks" must');
+  },
+);
 
-describe('calls that overlap or are repeated', () => {
-  it('may use a mark again, but not on another device or after a later one', async () => {
+describe('overlapping or repeated backups', () => {
+  it('may reuse a mark, but not on another device or after a later mark', async () => {
     const { phone } = await usedPhone();
     const marks = [...phone.marks];
     expect(await phone.history.backup(ALL, { marks })).toMatchObject(ALONE);
@@ -193,14 +196,14 @@ describe('calls that overlap or are repeated', () => {
     await expect(phone.history.backup(ALL, { marks })).rejects.toThrow('add a new mark');
   });
 
-  it('refuse an older copy that another process overtakes', async () => {
+  it('refuse an older copy of the data if another process has backed up a newer one', async () => {
     const { phone } = await usedPhone();
     await expect(phone.backUp([databaseAfter(() => phone.successor().backUp())])).rejects.toThrow(
       'add a new mark',
     );
   });
 
-  it('take turns, and an aborted one frees its turn', async () => {
+  it('run one at a time, and an aborted one leaves the queue', async () => {
     const { phone, site } = await usedPhone();
     const slow = Promise.withResolvers<Uint8Array>();
     const abort = new AbortController();
@@ -217,7 +220,7 @@ describe('calls that overlap or are repeated', () => {
     expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));
   });
 
-  it('report what has vanished before the tries that were cut, and since', async () => {
+  it('report the items that vanished before interrupted tries, and since', async () => {
     const { phone, site } = await usedPhone();
     const { cutBackup } = deviceWithCuts(site, true, phone.options.state);
     await cutBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });
@@ -227,7 +230,7 @@ describe('calls that overlap or are repeated', () => {
     expect((await phone.backUp(FEWER)).gone).toEqual([]);
   });
 
-  it('take a cursor that rewinds itself', async () => {
+  it('accept a cursor that rewinds itself', async () => {
     const { history, site } = new Phone();
     let rows = ALL.values();
     const cursor = { next: () => rows.next() };

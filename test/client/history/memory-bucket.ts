@@ -3,7 +3,7 @@
 export const SERVER = 'https://app.invalid/history';
 const BUCKET = 'https://bucket.invalid/';
 
-/** Without a response, the request goes on to the bucket. */
+/** Intercepts a request. If it returns no response, the request goes on to the bucket. */
 export type Fault = (url: string, init: RequestInit) => Promise<Response | undefined> | undefined;
 
 export class MemoryBucket {

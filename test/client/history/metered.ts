@@ -1,4 +1,4 @@
-/** A device's way to a real store through the handler, with a count of the bodies that it moves. */
+/** Connects a device to a real store through the handler, and counts the traffic. */
 import { serverStorage } from '../../../src/client/history/index.ts';
 import { type HistoryHandler, historyHandler } from '../../../src/client/history/server/index.ts';
 import type { ObjectStore } from '../../backup/s3/object-store.ts';

@@ -1,4 +1,7 @@
-/** Delivers the storage calls of several devices in a generated order. Calls fail, arrive late, and are cut. */
+/**
+ * Delivers the storage calls of several devices in a generated order. Calls fail, arrive late, and are
+ * interrupted.
+ */
 import { setImmediate } from 'node:timers/promises';
 import type { HistoryStorage } from '../../../src/client/history/index.ts';
 import { noise } from './site.ts';
@@ -34,7 +37,10 @@ export class Network {
     this.#dice = dice;
   }
 
-  /** Returns when nothing is under way. Node's primitives are synchronous, so devices wait for nothing else. */
+  /**
+   * Delivers calls until none is pending. Node's primitives are synchronous, so devices wait for nothing
+   * else.
+   */
   async run(): Promise<void> {
     for (;;) {
       await setImmediate();
@@ -45,7 +51,7 @@ export class Network {
     }
   }
 
-  /** The storage for one call of a device. After a cut, it sends nothing more. */
+  /** Returns the storage for one call of a device. After an interruption, it sends nothing more. */
   connect(): HistoryStorage {
     let isCut = false;
     const send = async <T>(

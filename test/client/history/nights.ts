@@ -1,8 +1,11 @@
-/** What a history still has once a device has backed up twice and pruned. */
+/** Finds out what a history still has once a device has backed up twice and pruned. */
 import type { History, ItemInfo } from '../../../src/client/history/index.ts';
 import type { Given } from './site.ts';
 
-/** The second night shows whether the first has left a way to continue its rival after all. */
+/**
+ * Backs up twice and prunes. The second backup shows whether the first has left a way to descend from a
+ * conflicting snapshot after all.
+ */
 export async function twoNights(history: History, given: readonly Given[]) {
   const { isDefault, rivals = [] } = await history.backup(given);
   await history.backup(given);

@@ -1,4 +1,4 @@
-/** Histories over HTTP, on a network that goes away or falls silent. The timers are fake. */
+/** Tests histories over HTTP, on a network that is unavailable or stalls. The timers are fake. */
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { type HistoryProgress, serverStorage } from '../../../src/client/history/index.ts';
@@ -12,7 +12,7 @@ const NEVER = new Promise<never>(() => undefined);
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] }));
 afterEach(() => void vi.useRealTimers());
 
-/** Lets the time pass whenever nothing else can happen. */
+/** Awaits the work, and advances the fake timers whenever nothing else can happen. */
 async function timed<T>(work: Promise<T>): Promise<T> {
   let isOver = false;
   const end = () => {
@@ -37,7 +37,7 @@ async function filledBucket(): Promise<MemoryBucket> {
 const restore = (bucket: MemoryBucket, options = {}) =>
   timed(historyIn(bucket, options).open().then(restored));
 
-/** Runs the test for each request, until the fault no longer meets one. */
+/** Runs the test once for each request, with the fault at that request. */
 async function atEachRequest(test: (at: (fault: Fault) => Fault) => Promise<void>): Promise<void> {
   for (let position = 0; ; position += 1) {
     let requests = 0;
@@ -49,7 +49,7 @@ async function atEachRequest(test: (at: (fault: Fault) => Fault) => Promise<void
 it.each([
   ['refused', () => Promise.reject(new TypeError('fetch failed'))],
   ['silent', () => NEVER],
-])('a restore outlasts two minutes of %s connections, from any request on', async (_, fault) => {
+])('restore survives two minutes of %s connections, starting at any request', async (_, fault) => {
   const bucket = await filledBucket();
   await atEachRequest(async (at) => {
     let untilMs = 0;
@@ -62,7 +62,7 @@ it.each([
   });
 });
 
-it('ends a restore as retryable when its pauses are used up, and takes those of the app', async () => {
+it('restore fails as retryable when its retry delays are used up, and honours those of the app', async () => {
   const bucket = await filledBucket();
   bucket.fault = () => Promise.reject(new TypeError('fetch failed'));
   for (const [retryDelaysMs, seconds] of [
@@ -75,7 +75,7 @@ it('ends a restore as retryable when its pauses are used up, and takes those of 
   }
 });
 
-it('replaces any silent request of a backup within 30 seconds, and puts no object twice', () =>
+it('backup retries any stalled request within 30 seconds, and puts no object twice', () =>
   atEachRequest(async (at) => {
     const bucket = new MemoryBucket();
     bucket.fault = at(() => NEVER);
@@ -87,7 +87,10 @@ it('replaces any silent request of a backup within 30 seconds, and puts no objec
     expect(await restore(bucket)).toEqual(contentOf(ITEMS));
   }));
 
-/** Uploads share a link of this rate, and show nothing until they have arrived. @returns the sizes of those that were cut */
+/**
+ * Makes uploads share a link of this rate. They show no progress until they have arrived.
+ * @returns the sizes of the uploads that were aborted
+ */
 function limitUplink(bucket: MemoryBucket, kbitPerSecond: number): number[] {
   const cut: number[] = [];
   let underWay = 0;
@@ -108,14 +111,14 @@ function limitUplink(bucket: MemoryBucket, kbitPerSecond: number): number[] {
 const backUpWithClock = (bucket: MemoryBucket, items: typeof ITEMS) =>
   timed(historyIn(bucket, { clock: Date.now }).backup(items));
 
-it('keeps its packs so small that none is cut at 80 kbit/s', async () => {
+it('backup keeps its packs so small that none times out at 80 kbit/s', async () => {
   const bucket = new MemoryBucket();
   const cut = limitUplink(bucket, 80);
   await backUpWithClock(bucket, photos(40, 280_000));
   expect(cut).toEqual([]);
 });
 
-it('backs up at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
+it('backup succeeds at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
   const bucket = new MemoryBucket();
   const cut = limitUplink(bucket, 32);
   const items = photos(3, 1 << 20);
@@ -123,31 +126,31 @@ it('backs up at 32 kbit/s, where even a pack of one chunk is overdue', async () 
   bucket.fault = requests;
   await backUpWithClock(bucket, items);
   expect(cut).toHaveLength(1);
-  // If its chunks named the pack that was cut, a second try would search the other packs for them.
+  // If the chunks still named the aborted pack, a second try would search the other packs for them.
   expect(requests.mock.calls.filter(([url, { method }]) => method === 'GET' && /packs\/./.test(url))).toEqual(
     [],
   );
   expect(await restore(bucket)).toEqual(contentOf(items));
 });
 
-it('cuts a silent upload again once an upload has been in time', async () => {
+it('backup aborts stalled uploads again once an upload has finished in time', async () => {
   const bucket = new MemoryBucket();
   const putsAtMs: number[] = [];
-  // The first is overdue, and its retry is in time. The third is silent.
+  // The first upload is overdue, and its retry is in time. The third stalls.
   bucket.fault = (_, { method }) =>
     method === 'PUT' && [1, 3].includes(putsAtMs.push(Date.now())) ? NEVER : undefined;
   await timed(historyIn(bucket).backup(ITEMS));
   expect(putsAtMs[3]! - putsAtMs[2]!).toBeLessThan(30_000);
 });
 
-it('still fills its packs at 4 Mbit/s', async () => {
+it('backup still fills its packs at 4 Mbit/s', async () => {
   const bucket = new MemoryBucket();
   limitUplink(bucket, 4000);
   await backUpWithClock(bucket, photos(16, 1 << 20));
   expect(bucket.puts.filter((name) => name.startsWith('packs/')).length).toBeLessThan(12);
 });
 
-/** Gives the first download of a pack in ten pieces. */
+/** Delivers the first download of a pack in ten pieces. */
 function trickle(bucket: MemoryBucket, pauseMs: (piece: number) => number): () => number {
   let downloads = 0;
   bucket.fault = (url, init) => {
@@ -176,7 +179,7 @@ it.each([
   expect(downloads()).toBe(1 + repeats);
 });
 
-it('lets a request wait behind a download that moves, as in a browser', async () => {
+it('a request is not aborted while it is queued behind an advancing download, as in a browser', async () => {
   const bucket = await filledBucket();
   const snapshot = await timed(historyIn(bucket, { retryDelaysMs: [0] }).open());
   trickle(bucket, () => 15_000);
@@ -188,7 +191,7 @@ it('lets a request wait behind a download that moves, as in a browser', async ()
   expect(await first).toEqual(new Uint8Array(ITEMS[0]!.data));
 });
 
-it('waits for a whole download where fetch has no streams', async () => {
+it('restore waits for a slow download if fetch has no streams to show progress', async () => {
   const bucket = await filledBucket();
   bucket.fault = (url) =>
     /packs\/./.test(url) ? new Promise((resolve) => setTimeout(resolve, 100_000)) : undefined;
@@ -198,7 +201,7 @@ it('waits for a whole download where fetch has no streams', async () => {
   expect(await restore(bucket, { storage, retryDelaysMs: [] })).toEqual(contentOf(ITEMS));
 });
 
-it('gives the total of bytes before the first, and ends at it', async () => {
+it('onProgress reports totalBytes before the first byte, and ends at that total', async () => {
   const site = new Site();
   const history = site.device();
   async function totalsOf(call: (options: { onProgress(p: HistoryProgress): void }) => Promise<unknown>) {

@@ -1,4 +1,7 @@
-/** Rule 2 of docs/spec/history.md, "Lineage": unreadable items, and those that a restore has yet to bring. */
+/**
+ * Tests rule 2 of docs/spec/history.md, "Lineage": unreadable items, and those that a restore has yet to
+ * bring.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runs } from '../../sweep.ts';
@@ -7,10 +10,10 @@ import { absent, contentOf, database, digestOf, KEY, NEW_KEY, photo, restored } 
 
 const RESTORING = { restoring: true };
 
-describe("the parent's copy", () => {
+describe("the parent's copy of an item", () => {
   const unreadable = [absent(database(1)), ...PHOTOS];
 
-  it('stands in for an unreadable item, and that of a newer snapshot does not', async () => {
+  it('is used for an unreadable item, and that of a newer snapshot is not', async () => {
     const { phone, site } = await usedPhone();
     const next = phone.successor();
     await phone.backUp([database(2), ...PHOTOS]);
@@ -18,14 +21,14 @@ describe("the parent's copy", () => {
     expect(await site.restored(id)).toEqual(contentOf(ALL));
   });
 
-  it('is not taken if a thief may have made it, so the parent is held', async () => {
+  it('is not used if a thief may have made it, so the parent is protected instead', async () => {
     const { phone, site, id } = await usedPhone();
     site.keys.unshift(NEW_KEY);
     const result = await phone.successor().backUp([...FEWER, absent(photo(5))], { skipUnreadable: true });
     expect(result).toMatchObject({ skipped: [{ kept: false }], held: [id] });
   });
 
-  it.each([KEY, NEW_KEY])('stays while the app says `restoring`, and no longer (%#)', async (key) => {
+  it.each([KEY, NEW_KEY])('is kept while the app passes restoring, and no longer (%#)', async (key) => {
     const { phone, site } = await usedPhone();
     if (key !== KEY) site.keys.unshift(key);
     const next = phone.successor();
@@ -38,7 +41,7 @@ describe("the parent's copy", () => {
     expect(await next.backUp(FEWER)).toMatchObject({ skipped: [], gone: [{ name: 'media/5' }] });
   });
 
-  it('stays during a restore, whatever it has brought and wherever the data moves', () => {
+  it('is kept during a restore, whatever has arrived and wherever the data moves', () => {
     const step = fc.record({
       brought: fc.subarray(PHOTOS),
       event: fc.constantFrom('transfer', 'rotation', 'backup of other data', 'none'),
@@ -58,13 +61,13 @@ describe("the parent's copy", () => {
     return fc.assert(law, { numRuns: runs(10, 300) });
   });
 
-  it('comes from the nearest whole ancestor if the parent is damaged', async () => {
+  it('comes from the nearest intact ancestor if the parent is damaged', async () => {
     const { phone, site } = await usedPhone();
     site.flip(`manifests/${(await phone.backUp()).id}`);
     expect(await site.restored((await phone.backUp(FEWER, RESTORING)).id)).toEqual(contentOf(ALL));
   });
 
-  it('needs marks, and a clear answer', async () => {
+  it('is not kept by a restoring option that lacks marks or is not a boolean', async () => {
     const phone = new Phone();
     await expect(phone.history.backup(ALL, RESTORING)).rejects.toThrow('needs "marks"');
     await expect(phone.backUp(ALL, { restoring: Promise.resolve(false) as never })).rejects.toThrow(
@@ -72,14 +75,14 @@ describe("the parent's copy", () => {
     );
   });
 
-  it('is held if a folder has taken its name', async () => {
+  it('stays protected in the parent if a folder has taken its name', async () => {
     const { phone, id } = await usedPhone();
     expect((await phone.backUp([...FEWER, { ...photo(5), name: 'media/5/a' }], RESTORING)).held).toEqual([
       id,
     ]);
   });
 
-  it('is held if it cannot be taken for an unreadable folder', async () => {
+  it('stays protected in the parent if it cannot be used for an unreadable folder', async () => {
     const phone = new Phone();
     const { id } = await phone.backUp([database(1), photo(1, 10)]);
     phone.site.keys.unshift(NEW_KEY);
@@ -89,7 +92,7 @@ describe("the parent's copy", () => {
     ]);
   });
 
-  it('is held if a restore has half written the item', async () => {
+  it('stays protected in the parent if a restore has half written the item', async () => {
     const { phone, id } = await usedPhone();
     expect((await phone.backUp([...FEWER, { ...photo(5, 50), version: undefined }], RESTORING)).held).toEqual(
       [id],
@@ -97,20 +100,23 @@ describe("the parent's copy", () => {
   });
 });
 
-it.each([false, true])('names a held snapshot that a former phone continues (pruned: %s)', async (prunes) => {
-  const { phone: former, id } = await usedPhone();
-  const phone = former.successor();
-  const rival = await former.backUp();
-  const items = ALL.slice(0, 2);
-  expect(await phone.backUp(items)).toMatchObject({ held: [id], rivals: [{ id: rival.id }] });
-  if (prunes) expect(await former.prune()).toContain(id);
-  expect((await phone.backUp(items)).held).toEqual([id]);
-  // The former phone's further messages are another question.
-  expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({
-    held: [],
-    rivals: [{ id: rival.id }],
-  });
-});
+it.each([false, true])(
+  "backup reports a protected snapshot that a former phone's backup descends from (pruned: %s)",
+  async (prunes) => {
+    const { phone: former, id } = await usedPhone();
+    const phone = former.successor();
+    const rival = await former.backUp();
+    const items = ALL.slice(0, 2);
+    expect(await phone.backUp(items)).toMatchObject({ held: [id], rivals: [{ id: rival.id }] });
+    if (prunes) expect(await former.prune()).toContain(id);
+    expect((await phone.backUp(items)).held).toEqual([id]);
+    // The former phone's later snapshot remains a separate conflict.
+    expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({
+      held: [],
+      rivals: [{ id: rival.id }],
+    });
+  },
+);
 
 it('a loss is still reported if a former phone has already pruned the snapshot before it', async () => {
   const { phone: former, id } = await usedPhone();

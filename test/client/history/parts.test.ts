@@ -1,4 +1,4 @@
-/** Format 2 and the cache. */
+/** Tests manifests in format 2, and the cache. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type HistoryProgress, memoryStorage } from '../../../src/client/history/index.ts';
@@ -6,7 +6,7 @@ import { absent, contentOf, database, photos, restored, Site } from './site.ts';
 
 const PHOTOS = photos(600, 10);
 
-it('restores every night, whatever changes and whatever becomes of the cache', () => {
+it('every backup restores, whatever changes and even if the cache is lost or damaged', () => {
   const night = fc.record({
     format: fc.constantFrom(2, 2, 1),
     pages: fc.constantFrom(0, 256, 257),
@@ -30,7 +30,7 @@ it('restores every night, whatever changes and whatever becomes of the cache', (
   return fc.assert(property, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 200 : 6 });
 });
 
-it('moves only what changed, in whatever order the items come', async () => {
+it('a backup in format 2 transfers only what changed, in whatever order the items come', async () => {
   const items = photos(5000, 10);
   const phone = new Site().device({ format: 2, cache: memoryStorage() });
   await phone.backup(items.slice(20));
@@ -40,7 +40,7 @@ it('moves only what changed, in whatever order the items come', async () => {
   expect(last?.downloadedBytes).toBeLessThan(10_000);
 });
 
-it('a damaged part loses only its items, a check finds it behind the cache, and a backup repairs it', async () => {
+it('a damaged manifest part loses only its items, check finds it despite the cache, and backup repairs it', async () => {
   const site = new Site();
   const phone = site.device({ format: 2 });
   const items = [database(300), ...PHOTOS];

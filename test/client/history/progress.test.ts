@@ -1,4 +1,7 @@
-/** A history gets on: in short turns, through passing faults, and on a broken device. And it says what it is worth. */
+/**
+ * Tests that a history makes progress in short background runs, through transient failures and on a broken
+ * device, and that its results warn of risks.
+ */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
@@ -27,41 +30,44 @@ it.each<[string, (turn: number) => Given[]]>([
   ['a video', () => [photo(1, 12 * MIB)]],
   ['small files', () => photos(3000, 1500)],
   ['a database that changes', (turn) => [database(600 + turn), ...photos(4, MIB)]],
-])('short turns finish %s, and keep half of what they send', async (_, itemsAt) => {
-  const site = new Site();
-  const device = { state: memoryTexts(), cache: memoryStorage(), format: 2 } as const;
-  let sent = 0;
-  for (let turn = 0; turn < 20; turn += 1) {
-    const controller = new AbortController();
-    let left = TURN_BYTES;
-    /** All that is under way at the end is lost. */
-    const transfer = async (bytes: number): Promise<void> => {
-      left -= bytes;
-      await new Promise(setImmediate);
-      if (left < 0) controller.abort();
-      controller.signal.throwIfAborted();
-    };
-    const storage: HistoryStorage = {
-      ...site.storage,
-      get: (name, range, call) => transfer(range.length).then(() => site.storage.get(name, range, call)),
-      put(name, bytes, call) {
-        sent += Math.max(0, Math.min(left, bytes.length));
-        return transfer(bytes.length).then(() => site.storage.put(name, bytes, call));
-      },
-    };
-    const items = itemsAt(turn);
-    await site
-      .device({ ...device, storage })
-      .backup(items, controller)
-      .catch((error) => expect(error.code).toBe('aborted'));
-    if (controller.signal.aborted) continue;
-    expect(2 * items.reduce((sum, { data }) => sum + data.length, 0)).toBeGreaterThan(sent);
-    return expect(await site.restored()).toEqual(contentOf(items));
-  }
-  expect.unreachable('the backup never finished');
-});
+])(
+  'a backup of %s finishes in short background runs, and wastes at most half of what it sends',
+  async (_, itemsAt) => {
+    const site = new Site();
+    const device = { state: memoryTexts(), cache: memoryStorage(), format: 2 } as const;
+    let sent = 0;
+    for (let turn = 0; turn < 20; turn += 1) {
+      const controller = new AbortController();
+      let left = TURN_BYTES;
+      /** Whatever is in flight when the run ends is lost. */
+      const transfer = async (bytes: number): Promise<void> => {
+        left -= bytes;
+        await new Promise(setImmediate);
+        if (left < 0) controller.abort();
+        controller.signal.throwIfAborted();
+      };
+      const storage: HistoryStorage = {
+        ...site.storage,
+        get: (name, range, call) => transfer(range.length).then(() => site.storage.get(name, range, call)),
+        put(name, bytes, call) {
+          sent += Math.max(0, Math.min(left, bytes.length));
+          return transfer(bytes.length).then(() => site.storage.put(name, bytes, call));
+        },
+      };
+      const items = itemsAt(turn);
+      await site
+        .device({ ...device, storage })
+        .backup(items, controller)
+        .catch((error) => expect(error.code).toBe('aborted'));
+      if (controller.signal.aborted) continue;
+      expect(2 * items.reduce((sum, { data }) => sum + data.length, 0)).toBeGreaterThan(sent);
+      return expect(await site.restored()).toEqual(contentOf(items));
+    }
+    expect.unreachable('the backup never finished');
+  },
+);
 
-it('retries whichever requests lose their answer, and puts no name twice', () => {
+it('backup retries any request whose answer is lost, and puts no name twice', () => {
   const property = fc.asyncProperty(
     fc.array(fc.noBias(fc.nat(80)), { minLength: 3, maxLength: 3 }),
     async (failing) => {
@@ -88,7 +94,7 @@ it('retries whichever requests lose their answer, and puts no name twice', () =>
   return fc.assert(property, { numRuns: 30 });
 });
 
-it('compacts with few requests', async () => {
+it('backup compacts packs with few requests', async () => {
   const site = new Site();
   let gets = 0;
   const get: HistoryStorage['get'] = (...given) => site.storage.get(...given).finally(() => gets++);
@@ -103,7 +109,7 @@ it('compacts with few requests', async () => {
 const broken = () => Promise.reject(new Error('locked'));
 
 it.each([broken, () => '{', () => '{"version":9}'])(
-  'a broken state or cache blocks no restore (%#)',
+  'a broken device state or cache does not block a restore (%#)',
   async (getItem) => {
     const site = new Site();
     const cache = { put: broken, get: broken, list: broken, delete: broken };
@@ -113,7 +119,7 @@ it.each([broken, () => '{', () => '{"version":9}'])(
   },
 );
 
-it("says that a check is due until checks with a budget have found all of a thief's damage", async () => {
+it("backup reports checkDue until checks with a budget have found all of a thief's damage", async () => {
   const site = new Site();
   const items = photos(5, 400_000);
   expect((await site.device().backup(items)).checkDue).toBe(false);
@@ -130,7 +136,7 @@ it("says that a check is due until checks with a budget have found all of a thie
   expect(await site.restored()).toEqual(contentOf(items));
 });
 
-it('says that the passcode is locked, unless there is another recovery method', async () => {
+it('backup reports lockedOut for a locked passcode, unless there is another recovery method', async () => {
   useCheapKdf();
   const fleet = new MemoryFleet();
   const vault = await fleet.connect('alice');

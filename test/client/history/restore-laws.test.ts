@@ -1,6 +1,7 @@
 /**
- * Generated restores on a phone that loses files, by docs/reference/history-without-marks.md, "Awaited items". The laws: the next backup and prune
- * keep every awaited item that is gone. If none is gone, that backup continues the last one.
+ * Runs generated restores on a phone that loses files, by docs/reference/history-without-marks.md, "Awaited
+ * items". The invariants: the next backup and prune keep every awaited item that is gone. If none is gone,
+ * that backup descends from the last one.
  */
 import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
@@ -23,17 +24,17 @@ const SEED = 81;
 const PHOTOS = photos(12, 100);
 const ITEMS = [database(1), ...PHOTOS];
 const NAMES = ITEMS.map(({ name }) => name);
-/** Fewer than half, or the backup would be a rival by its size alone. */
+/** The photos that a scenario may lose: fewer than half, or the backup would conflict by its size alone. */
 const LOSABLE = PHOTOS.slice(0, 5).map(({ name }) => name);
 
 interface Restore {
   readonly snapshot: number;
   readonly chosen: readonly string[];
-  /** How the app leaves out what it has. */
+  /** How the app skips the files that it already has. */
   readonly resumes: 'never' | 'only' | 'plan';
-  /** After so many files that it has compared or written. */
+  /** The number of compared or written files after which the restore is interrupted. */
   readonly cutAt: number | undefined;
-  /** Nothing is written to the state after the cut. */
+  /** If true, nothing is written to the state after the interruption. */
   readonly isKilled: boolean;
 }
 
@@ -53,7 +54,7 @@ class Phone {
   #hasFailedToOpen = false;
   readonly #records = new Map<number, { pending: Set<string>; brought: Set<string>; isWhole: boolean }>();
 
-  /** With snapshots that differ in one photo, which is always there. */
+  /** Creates a phone with snapshots that each add one photo, which is never lost. */
   static async withSnapshots(count: number): Promise<Phone> {
     const phone = new Phone();
     for (let at = 0; at < count; at++) {
@@ -122,7 +123,7 @@ class Phone {
     return records.some(({ pending, isWhole }) => pending.has(name) || (isWhole && !isRestored));
   }
 
-  /** A backup, during whose upload something else happens. */
+  /** Backs up, and runs `meanwhile` during the upload. */
   backUpDuring(meanwhile: () => Promise<void>) {
     const { data, ...slow } = photo(99, 100);
     return this.history.backup([
@@ -185,7 +186,9 @@ async function perform(phone: Phone, operations: readonly Operation[]): Promise<
   }
 }
 
-it('keeps the awaited items that are gone, and otherwise makes no rival', { timeout: 120_000 }, async () => {
+it('backup and prune keep every awaited item that is gone, and otherwise create no conflict', {
+  timeout: 120_000,
+}, async () => {
   const seen = { kept: 0, deleted: 0 };
   const story = fc.array(operation, { minLength: 2, maxLength: 8 });
   const law = fc.asyncProperty(story, fc.nat(4), async (operations, ending) => {
@@ -193,7 +196,7 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
     await perform(phone, operations);
     const gone = NAMES.filter((name) => !phone.files.has(name));
     const awaited = gone.filter((name) => phone.isAwaited(name));
-    // It removes the first snapshot, and with it the names of what its restores await.
+    // The prune removes the first snapshot, and with it the names of the items that its restores await.
     const isPruned = ending === 0;
     if (isPruned) await phone.history.prune({ keep: 1 });
     const night = await phone.nights();
@@ -205,13 +208,15 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
   expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(runs(10, 30));
 });
 
-it('keeps them also if the restores run while a backup uploads', { timeout: 120_000 }, async () => {
+it('backup and prune keep awaited items even if the restores run during the upload', {
+  timeout: 120_000,
+}, async () => {
   let stories = 0;
   const story = fc.array(operation, { minLength: 1, maxLength: 4 });
   const law = fc.asyncProperty(story, story, async (before, meanwhile) => {
     const phone = await Phone.withSnapshots(2);
     await perform(phone, before);
-    // A killed process takes its backup with it.
+    // Do not kill the process here, because that would end its backup too.
     const alive = meanwhile.map((next) =>
       'restore' in next ? { restore: { ...next.restore, isKilled: false } } : next,
     );
@@ -227,7 +232,7 @@ it('keeps them also if the restores run while a backup uploads', { timeout: 120_
 
 const WHOLE: Restore = { snapshot: 0, chosen: NAMES, resumes: 'never', cutAt: undefined, isKilled: false };
 
-it('lets the app delete a photo after it has resumed with "only"', async () => {
+it('deleting a photo creates no conflict after a restore that was resumed with "only"', async () => {
   const phone = await Phone.withSnapshots(1);
   phone.files.clear();
   await phone.restore({ ...WHOLE, cutAt: 10 });
@@ -244,7 +249,7 @@ const DATABASE: Restore = { ...WHOLE, chosen: ['db'] };
 it.each<[string, Restore]>([
   ['a cut restore of one photo', { ...CUT, chosen: [LOST] }],
   ['a restore of the database', DATABASE],
-])('remembers %s while the app reads from many other snapshots', async (_, first) => {
+])('the device remembers %s while the app reads from many other snapshots', async (_, first) => {
   const phone = await Phone.withSnapshots(10);
   phone.files.delete(LOST);
   await phone.restore({ ...first, snapshot: 9 });
@@ -252,7 +257,7 @@ it.each<[string, Restore]>([
   expect((await phone.nights()).kept).toContain(LOST);
 });
 
-describe('a photo that is gone is kept', () => {
+describe('prune keeps a photo that is gone', () => {
   it.each<[string, (phone: Phone, lose: () => void) => Promise<unknown>]>([
     [
       'if a restore is cut while a backup without it uploads',
@@ -313,7 +318,7 @@ describe('a photo that is gone is kept', () => {
   });
 });
 
-it('does not let a backup continue with items that a restore has brought too late for it', async () => {
+it('a backup conflicts with its parent if a restore brought an item too late for it', async () => {
   const phone = await Phone.withSnapshots(1);
   phone.files.delete(LOST);
   await phone.restore({ ...CUT, chosen: [LOST] });
@@ -321,7 +326,7 @@ it('does not let a backup continue with items that a restore has brought too lat
   expect(rivals).toHaveLength(1);
 });
 
-it('keeps a video of which a cut restore has written the start', async () => {
+it('prune keeps a video of which an interrupted restore has written only the start', async () => {
   const phone = await Phone.withSnapshots(0);
   const video = photo(50, 3 * MIB);
   await phone.history.backup([...ITEMS, video, photo(51, 3 * MIB)]);
@@ -335,7 +340,7 @@ it('keeps a video of which a cut restore has written the start', async () => {
   expect(items).toContainEqual(expect.objectContaining({ name: video.name, bytes: 3 * MIB }));
 });
 
-it('records the restore of a snapshot whose list of items is partly lost', async () => {
+it('a device records the restore of a snapshot whose manifest is partly lost', async () => {
   const phone = await Phone.withSnapshots(0);
   const history = phone.site.device({ format: 2 });
   const many = photos(900, 10);
@@ -349,7 +354,7 @@ it('records the restore of a snapshot whose list of items is partly lost', async
   for (const _ of [1, 2]) expect((await history.backup(many.slice(1))).rivals).toHaveLength(1);
 });
 
-it('awaits items only until the next backup', async () => {
+it('a device awaits items only until its next backup', async () => {
   const site = new Site();
   await site.device().backup(ITEMS);
   const history = site.device();
@@ -358,7 +363,7 @@ it('awaits items only until the next backup', async () => {
   expect((await history.backup(ITEMS.slice(0, -2))).rivals).toHaveLength(1);
 });
 
-it('does not take a whole partial file for its item', async () => {
+it('a complete partial file does not count as a restored item', async () => {
   const phone = await Phone.withSnapshots(1);
   const [{ name, data }] = PHOTOS as [Given];
   phone.files.delete(name);
@@ -372,12 +377,12 @@ it('does not take a whole partial file for its item', async () => {
   expect((await phone.nights()).kept).toContain(name);
 });
 
-describe('ranges', () => {
+describe('ranges of positions', () => {
   const ALL = Array.from({ length: 30 }, (_, at) => at);
   const positions = fc.shuffledSubarray(ALL);
   const listOf = (ranges: readonly number[]) => elementsIn(ranges, ALL);
 
-  it('are joined, subtracted and shortened as sets are', () => {
+  it('behave like sets when they are joined, subtracted and shortened', () => {
     const law = fc.property(positions, positions, fc.integer({ min: 1, max: 9 }), (some, others, count) => {
       const ranges = rangesOf(some);
       const union = ALL.filter((at) => some.includes(at) || others.includes(at));

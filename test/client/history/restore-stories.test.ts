@@ -1,4 +1,7 @@
-/** Stories in which a restore does not become the device's data, or displaces it (docs/reference/history-without-marks.md, "Lineage"). */
+/**
+ * Tests scenarios in which a restore does not become the device's data, or displaces it
+ * (docs/reference/history-without-marks.md, "Lineage").
+ */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { restoreFiles } from '../../../src/client/history/files/restore-files.ts';
@@ -15,7 +18,11 @@ const EXTRA = [20, 21, 22].map((seed) => photo(seed, 100));
 const cutInPlan = (snapshot: Snapshot) =>
   expect(snapshot.restore(killed, { plan: killed })).rejects.toThrow('cut');
 
-/** @returns the names of the wanted items whose content no snapshot has after two backups and a prune */
+/**
+ * Backs up twice and prunes.
+ * @returns the names of the wanted items whose content no snapshot has afterwards
+ * @returns the names of the wanted items whose content no snapshot has after two backups and a prune
+ */
 async function lostAfterNights(
   site: Site,
   history: History,
@@ -39,7 +46,7 @@ async function verdicts(history: History, items: readonly Given[]) {
 }
 const NO_RIVAL = 'default, 0 rivals; default, 0 rivals';
 
-describe('an export loses nothing', () => {
+describe('exporting a snapshot loses no data, if', () => {
   it.each([
     ['its last snapshot is there', false, false],
     ['its last snapshot is pruned', true, false],
@@ -83,7 +90,7 @@ describe('an export loses nothing', () => {
   });
 });
 
-describe('making room for a restore loses nothing', () => {
+describe('deleting files to make room for a restore loses no data, if', () => {
   it.each(['an earlier snapshot', 'a rival'])(
     'the app deletes its files in "plan" to restore %s, and is killed',
     async (which) => {
@@ -93,13 +100,13 @@ describe('making room for a restore loses nothing', () => {
         ? site.device().backup([...COMMON, photo(70, 100)])
         : phone.backup(COMMON));
       await phone.backup([...COMMON, ...EXTRA]);
-      // It has deleted the three newest files.
+      // The app has deleted the three newest files.
       await cutInPlan(await phone.open({ id }));
       expect(await lostAfterNights(site, phone, COMMON, EXTRA)).toEqual([]);
     },
   );
 
-  it('the same, and the restore of the earlier snapshot finishes', async () => {
+  it('the app deletes its files to restore an earlier snapshot, and the restore finishes', async () => {
     const site = new Site();
     const phone = site.device();
     const { id } = await phone.backup(COMMON);
@@ -123,7 +130,7 @@ describe('making room for a restore loses nothing', () => {
   });
 });
 
-describe('what counts as restored', () => {
+describe('which items count as restored', () => {
   it('an item in "failed" does not count as restored', async () => {
     const site = new Site();
     const [other, phone] = [site.device(), site.device()];
@@ -133,7 +140,7 @@ describe('what counts as restored', () => {
     const before = new Set(site.names('packs/'));
     await other.backup([...rest, video]);
     for (const name of site.names('packs/')) if (!before.has(name)) site.flip(name);
-    // The app has the whole partial file, and gives it its name only once the pieces have ended.
+    // The app has the complete partial file, and renames it only once the pieces have ended.
     const { failed } = await (await phone.open()).restore((_, pieces) => buffer(pieces), {
       offset: ({ name, bytes }) => (name === video.name ? bytes : 0),
     });
@@ -141,7 +148,7 @@ describe('what counts as restored', () => {
     expect((await phone.backup(rest)).rivals).toHaveLength(1);
   });
 
-  it('an unused item makes a rival only of the snapshots that have it', async () => {
+  it('an item that was read but not used creates a conflict only with the snapshots that have it', async () => {
     const site = new Site();
     const { id } = await site.device().backup([...COMMON, ...EXTRA]);
     const phone = site.device();
@@ -150,7 +157,7 @@ describe('what counts as restored', () => {
     expect((await phone.backup(COMMON)).rivals).toMatchObject([{ id }]);
   });
 
-  it('a database that was only read is kept beside another one', async () => {
+  it('a database that was only read is kept if the app backs up another one', async () => {
     const site = new Site();
     await site.device().backup([database(40), ...COMMON]);
     const phone = site.device();
@@ -158,7 +165,7 @@ describe('what counts as restored', () => {
     expect((await phone.backup([database(41, 'other'), ...COMMON])).rivals).toHaveLength(1);
   });
 
-  it('what a cut plan has compared must be found again', async () => {
+  it('an item that an interrupted plan has compared must be compared again', async () => {
     const site = new Site();
     const phone = site.device();
     await phone.backup(COMMON);
@@ -169,7 +176,7 @@ describe('what counts as restored', () => {
     expect(await lostAfterNights(site, phone, COMMON.slice(1), COMMON)).toEqual([]);
   });
 
-  it('the last files of a restore count, also on a slow disk', async () => {
+  it('the last files of a restore count, even on a slow disk', async () => {
     const site = new Site();
     await site.device().backup(COMMON);
     const phone = site.device();
@@ -178,7 +185,7 @@ describe('what counts as restored', () => {
     expect(await verdicts(phone, COMMON.slice(0, -1))).toBe(NO_RIVAL);
   });
 
-  it.each([100, 600_000])('a file of %i bytes counts, although its write begins late', async (bytes) => {
+  it.each([100, 600_000])('a file of %i bytes counts, even if its write begins late', async (bytes) => {
     const site = new Site();
     const items = [photo(1, 2 * bytes), photo(2, bytes), photo(3, bytes)];
     await site.device().backup(items);
@@ -189,7 +196,7 @@ describe('what counts as restored', () => {
     expect(await verdicts(phone, items.slice(0, -1))).toBe(NO_RIVAL);
   });
 
-  it('a process without a state knows what it has not restored', async () => {
+  it('an item that was skipped does not count, even in a process without saved state', async () => {
     const site = new Site();
     const many = photos(20, 100);
     await site.device().backup(many);

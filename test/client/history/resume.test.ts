@@ -1,23 +1,23 @@
-/** What a backup that was cut leaves for the next one. */
+/** Tests what an interrupted backup leaves for the next one. */
 import { expect, it } from 'vitest';
 import type { Item } from '../../../src/client/history/index.ts';
 import { absent, contentOf, MIB, noise, photo, Site } from './site.ts';
 
 const PHOTOS = Array.from({ length: 24 }, (_, seed) => photo(seed, MIB));
-/** Fails the backup if it reads one of the first photos again. */
+/** The same photos, but reading one of the first twelve again fails the backup. */
 const RESUMED = PHOTOS.map((item, at) => (at < 12 ? absent(item) : item));
 
 const cutAfter = (site: Site, items: readonly Item[]): Promise<void> =>
   expect(site.device().backup([...items, absent(photo(99))])).rejects.toThrow('media/99');
 
-it('tries that each upload little do not read everything again', async () => {
+it('backup does not read items again that interrupted tries have uploaded', async () => {
   const site = new Site();
   for (const count of [13, 22]) await cutAfter(site, PHOTOS.slice(0, count));
   await site.device().backup(RESUMED);
   expect(await site.restored()).toEqual(contentOf(PHOTOS));
 });
 
-it('a try that ends early keeps the checkpoint of one that came further', async () => {
+it('a backup that is interrupted early keeps the checkpoint of one that came further', async () => {
   const site = new Site();
   await cutAfter(site, PHOTOS);
   await cutAfter(site, [{ name: 'db', data: noise('db', 22 * MIB) }]);
@@ -25,7 +25,7 @@ it('a try that ends early keeps the checkpoint of one that came further', async 
   expect(site.names('checkpoints/')).toEqual([]);
 });
 
-it('a check finds a swapped pack that only a checkpoint names', async () => {
+it('check finds a swapped pack that only a checkpoint names', async () => {
   const site = new Site();
   await cutAfter(site, PHOTOS);
   const [first = '', second = ''] = site.names('packs/');

@@ -1,4 +1,4 @@
-/** Histories across a rotation, with a thief who has the old key and may write to the storage. */
+/** Tests histories across a rotation, with a thief who has the old key and may write to the storage. */
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
@@ -23,7 +23,10 @@ async function rotated() {
   return { site, id, phone: site.device({ state }) };
 }
 
-/** The thief's program asks no fleet, overlooks the new key's objects, and believes no version. */
+/**
+ * Forges a snapshot as the thief, whose program asks no fleet, ignores the new key's objects, and trusts no
+ * version.
+ */
 async function forge(site: Site): Promise<string> {
   const list = async (prefix: string) =>
     (await site.storage.list(prefix, {})).filter(({ name }) => name.includes(OLD.keyId));
@@ -32,7 +35,7 @@ async function forge(site: Site): Promise<string> {
   return (await thief.backup([FORGED])).id;
 }
 
-it('follows a real vault through an outage and a rotation', async () => {
+it('a history with a real vault backs up through an outage, and follows a rotation', async () => {
   useCheapKdf();
   const [site, fleet, state] = [new Site(), new MemoryFleet(), memoryTexts()];
   const vault = await fleet.connect('alice');
@@ -56,7 +59,7 @@ it('follows a real vault through an outage and a rotation', async () => {
 });
 
 it.each(['fleet', 'storage'])(
-  'a device that has heard of a rotation from the %s never forgets it',
+  'a device that has learnt of a rotation from the %s never forgets it',
   async (source) => {
     const { site, phone } = await rotated();
     const stale = site.device({ key: KEY });
@@ -71,7 +74,7 @@ it.each(['fleet', 'storage'])(
   },
 );
 
-it("a thief's later snapshot is no default, does not count, and stays untrusted after the next rotation", async () => {
+it("a thief's later snapshot is not the default, does not count for keep, and stays untrusted for good", async () => {
   const { site, phone, id } = await rotated();
   await phone.backup([photo(1)]);
   const forged = await forge(site);
@@ -84,7 +87,7 @@ it("a thief's later snapshot is no default, does not count, and stays untrusted 
 });
 
 it.each(['the same', 'a new'])(
-  'what a thief stores before the first backup of %s device gets no further',
+  "a thief's snapshot from before the first backup of %s device does not affect that backup",
   async (which) => {
     const { site, phone, id } = await rotated();
     await forge(site);
@@ -95,13 +98,13 @@ it.each(['the same', 'a new'])(
   },
 );
 
-it("a thief's manifest passes no chunk of the new key off as another", async () => {
+it("a thief's manifest cannot pass off a chunk of the new key as another", async () => {
   const site = new Site();
   await site.device().backup([photo(1)]);
   const { id } = await site.device().backup([photo(1), photo(3)]);
   site.keys.unshift(NEW_KEY);
   const phone = site.device();
-  // The first backup under the new key is cut before its record.
+  // The first backup under the new key is interrupted before its record.
   const cut = await site.device().backup([photo(2)]);
   site.objects.delete(`snapshots/${cut.id}`);
   const [oldPack = '', , newPack = ''] = site.names('packs/').map((name) => name.slice('packs/'.length));
@@ -122,12 +125,12 @@ it("a thief's manifest passes no chunk of the new key off as another", async () 
   expect(await site.restored()).toEqual(contentOf([photo(1), photo(3)]));
 });
 
-it('a new device does not upload old media again', async () => {
+it('a new device does not upload old media again after a rotation', async () => {
   const { site } = await rotated();
   expect((await site.device().backup([photo(1)])).uploadedBytes).toBeLessThan(10_000);
 });
 
-it('refuses a reused chunk, and an old manifest, that the thief has encrypted anew', async () => {
+it('restore refuses a reused chunk, and an old manifest, that the thief has re-encrypted', async () => {
   const { site, phone, id } = await rotated();
   await phone.backup([photo(1)]);
   const [pack = ''] = site.names('packs/');
@@ -141,7 +144,7 @@ it('refuses a reused chunk, and an old manifest, that the thief has encrypted an
   await expect(site.restored(id)).rejects.toThrow('was replaced');
 });
 
-it("objects of a stranger's key stop nothing once the fleet has answered, and stay", async () => {
+it("objects under a stranger's key block no call once the fleet has answered, and are not pruned", async () => {
   const [site, other] = [new Site(), new Site()];
   await other.device({ key: NEW_KEY, vault: undefined }).backup([photo(2)]);
   for (const [name, bytes] of other.objects) site.objects.set(name, bytes);
@@ -154,7 +157,7 @@ it("objects of a stranger's key stop nothing once the fleet has answered, and st
 });
 
 it.each(['packs/', 'manifests/'])(
-  'a backup stops if another call hears of a rotation while it puts %s',
+  'backup stops if another call learns of a rotation while it puts %s',
   async (prefix) => {
     const site = new Site();
     const state = memoryTexts();
@@ -186,7 +189,7 @@ it('a late answer of the fleet does not undo the news of a rotation', async () =
 });
 
 it.each(['seen', 'used'])(
-  'a thief who deletes all of the new key fools no device that has %s it',
+  'a thief who deletes all objects of the new key fools no device that has %s that key',
   async (how) => {
     const { site } = await rotated();
     const state = memoryTexts();
@@ -201,7 +204,7 @@ it.each(['seen', 'used'])(
   },
 );
 
-it('the fleet clears a false suspicion of a rotation', async () => {
+it("the fleet's answer clears a device's false suspicion of a rotation", async () => {
   const site = new Site();
   const phone = site.device();
   await phone.backup([]);
@@ -214,7 +217,7 @@ it('the fleet clears a false suspicion of a rotation', async () => {
   await phone.backup([]);
 });
 
-it('a check does not call a snapshot intact that claims another size for an intact chunk', async () => {
+it('check rejects a snapshot that claims another size for an intact chunk', async () => {
   const site = new Site();
   const encrypt: typeof nodePrimitives.encrypt = (key, nonce, data) => {
     const plain = Buffer.from(data);
@@ -230,7 +233,7 @@ it('a check does not call a snapshot intact that claims another size for an inta
   expect((await site.device().check()).intact).toEqual([id]);
 });
 
-it('does not accept what the thief stores while the first backup runs', async () => {
+it('a snapshot that the thief stores during the first backup under the new key is untrusted', async () => {
   const { site, phone } = await rotated();
   let forged = '';
   const data = async (): Promise<Uint8Array> => {
@@ -241,7 +244,7 @@ it('does not accept what the thief stores while the first backup runs', async ()
   expect((await phone.open({ id: forged })).info.status).toBe('untrusted');
 });
 
-it("the check of a thief's snapshot notes no pack as damaged", async () => {
+it("checking a thief's snapshot marks no pack as damaged", async () => {
   const { site, phone } = await rotated();
   await phone.backup([photo(1)]);
   const id = await forge(site);
@@ -250,7 +253,7 @@ it("the check of a thief's snapshot notes no pack as damaged", async () => {
   expect(site.names('damaged/')).toEqual([]);
 });
 
-it('a thief who claims a later release stops nothing', async () => {
+it("a thief's record that claims a later release blocks no backup or restore", async () => {
   const { site, phone } = await rotated();
   const name = `snapshots/${OLD.newId(9)}`;
   site.objects.set(
@@ -261,7 +264,7 @@ it('a thief who claims a later release stops nothing', async () => {
   expect(await site.restored()).toEqual(contentOf([photo(1)]));
 });
 
-it('a prune deletes no pack once a manifest appears under a key that it lacks', async () => {
+it('prune deletes no pack once a manifest appears under an unknown key', async () => {
   const site = new Site();
   const { id } = await site.device().backup([photo(1)]);
   await site.device().backup([photo(2)], { replaces: [id] });
@@ -275,14 +278,14 @@ it('a prune deletes no pack once a manifest appears under a key that it lacks', 
   expect((await site.device({ storage: { ...site.storage, put } }).prune({ keep: 1 })).freedBytes).toBe(0);
 });
 
-it('refuses to delete an earlier key as if it were another history', async () => {
+it('deleteHistory refuses an earlier key of the same history', async () => {
   const { site, phone } = await rotated();
   await phone.backup([photo(1)]);
   await expect(phone.deleteHistory({ keyId: OLD.keyId })).rejects.toMatchObject({ code: 'not-allowed' });
   expect(await site.restored()).toEqual(contentOf([photo(1)]));
 });
 
-it("refuses to delete the only snapshot that marks a thief's as untrusted", async () => {
+it("delete refuses the only snapshot that marks a thief's snapshot as untrusted", async () => {
   const { site, phone } = await rotated();
   const { id } = await phone.backup([photo(1)]);
   await forge(site);

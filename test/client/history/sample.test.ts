@@ -1,4 +1,4 @@
-/** What the samples of release 0.7 do about restores, a full quota, and telling the person. */
+/** Tests how the samples of release 0.7 handle restores and a full quota, and what they tell the person. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -35,7 +35,7 @@ async function phoneOf(site: Site, ...photos: string[]) {
       copy().then(() => app.backUp(historyIn(storage), home, readdirSync(media), [], person)),
     erase: () =>
       copy().then(() => app.erase(historyIn(site.storage), home, readdirSync(media), () => true, person)),
-    /** The app is ended once the database is in its place. */
+    /** Restores, and ends the app once the database is in place. */
     cutRestore(id?: string) {
       const get: HistoryStorage['get'] = (...given) =>
         (existsSync(`${home}/data/messages.db`) ? cutAfter(site.storage, -1) : site.storage).get(...given);
@@ -44,20 +44,23 @@ async function phoneOf(site: Site, ...photos: string[]) {
   };
 }
 
-it.each([0, 1, 8])('resumes the restore of a rival after %i backups', async (backups) => {
-  const site = new Site();
-  await (await phoneOf(site, 'default')).backUp();
-  const { id } = await (await phoneOf(site, 'a', 'b')).backUp();
-  const phone = await phoneOf(site);
-  await phone.cutRestore(id);
-  for (let count = 0; count < backups; count += 1) expect((await phone.backUp()).gone).toEqual([]);
-  await phone.restore();
-  expect(readdirSync(phone.media)).toEqual(['a', 'b']);
-  rmSync(`${phone.media}/a`);
-  expect(await phone.backUp()).toMatchObject({ skipped: [], gone: [{ name: 'media/a' }] });
-});
+it.each([0, 1, 8])(
+  'the sample resumes the restore of a conflicting snapshot after %i backups',
+  async (backups) => {
+    const site = new Site();
+    await (await phoneOf(site, 'default')).backUp();
+    const { id } = await (await phoneOf(site, 'a', 'b')).backUp();
+    const phone = await phoneOf(site);
+    await phone.cutRestore(id);
+    for (let count = 0; count < backups; count += 1) expect((await phone.backUp()).gone).toEqual([]);
+    await phone.restore();
+    expect(readdirSync(phone.media)).toEqual(['a', 'b']);
+    rmSync(`${phone.media}/a`);
+    expect(await phone.backUp()).toMatchObject({ skipped: [], gone: [{ name: 'media/a' }] });
+  },
+);
 
-it('begins no other restore until the unfinished one is moved aside', async () => {
+it('the sample begins no other restore until the unfinished one is moved aside', async () => {
   const site = new Site();
   const other = await (await phoneOf(site, 'other')).backUp();
   const { id } = await (await phoneOf(site, 'a')).backUp();
@@ -70,7 +73,7 @@ it('begins no other restore until the unfinished one is moved aside', async () =
   expect(readdirSync(phone.media)).toEqual(['other']);
 });
 
-it('prunes nothing during a restore, even at a full quota', async () => {
+it('the sample prunes nothing during a restore, even if the quota is full', async () => {
   const site = new Site();
   const { id } = await (await phoneOf(site, 'a')).backUp();
   const phone = await phoneOf(site);
@@ -81,7 +84,7 @@ it('prunes nothing during a restore, even at a full quota', async () => {
   expect(idsOf(await site.device().list())).toContain(id);
 });
 
-it('takes no other snapshot in the place of one that has vanished', async () => {
+it('the sample does not switch to another snapshot if the one being restored has vanished', async () => {
   const site = new Site();
   await (await phoneOf(site, 'other')).backUp();
   const { id } = await (await phoneOf(site, 'a')).backUp();
@@ -96,24 +99,27 @@ it('takes no other snapshot in the place of one that has vanished', async () => 
   expect(readdirSync(phone.media)).toEqual(['a']);
 });
 
-it.each(['damaged', 'taken'])('keeps the note if the database is %s', async (fault) => {
-  const site = new Site();
-  const { id } = await (await phoneOf(site, 'a')).backUp();
-  const phone = await phoneOf(site);
-  const database = `${phone.home}/data/messages.db`;
-  if (fault === 'taken') writeFileSync(database, 'made by the app');
-  const pack = fault === 'damaged' ? await damage(site, 'messages.db') : undefined;
-  for (const _ of [1, 2]) {
-    expect(await phone.restore()).toMatchObject({ failed: [{ name: 'messages.db' }] });
-    expect(readFileSync(`${phone.home}/data/restoring`, 'utf8')).toBe(id);
-  }
-  rmSync(database, { force: true });
-  if (pack !== undefined) site.flip(pack);
-  expect((await phone.restore()).failed).toEqual([]);
-  expect(readdirSync(`${phone.home}/data`)).toEqual(['media', 'messages.db']);
-});
+it.each(['damaged', 'taken'])(
+  'the sample keeps its note of the restore if the database is %s',
+  async (fault) => {
+    const site = new Site();
+    const { id } = await (await phoneOf(site, 'a')).backUp();
+    const phone = await phoneOf(site);
+    const database = `${phone.home}/data/messages.db`;
+    if (fault === 'taken') writeFileSync(database, 'made by the app');
+    const pack = fault === 'damaged' ? await damage(site, 'messages.db') : undefined;
+    for (const _ of [1, 2]) {
+      expect(await phone.restore()).toMatchObject({ failed: [{ name: 'messages.db' }] });
+      expect(readFileSync(`${phone.home}/data/restoring`, 'utf8')).toBe(id);
+    }
+    rmSync(database, { force: true });
+    if (pack !== undefined) site.flip(pack);
+    expect((await phone.restore()).failed).toEqual([]);
+    expect(readdirSync(`${phone.home}/data`)).toEqual(['media', 'messages.db']);
+  },
+);
 
-it('refuses a snapshot without a database, and then takes another', async () => {
+it('the sample refuses a snapshot without a database, and can then restore another', async () => {
   const site = new Site();
   const { id } = await (await phoneOf(site, 'a')).backUp();
   const empty = await site.device().backup([]);
@@ -122,7 +128,7 @@ it('refuses a snapshot without a database, and then takes another', async () => 
   expect((await phone.restore(id)).failed).toEqual([]);
 });
 
-it('reports no success if another phone removes the snapshot while its items are fetched', async () => {
+it('the sample reports no success if another phone deletes the snapshot during the restore', async () => {
   const site = new Site();
   const former = await phoneOf(site, 'a');
   const { id } = await former.backUp();
@@ -141,7 +147,10 @@ it('reports no success if another phone removes the snapshot while its items are
   expect(readFileSync(`${phone.home}/data/restoring`, 'utf8')).toBe(id);
 });
 
-/** Flips the first byte of this item. @returns its pack */
+/**
+ * Flips the first byte of this item.
+ * @returns the item's pack
+ */
 async function damage(site: Site, item: string): Promise<string> {
   for (const pack of site.names('packs/')) {
     site.flip(pack);
@@ -153,7 +162,7 @@ async function damage(site: Site, item: string): Promise<string> {
 }
 
 it.each([true, false])(
-  'goes on when another phone has pruned the snapshot (own backup: %s)',
+  'the sample can finish a restore after another phone has pruned the snapshot (own backup: %s)',
   async (backsUp) => {
     const site = new Site();
     const former = await phoneOf(site, 'a', 'b');
@@ -176,7 +185,7 @@ it.each([true, false])(
   },
 );
 
-it('tells of the damage that the nightly check finds', async () => {
+it('the sample reports the damage that its scheduled check finds', async () => {
   const site = new Site();
   const phone = await phoneOf(site, 'a');
   await phone.backUp();
@@ -187,7 +196,7 @@ it('tells of the damage that the nightly check finds', async () => {
   );
 });
 
-it("keeps the example messenger's snapshot during a restore, and advises at a full quota", async () => {
+it('the example messenger keeps its snapshot during a restore, and gives advice if the quota is full', async () => {
   const app = await importSample(readFileSync('examples/messenger.ts', 'utf8'));
   const site = new Site();
   const phone = new Phone(site);
@@ -203,7 +212,7 @@ it("keeps the example messenger's snapshot during a restore, and advises at a fu
   await expect(backUp(false, full)).rejects.toThrow('Get more space');
 });
 
-it('keeps an item that the restore could not bring, and erases nothing meanwhile', async () => {
+it('the sample keeps an item that the restore could not bring, and refuses to erase meanwhile', async () => {
   const site = new Site();
   await (await phoneOf(site, 'a', 'b', 'c')).backUp();
   const phone = await phoneOf(site);
@@ -214,7 +223,7 @@ it('keeps an item that the restore could not bring, and erases nothing meanwhile
   await expect(phone.erase()).rejects.toThrow('Finish the restore');
 });
 
-it.each(['prune', 'erasure'])('tells what is gone although the %s fails', async (step) => {
+it.each(['prune', 'erasure'])('the sample reports vanished items even if the %s fails', async (step) => {
   const site = new Site();
   const phone = await phoneOf(site, 'a', 'b');
   await phone.backUp();
@@ -228,7 +237,7 @@ it.each(['prune', 'erasure'])('tells what is gone although the %s fails', async 
   expect(phone.person.tell.mock.lastCall).toMatchObject([{ gone: [{ name: 'media/a' }] }]);
 });
 
-it('gives up the earlier days at a full quota only if the person agrees', async () => {
+it('the sample deletes earlier days at a full quota only if the person agrees', async () => {
   const site = new Site();
   const phone = await phoneOf(site);
   for (const day of [1, 2, 3, 4]) {

@@ -25,7 +25,10 @@ export function importSample(code: string) {
   return import(join(folder, 'sample.ts'));
 }
 
-/** Several pages become one module, so that a later one can use what an earlier one declares. */
+/**
+ * Imports the samples of several pages as one module, so that a later page can use what an earlier one
+ * declares.
+ */
 export const importPage = (...names: string[]) =>
   importSample(names.flatMap((name) => codeBlocks(`docs/integrate/${name}.md`, 'ts')).join('\n'));
 

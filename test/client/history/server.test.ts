@@ -1,4 +1,4 @@
-/** The handler for the app's server, with real stores. */
+/** Tests `historyHandler`, which runs on the app's server, against real object stores. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { handlerFor, meteredStorage } from './metered.ts';
 import { importPage, importSample } from './samples.ts';
 import { contentOf, database, MIB, photo, photos, restored, Site } from './site.ts';
 
-describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) => {
+describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandler on %s', (kind) => {
   let store: ObjectStore;
   let handler: HistoryHandler;
   beforeAll(async () => {
@@ -29,7 +29,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
       user,
     );
 
-  it('keeps the contract behind the example for express, and asks for a login', async () => {
+  it('passes testStorage behind the example for Express, and requires a login', async () => {
     const { historyRoute } = await importSample(
       readFileSync(`${import.meta.dirname}/../../../examples/history-server.ts`, 'utf8'),
     );
@@ -48,7 +48,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     });
   });
 
-  it('keeps users apart, whatever their ids, and deletes only one', async () => {
+  it('keeps users apart whatever their ids, and deleteAccount deletes only one', async () => {
     const users = ['a', 'a/packs', '+1 555', '~2b1~20555', 'dana#1?', '..', "é'(*)%2F", 'x@y.z', 'auth0|7'];
     for (const [at, user] of users.entries())
       await storageOf(user).put('packs/a', new Uint8Array(at + 1), {});
@@ -60,7 +60,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     await expect(handler.deleteAccount('')).rejects.toMatchObject({ code: 'malformed' });
   });
 
-  it('refuses a `folderOf` that gives no folder of its own', async () => {
+  it('refuses a folderOf that gives a user no folder of their own', async () => {
     const { endpoint, secretAccessKey, ...settings } = store.settings;
     const bucket = {
       ...settings,
@@ -73,7 +73,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
       ).rejects.toThrow('"folderOf" must give');
   });
 
-  it('signs no bad request, and binds the size and the checksum', async () => {
+  it("refuses to sign invalid requests, and binds an upload's size and checksum", async () => {
     const put = { operation: 'put', name: 'packs/a', bytes: 2 };
     for (const bad of [
       { name: '../b/packs/a' },
@@ -95,7 +95,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     ]).toEqual([false, false, true]);
   });
 
-  it('counts what it has signed towards the quota', async () => {
+  it('counts signed uploads towards the quota before they arrive', async () => {
     const answers = await Promise.all(
       [1, 2, 3].map((at) => ask('finn', { operation: 'put', name: `packs/${at}`, bytes: 3 * MIB })),
     );
@@ -103,7 +103,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     expect(urls.filter(Boolean)).toHaveLength(2);
   });
 
-  it('lets a person whose only snapshot fills the quota delete something', async () => {
+  it('lets a person whose only snapshot fills the quota back up less data', async () => {
     const history = new Site().device({ storage: storageOf('gus'), format: 2 });
     await history.backup(photos(7, MIB));
     await storageOf('gus').put('filler/a', new Uint8Array(8 * MIB - (await history.usage()).bytes), {});
@@ -113,7 +113,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     await history.backup(photos(8, MIB).slice(2));
   });
 
-  it('lists a full folder once for a request, however many uploads it refuses', async () => {
+  it('lists a full folder once per request, however many uploads it refuses', async () => {
     const sent = vi.spyOn(globalThis, 'fetch');
     onTestFinished(() => sent.mockRestore());
     const puts = Array.from({ length: 20 }, (_, at) => ({
@@ -127,7 +127,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     }
   });
 
-  it('is called at most ten times in a night, also with 30 days kept', async () => {
+  it('is called at most ten times per scheduled backup, even with 30 days kept', async () => {
     const nights = kind === 'minio' ? 33 : 9;
     const phone = new Phone(undefined, { cache: memoryStorage(), format: 2 });
     for (phone.day = 1; phone.day <= nights; phone.day += 1) {
@@ -142,9 +142,9 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     }
   });
 
-  it('works with a key that may not ask about the bucket, and deletes an account only if it is told of versions', async () => {
+  it('works with a key that may not query versioning, but deleteAccount then needs isVersioned', async () => {
     const { endpoint, secretAccessKey, ...settings } = store.settings;
-    // As Cloudflare R2 answers a key for objects, according to its users' reports.
+    // Imitates how Cloudflare R2 answers a key that may only handle objects, according to its users' reports.
     const forbidding = (url: string, init: RequestInit) =>
       new URL(url).searchParams.has('versioning')
         ? Promise.resolve(new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 }))
@@ -183,7 +183,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
   });
 
   if (kind === 'minio')
-    it('claims no freed space in a versioned bucket, and deletes the versions with the account', async () => {
+    it('reports no freed space in a versioned bucket, and deleteAccount deletes the versions too', async () => {
       const versioned = await handlerFor(store, 'versioned', Number.POSITIVE_INFINITY);
       await store.request(
         'PUT',

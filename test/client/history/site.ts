@@ -21,7 +21,7 @@ export const MIB = 1 << 20;
 export const digestOf = (bytes: Uint8Array | string): string =>
   createHash('sha256').update(bytes).digest('hex');
 
-/** The same bytes for the same seed. They do not compress. */
+/** Returns incompressible bytes, the same for the same seed. */
 export const noise = (seed: number | string, bytes: number): Buffer =>
   createCipheriv('aes-256-ctr', digestOf(String(seed)).slice(0, 32), Buffer.alloc(16)).update(
     Buffer.alloc(bytes),
@@ -38,14 +38,14 @@ export const photo = (seed: number, bytes = 100_000): Given => ({
 export const photos = (count: number, bytes?: number): Given[] =>
   Array.from({ length: count }, (_, seed) => photo(seed, bytes));
 
-/** It grows at its end, and its header changes as it does. */
+/** Returns a database item that grows at its end, and whose header changes with its size. */
 export const database = (chunks: number, seed = 'db'): Given => ({
   name: 'db',
   inPlace: true,
   data: noise(seed, chunks * 8192).fill(chunks, 0, Math.min(chunks, 1)),
 });
 
-/** The same item, on a device that no longer has it. */
+/** Returns the same item as a device that no longer has it would: reading it fails. */
 export const absent = (item: Item): Item => ({
   ...item,
   data: () => Promise.reject(new Error(`${item.name} was read`)),
@@ -54,7 +54,7 @@ export const absent = (item: Item): Item => ({
 export const contentOf = (items: readonly Given[]): Record<string, string> =>
   Object.fromEntries(items.map(({ name, data }) => [name, digestOf(data)]));
 
-/** The digest of each item, or `failed`. */
+/** Restores a snapshot, and returns the digest of each item, or `failed`. */
 export async function restored(
   snapshot: Snapshot,
   only: (item: ItemInfo) => boolean = () => true,
@@ -75,14 +75,14 @@ export class Site {
   readonly keys = [KEY];
   isFleetUp = true;
 
-  /** Answers as a vault does. A real one would take most of the time of a generated test. */
+  /** A fake vault. A real one would take most of the time of a generated test. */
   readonly vault: NonNullable<HistoryOptions['vault']> = {
     checkKey: async (key) => (this.#isCurrent(key) ? 'current' : 'replaced'),
     earlierKeys: async (key) =>
       this.#isCurrent(key) ? this.keys.slice(1) : Promise.reject(new Error('another key')),
   };
 
-  /** A new device with the current key. */
+  /** Opens the history on a new device that has the current key. */
   device(options: Partial<HistoryOptions> = {}): History {
     return openHistory({
       storage: this.storage,

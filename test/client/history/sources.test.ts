@@ -1,4 +1,7 @@
-/** Which data a device takes for its own after damage, cut backups and restores (docs/reference/history-without-marks.md, "Lineage"). */
+/**
+ * Tests which data a device treats as its own after damage, interrupted backups and restores
+ * (docs/reference/history-without-marks.md, "Lineage").
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -12,7 +15,7 @@ import { day, deviceWithCuts, isKept, killed, NO_RIVAL, pages } from './stories.
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
 
-it('takes only restored items for unused, if the own last record is damaged', async () => {
+it("backup treats only restored items as unused, if the device's last record is damaged", async () => {
   const site = new Site();
   const history = site.device();
   await history.backup([database(50), ...COMMON]);
@@ -23,7 +26,7 @@ it('takes only restored items for unused, if the own last record is damaged', as
   expect(await history.backup([database(51), ...items])).toMatchObject({ isDefault: true, rivals: [] });
 });
 
-it('continues the snapshot before a damaged record, although the database has changed', async () => {
+it('backup descends from the snapshot before a damaged record, even if the database has changed', async () => {
   const site = new Site();
   const history = site.device();
   await history.backup([database(50)]);
@@ -31,7 +34,7 @@ it('continues the snapshot before a damaged record, although the database has ch
   expect(await history.backup([database(52)])).toMatchObject({ isDefault: true, rivals: [] });
 });
 
-it('takes no rival for the snapshot before a damaged record', async () => {
+it('backup does not mistake a conflicting snapshot for the one before a damaged record', async () => {
   const site = new Site();
   const [mine, theirs] = [site.device({ device: 'iPhone' }), site.device({ device: 'iPhone' })];
   await theirs.backup([...COMMON, photo(20, 100)]);
@@ -41,8 +44,8 @@ it('takes no rival for the snapshot before a damaged record', async () => {
   expect(await isKept(site, photo(20, 100))).toBe(true);
 });
 
-describe('after a backup that was cut when its record had arrived', () => {
-  it('a new phone continues it, also without a photo that it has taken since its restore', async () => {
+describe('after a backup that was interrupted once its record had arrived', () => {
+  it("a new phone's next backup descends from it, even without a photo taken since the restore", async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const { history, cutBackup } = deviceWithCuts(site);
@@ -52,7 +55,7 @@ describe('after a backup that was cut when its record had arrived', () => {
     expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
-  it('a phone restores and continues it, although the one before is pruned', async () => {
+  it('a phone can restore it and descend from it, even if the snapshot before is pruned', async () => {
     const { history, cutBackup } = deviceWithCuts(new Site());
     await history.backup([database(50)]);
     await cutBackup([database(51)]);
@@ -62,7 +65,7 @@ describe('after a backup that was cut when its record had arrived', () => {
   });
 });
 
-describe('a phone that goes back to an ancestor has the default, and keeps the later snapshot', () => {
+describe('a backup after a rollback to an ancestor becomes the default, and the later snapshot is kept', () => {
   const later = day(2);
 
   it.each(['before', 'during', 'cut'])(
@@ -93,7 +96,7 @@ describe('a phone that goes back to an ancestor has the default, and keeps the l
   });
 });
 
-describe("an export keeps the other phone's item", () => {
+describe("exporting another phone's snapshot keeps that phone's item", () => {
   const note = (seed: string): Given => ({ name: 'note', data: noise(seed, 100) });
   const calls = (seed: string): Given => ({
     name: 'calls.db',
@@ -116,7 +119,7 @@ describe("an export keeps the other phone's item", () => {
   });
 });
 
-it('makes no rival if the person deletes just half of what the device has gained', async () => {
+it('backup creates no conflict if the person deletes just half of the newly restored items', async () => {
   const site = new Site();
   const { id } = await site.device().backup([...COMMON, photo(20, 100), photo(21, 100)]);
   const history = site.device();
@@ -125,7 +128,7 @@ it('makes no rival if the person deletes just half of what the device has gained
   expect(await twoNights(history, [...COMMON, photo(20, 100)])).toMatchObject(NO_RIVAL);
 });
 
-it('forgets that a restore was whole once a backup has judged it', async () => {
+it('a device stops awaiting the items of a restore once a backup has judged it', async () => {
   const site = new Site();
   const { id } = await site.device().backup([database(50), photo(20, 100)]);
   const history = site.device();
@@ -135,7 +138,7 @@ it('forgets that a restore was whole once a backup has judged it', async () => {
   expect(rivals.map((rival) => rival.id)).toEqual([id]);
 });
 
-it('takes no snapshot of its own for a restored one whose record is damaged', async () => {
+it('a device does not mistake its own snapshot for a restored one whose record is damaged', async () => {
   const site = new Site();
   const history = site.device();
   const own = await history.backup(COMMON);
@@ -150,7 +153,7 @@ it('takes no snapshot of its own for a restored one whose record is damaged', as
 });
 
 it.each([false, true])(
-  'keeps the rival that it has not replaced (last record damaged: %s)',
+  'prune keeps a conflicting snapshot that replaces did not name (last record damaged: %s)',
   async (isDamaged) => {
     const site = new Site();
     const kept = await site.device().backup([...COMMON, X]);
@@ -164,7 +167,7 @@ it.each([false, true])(
   },
 );
 
-it('keeps the later snapshot if a prune takes the restored ancestor before the next backup', async () => {
+it('the later snapshot is kept if a prune removes the restored ancestor before the next backup', async () => {
   const site = new Site();
   const history = site.device();
   const { id } = await history.backup([day(1), ...COMMON]);
@@ -175,7 +178,7 @@ it('keeps the later snapshot if a prune takes the restored ancestor before the n
   expect([await isKept(site, day(2)), await isKept(site, X)]).toEqual([true, true]);
 });
 
-it('keeps the later snapshot if a new phone restores it, and then an ancestor that a prune takes', async () => {
+it('the later snapshot is kept if a new phone restores it, and then an ancestor that gets pruned', async () => {
   const site = new Site();
   const [former, history] = [site.device(), site.device()];
   const { id } = await former.backup(COMMON);
@@ -188,7 +191,7 @@ it('keeps the later snapshot if a new phone restores it, and then an ancestor th
 });
 
 it.each(['delete', 'wal'])(
-  'keeps the later snapshot after going back with real SQLite (%s)',
+  'the later snapshot is kept after a rollback of a real SQLite database (%s)',
   async (mode) => {
     const folder = newFolder();
     const after = (before: Given | undefined, sql: string): Given => {
@@ -215,7 +218,7 @@ it.each(['delete', 'wal'])(
   },
 );
 
-it('makes no rival if a new phone shows a photo after a cut backup', async () => {
+it('backup creates no conflict if a new phone displays a photo after an interrupted backup', async () => {
   const site = new Site();
   await site.device().backup([day(1), ...COMMON]);
   const { history, cutBackup } = deviceWithCuts(site);
@@ -226,7 +229,7 @@ it('makes no rival if a new phone shows a photo after a cut backup', async () =>
   expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
 });
 
-it('makes no rival if a new phone shows a photo during its first backup', async () => {
+it('backup creates no conflict if a new phone displays a photo during its first backup', async () => {
   const site = new Site();
   await site.device().backup([day(1), ...COMMON]);
   const history = site.device();
@@ -237,7 +240,7 @@ it('makes no rival if a new phone shows a photo during its first backup', async 
   expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
 });
 
-it('has a bounded state while no record arrives', async () => {
+it("the device's state stops growing if backups keep failing before their record", async () => {
   const state = memoryTexts();
   const { history, cutBackup } = deviceWithCuts(new Site(), false, state);
   for (let night = 0; night < 8; night++) await history.backup(COMMON);
@@ -249,7 +252,7 @@ it('has a bounded state while no record arrives', async () => {
   expect(sizes[1]).toBe(sizes[0]);
 });
 
-it('takes the newest ancestor for a damaged record, also after a read from an older one', async () => {
+it('backup falls back to the newest ancestor of a damaged record, even after a read from an older one', async () => {
   const site = new Site();
   const history = site.device();
   const old = await history.backup(COMMON);
@@ -259,14 +262,14 @@ it('takes the newest ancestor for a damaged record, also after a read from an ol
   expect(await twoNights(history, [...COMMON, day(3)])).toMatchObject(NO_RIVAL);
 });
 
-it('takes no stand-in for a last snapshot that the person has deleted', async () => {
+it('backup does not fall back to an ancestor of a last snapshot that the person has deleted', async () => {
   const history = new Site().device();
   await history.backup([...COMMON, X]);
   await history.delete({ id: (await history.backup(COMMON)).id });
   expect((await twoNights(history, COMMON)).kept).toContain(X.name);
 });
 
-it('knows its last snapshot after a backup whose record never arrived', async () => {
+it('a device still knows its last snapshot after a backup whose record never arrived', async () => {
   const { history, cutBackup } = deviceWithCuts(new Site(), false);
   await history.backup([database(50)]);
   await cutBackup([database(51)]);
@@ -274,7 +277,7 @@ it('knows its last snapshot after a backup whose record never arrived', async ()
   expect(await twoNights(history, [database(52)])).toMatchObject(NO_RIVAL);
 });
 
-it('ends the wait although another history is being restored', async () => {
+it('a backup ends the wait for restored items even while another history is being restored', async () => {
   const [history, other] = [new Site().device(), new Site().device()];
   await other.backup([X]);
   await history.backup([...COMMON, X]);
@@ -284,7 +287,7 @@ it('ends the wait although another history is being restored', async () => {
   expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
-it('makes no rival if the person deletes a note that a cut backup has with other content', async () => {
+it('backup creates no conflict if the person deletes a note that an interrupted backup had edited', async () => {
   const note = (seed: string): Given => ({ name: 'note', data: noise(seed, 100) });
   const { history, cutBackup } = deviceWithCuts(new Site(), true);
   await history.backup([...COMMON, note('old')]);
@@ -292,7 +295,7 @@ it('makes no rival if the person deletes a note that a cut backup has with other
   expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
-it('continues a snapshot restored in two steps, if a photo that the device had too is deleted between', async () => {
+it('backup descends from a snapshot restored in two steps, even if a shared photo is deleted in between', async () => {
   const site = new Site();
   const history = site.device();
   const late = photo(21, 100);

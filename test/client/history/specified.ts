@@ -41,7 +41,12 @@ class EpochWriter {
     return join(this.hash(content), int(4, pack), int(4, offset), int(4, stored.length + 16));
   }
 
-  /** @param padded the part that is filled up @returns the hash of the object */
+  /**
+   * Encrypts and stores an object.
+   * @param padded the index of the part that gets the padding
+   * @returns the hash of the object
+   * @param padded the part that is filled up @returns the hash of the object
+   */
   put(name: string, parts: Buffer[], size: number, padded = 0, filler = 0): string {
     const padding = Buffer.alloc(size - join(...parts).length - 16 * parts.length, filler);
     const key = this.derive(`object ${name}`, 32);
@@ -77,7 +82,10 @@ class EpochWriter {
     );
   }
 
-  /** @returns the hash of the record */
+  /**
+   * Stores a snapshot's manifest and record.
+   * @returns the hash of the record
+   */
   putSnapshot(
     id: string,
     lists: [rows: Buffer[], packs: string[], items: Buffer[]],
@@ -104,7 +112,8 @@ class EpochWriter {
 }
 
 /**
- * A backup of a photo, and one under a new key that adds a database. The nth id has the random bytes n.
+ * Writes a backup of a photo, and one under a new key that adds a database. The nth id has the random bytes
+ * n.
  * @param device without one the records have no lineage, as those of release 0.5
  */
 export function specifiedHistory(oldKey: string, newKey: string, device?: string) {

@@ -1,5 +1,5 @@
 /**
- * The bucket and the recipes of docs/integrate/history-server.md.
+ * Tests the bucket settings and the recipes of docs/integrate/history-server.md.
  * @needs tools
  */
 import { readFileSync } from 'node:fs';
@@ -60,7 +60,7 @@ function recover(folder: string, before: Date): Promise<unknown> {
   return promisify(execFile)('sh', ['-c', codeBlocks(PAGE, 'sh')[0]!], { cwd, env });
 }
 
-it("brings back one user's history that a login has deleted and overwritten", async () => {
+it("the recipe restores one user's history after a stolen login has deleted and overwritten it", async () => {
   const phone = phoneOf('dana');
   for (const _ of [1, 2]) await phone.backUp();
   const kept = await phone.prune();
@@ -82,7 +82,7 @@ it("brings back one user's history that a login has deleted and overwritten", as
   expect(await phone.backUp()).toMatchObject({ isDefault: true, rivals: [], missing: [] });
 });
 
-it("deletes no version before the vault's deletion is done", async () => {
+it("the recipe for deleting an account removes no object version before the vault's deletion is done", async () => {
   const { deleteAccount } = await importPage('delete-account');
   const fleet = new MemoryFleet();
   await (await fleet.connect('erin')).store('83120465', KEY);

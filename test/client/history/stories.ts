@@ -1,4 +1,4 @@
-/** Parts of the stories about which snapshot a backup continues. */
+/** Helpers for the scenarios about which snapshot a backup descends from. */
 import { expect } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { BackupOptions, HistoryStorage, Item } from '../../../src/client/history/index.ts';
@@ -24,7 +24,7 @@ export async function isKept(site: Site, { data }: Given): Promise<boolean> {
   return false;
 }
 
-/** A device whose backup can be cut while it puts its record. */
+/** Returns a device whose backup can be interrupted while it puts its record. */
 export function deviceWithCuts(site: Site, recordArrives = true, state = memoryTexts()) {
   let cut: AbortController | undefined;
   const put: typeof site.storage.put = async (name, bytes, call) => {
@@ -43,7 +43,10 @@ export function deviceWithCuts(site: Site, recordArrives = true, state = memoryT
   return { history, cutBackup };
 }
 
-/** After so many requests, the system ends the app. The next one takes effect, but the app never learns it. */
+/**
+ * Returns a storage on which the app is killed after this many requests. The next request takes effect, but
+ * the app never learns it.
+ */
 export function cutAfter(inner: HistoryStorage, requestsMax: number): HistoryStorage {
   let requests = 0;
   const cut =

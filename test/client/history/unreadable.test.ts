@@ -1,4 +1,7 @@
-/** A backup that skips an item gives up no copy of it (docs/reference/history-without-marks.md, "Lineage"). */
+/**
+ * Tests that a backup which skips an item loses no copy of it (docs/reference/history-without-marks.md,
+ * "Lineage").
+ */
 import { describe, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { History, Item } from '../../../src/client/history/index.ts';
@@ -10,7 +13,7 @@ const COMMON = photos(10, 100);
 const X = photo(20, 100);
 const SKIP = { skipUnreadable: true };
 
-describe('"replaces" takes effect only once all items can be read', () => {
+describe('backup with "replaces" and an unreadable item', () => {
   const folder = { name: 'media', mayBeFolder: true, data: killed };
 
   it.each<[string, Item[]]>([
@@ -18,7 +21,7 @@ describe('"replaces" takes effect only once all items can be read', () => {
     ['that photo under another name', [day(1), ...COMMON, absent({ ...X, name: 'media/20 (2)' })]],
     ['its folder', [day(1), folder]],
     ['the merged database', [absent(day(3)), ...COMMON, X]],
-  ])('%s is unreadable', async (_, items) => {
+  ])('keeps the replaced snapshot if %s is unreadable', async (_, items) => {
     const site = new Site();
     const history = site.device();
     await history.backup([day(1), ...COMMON]);
@@ -30,7 +33,7 @@ describe('"replaces" takes effect only once all items can be read', () => {
     expect((await history.backup([day(3), ...COMMON, X], { ...SKIP, replaces: [id] })).rivals).toEqual([]);
   });
 
-  it('but the backup continues what it would without "replaces"', async () => {
+  it('still descends from the snapshots that it would without "replaces"', async () => {
     const history = new Site().device();
     const { id } = await history.backup(COMMON);
     expect((await history.backup([...COMMON, absent(X)], { ...SKIP, replaces: [id] })).rivals).toEqual([]);
@@ -38,7 +41,7 @@ describe('"replaces" takes effect only once all items can be read', () => {
 });
 
 it.each([0, 1])(
-  'keeps an item that is gone after a failed open, and %i nights with its last copy',
+  'prune keeps an item that is gone after a failed open() and %i backups with its last copy',
   async (nights) => {
     const site = new Site();
     const history = site.device();
@@ -50,7 +53,7 @@ it.each([0, 1])(
   },
 );
 
-it('does not await an item just because it was unreadable', async () => {
+it('an item that was once unreadable can be deleted without a conflict', async () => {
   const history = new Site().device();
   await history.backup([...COMMON, X]);
   await history.backup([...COMMON, absent({ ...X, version: '2' })], { skipUnreadable: true });
@@ -64,7 +67,7 @@ describe('a photo that a new phone has never had stays awaited', () => {
     await history.backup([day(1), ...COMMON, { name: X.name, data: killed }], SKIP);
   }
 
-  it('if a cut backup takes it by its version, and a prune follows', async () => {
+  it('if an interrupted backup reuses it by its version, and a prune follows', async () => {
     const site = new Site();
     const { history, cutBackup } = deviceWithCuts(site);
     await awaitPhoto(site, history);
@@ -74,12 +77,12 @@ describe('a photo that a new phone has never had stays awaited', () => {
     expect(await isKept(site, X)).toBe(true);
   });
 
-  it('for a slow backup, if another one overtakes it and takes the photo by its version', async () => {
+  it('for a slow backup, if another one overtakes it and reuses the photo by its version', async () => {
     const site = new Site();
     const state = memoryTexts();
     const history = site.device({ state });
     await awaitPhoto(site, history);
-    // Only another process can overtake it, and that has modules of its own.
+    // Reset the modules to imitate another process, because only that can overtake a backup.
     vi.resetModules();
     const other = new (await import('./site.ts')).Site().device({ state, storage: site.storage });
     const data = () => other.backup([day(2), ...COMMON, absent(X)]).then(() => day(2).data);

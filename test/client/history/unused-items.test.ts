@@ -1,6 +1,7 @@
 /**
- * An app may fetch another snapshot's items only to show or export them (docs/reference/history-without-marks.md, "Lineage").
- * The law: if most of the items that the device has gained miss its backup, later prunes keep them all.
+ * An app may fetch another snapshot's items only to show or export them
+ * (docs/reference/history-without-marks.md, "Lineage"). The invariant: if most of the newly fetched items are
+ * missing from the device's backup, later prunes keep them all.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +18,7 @@ const COMMON = photos(10, 100);
 const ONLY_THEIRS = [20, 21, 22].map((seed) => photo(seed, 100));
 const namesOf = (items: readonly { name: string }[]) => items.map(({ name }) => name);
 
-/** Another device has backed up more than this one has. */
+/** Returns a phone, and another device's snapshot that has more items than the phone. */
 async function phoneWithRival(hasBackedUp: boolean) {
   const site = new Site();
   const { id } = await site.device().backup([...COMMON, ...ONLY_THEIRS]);
@@ -26,13 +27,13 @@ async function phoneWithRival(hasBackedUp: boolean) {
   return { history, theirs: await history.open({ id }) };
 }
 
-it('keeps the items of a rival that was restored into another folder', async () => {
+it('prune keeps the items of a conflicting snapshot that was restored into another folder', async () => {
   const { history, theirs } = await phoneWithRival(true);
   expect((await restoreToFolder(theirs, newFolder())).failed).toEqual([]);
   expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
 });
 
-it('keeps what was only fetched, and continues a snapshot whose items the app has taken over', async () => {
+it('backup descends from a snapshot whose items the app has adopted, and keeps one that it only fetched', async () => {
   const fetches = fc.array(fc.constantFrom('read', 'restore'), { minLength: 3, maxLength: 3 });
   const law = fc.asyncProperty(fetches, fc.subarray(ONLY_THEIRS), fc.boolean(), async (how, taken, isAll) => {
     const { history, theirs } = await phoneWithRival(true);
@@ -46,13 +47,13 @@ it('keeps what was only fetched, and continues a snapshot whose items the app ha
   await fc.assert(law, { seed: 81, numRuns: 40, examples: [[['read', 'read', 'read'], [], false]] });
 });
 
-it('keeps them on a phone that has got its other items from the former phone', async () => {
+it('prune keeps fetched but unused items on a phone that got its other items from the former phone', async () => {
   const { history, theirs } = await phoneWithRival(false);
   for (const { name } of ONLY_THEIRS) await theirs.read(name);
   expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
 });
 
-it('makes no rival of a gained database that has grown', async () => {
+it('backup creates no conflict if a restored database has grown', async () => {
   const site = new Site();
   const { id } = await site.device().backup([...COMMON, database(40)]);
   const history = site.device();
@@ -61,7 +62,7 @@ it('makes no rival of a gained database that has grown', async () => {
   expect((await twoNights(history, [...COMMON, database(41)])).rivals).toBe(0);
 });
 
-it('makes no rival on a new phone whose only item has changed altogether', async () => {
+it('backup creates no conflict on a new phone whose only item has changed completely', async () => {
   const site = new Site();
   await site.device().backup([{ name: 'notes', data: noise(1, 100) }]);
   const history = site.device();
@@ -69,8 +70,8 @@ it('makes no rival on a new phone whose only item has changed altogether', async
   expect((await twoNights(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
 });
 
-describe("the phone's own last snapshot is unknown", () => {
-  /** The next phone has continued it, and the old phone has then fetched that snapshot. */
+describe("if the phone's own last snapshot is unavailable", () => {
+  /** Returns an old phone that has fetched the snapshot of its successor, which descends from its own. */
   async function oldPhone(how: string) {
     const site = new Site();
     const [old, next] = [site.device(), site.device()];
@@ -85,20 +86,23 @@ describe("the phone's own last snapshot is unknown", () => {
   }
 
   describe.each(['pruned', 'without a manifest', 'without a record'])('%s', (how) => {
-    it.each([55, 61])('a database of %i chunks takes the place of the other, which stays', async (chunks) => {
-      const night = await twoNights(await oldPhone(how), [database(chunks), ...COMMON]);
-      expect(night.isDefault).toBe(true);
-      expect(night.items).toContainEqual(expect.objectContaining({ name: 'db', bytes: 60 * 8192 }));
-    });
+    it.each([55, 61])(
+      'a backup with a database of %i chunks becomes the default, and the other database is kept',
+      async (chunks) => {
+        const night = await twoNights(await oldPhone(how), [database(chunks), ...COMMON]);
+        expect(night.isDefault).toBe(true);
+        expect(night.items).toContainEqual(expect.objectContaining({ name: 'db', bytes: 60 * 8192 }));
+      },
+    );
   });
 
-  it('makes no rival if the restored items are as they were', async () => {
+  it('backup creates no conflict if the restored items are unchanged', async () => {
     const night = await twoNights(await oldPhone('pruned'), [database(60), ...COMMON, ...ONLY_THEIRS]);
     expect(night).toMatchObject({ isDefault: true, rivals: 0 });
   });
 });
 
-it('makes no rival on a phone that catches up while its own last snapshot is there', async () => {
+it('backup creates no conflict on a phone that restores a newer snapshot while its own still exists', async () => {
   const site = new Site();
   const [old, next] = [site.device(), site.device()];
   await old.backup([database(50)]);
@@ -108,7 +112,7 @@ it('makes no rival on a phone that catches up while its own last snapshot is the
   expect(await twoNights(old, [database(61)])).toMatchObject({ isDefault: true, rivals: 0 });
 });
 
-it("keeps a rival through a merge in the guide's order, until the app replaces it", async () => {
+it('a merge by the guide keeps the conflicting snapshot until the app passes replaces', async () => {
   const [site, state] = [new Site(), memoryTexts()];
   const { id } = await site.device().backup([...COMMON, ...ONLY_THEIRS]);
   const history = site.device({ state });
@@ -119,7 +123,7 @@ it("keeps a rival through a merge in the guide's order, until the app replaces i
   expect((await twoNights(history, merged)).kept).toEqual(namesOf(merged));
 });
 
-it("keeps a file that the app moves away in the guide's order, if it is killed before the second call", async () => {
+it('prune keeps a file that the app moves aside by the guide, if the app is killed before the second restore', async () => {
   const [history, folder] = [new Site().device({ state: memoryTexts() }), newFolder()];
   const items = COMMON.map((item) => ({ ...item, name: item.name.replace('/', '-') }));
   await history.backup(items);
@@ -132,22 +136,26 @@ it("keeps a file that the app moves away in the guide's order, if it is killed b
   expect(readFileSync(join(folder, 'media-0'))).toEqual(Buffer.from(items[0]!.data));
 });
 
-it.each([1, 4, 9])('keeps %i files that the app deletes after its state', async (count) => {
-  const state = memoryTexts();
-  const history = new Site().device({ state });
-  await history.backup(COMMON);
-  for (const key of ['holdfast.history.main', 'holdfast.history.main.activity']) await state.setItem(key, '');
-  await history.open();
-  const { kept } = await twoNights(history, COMMON.slice(count));
-  expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
-});
+it.each([1, 4, 9])(
+  "prune keeps %i files that the app deletes after it has cleared the device's state",
+  async (count) => {
+    const state = memoryTexts();
+    const history = new Site().device({ state });
+    await history.backup(COMMON);
+    for (const key of ['holdfast.history.main', 'holdfast.history.main.activity'])
+      await state.setItem(key, '');
+    await history.open();
+    const { kept } = await twoNights(history, COMMON.slice(count));
+    expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
+  },
+);
 
-it('keeps the chosen files that the app deletes in "plan", whatever backups run before it is done', async () => {
+it('prune keeps the selected files that the app deletes in "plan", whatever backups run meanwhile', async () => {
   const story = fc.record({
     deleted: fc.subarray(namesOf(COMMON), { minLength: 1, maxLength: 4 }),
     isWhole: fc.boolean(),
     backupsInPlan: fc.nat(2),
-    // The app still lists the deleted files.
+    // The number of backups in which the app still lists the deleted files.
     nightsUnreadable: fc.nat(2),
     format: fc.constantFrom(1, 2),
   });

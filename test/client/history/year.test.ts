@@ -1,4 +1,4 @@
-/** A generated year of one person's phones, whose app is the sample of release 0.7. */
+/** Simulates a generated year of one person's phones, whose app is the sample of release 0.7. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -12,7 +12,7 @@ import { digestOf, noise, restored, Site } from './site.ts';
 import { cutAfter } from './stories.ts';
 
 const SEEDS = process.env['HOLDFAST_LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];
-/** The short run has each mishap once, and outlasts the days that are kept. */
+/** The short run has each mishap once, and lasts longer than the retention. */
 const DAYS = runs(48, 364);
 const DAYS_BETWEEN_MISHAPS = runs(4, 9);
 const KEPT_DAYS = 30;
@@ -76,7 +76,7 @@ class Year {
   readonly #site = new Site();
   readonly #dice: Dice;
   readonly #app: Awaited<ReturnType<typeof importOldPage>>;
-  /** What the person has backed up, and not deleted. */
+  /** The data that the person has backed up and not deleted, which must therefore be restorable. */
   readonly #owed = new Map<string, string>();
   /** The id of each day's last snapshot. */
   readonly #lastOfDays = new Map<number, string>();
@@ -146,7 +146,10 @@ class Year {
     await this.#night();
   }
 
-  /** The restore has brought only the database, and the next phone gets none of the SDK's state. */
+  /**
+   * Moves the data to another phone when a restore has brought only the database. That phone gets none of the
+   * SDK's state.
+   */
   async #transferDuringRestore(): Promise<void> {
     this.#phone.add('photo', `${this.#day}c.jpg`);
     this.#phone.write(`${this.#day}c.jpg`, noise(this.#day, 3000));
@@ -165,7 +168,10 @@ class Year {
     expect(await this.#site.restored()).toHaveProperty([`media/${this.#day}c.jpg`]);
   }
 
-  /** A faulty migration, and then hourly backups. Only the earlier days have the messages. */
+  /**
+   * Empties the database as a faulty migration would, and then backs up hourly. Only earlier days still have
+   * the messages.
+   */
   async #emptyDatabase(): Promise<void> {
     const lost = query(this.#phone.database, "DELETE FROM rows WHERE kind = 'message' RETURNING name");
     const owed = lost.filter((name) => this.#owed.has(name));
@@ -287,7 +293,7 @@ class Year {
   }
 
   async #backUp(phone: Phone, requestsMax?: number): Promise<BackedUp> {
-    // Even a backup that is cut may become the day's last.
+    // Even an interrupted backup may become the day's last.
     if (phone === this.#phone) this.#lastOfDays.delete(this.#day);
     using database = new DatabaseSync(phone.database);
     await this.#app.copySqlite(database, join(phone.home, 'copy.db'));
@@ -298,7 +304,10 @@ class Year {
     return result;
   }
 
-  /** The app starts anew. @param requestsMax after so many, the system ends it */
+  /**
+   * Opens the history as a restarted app does.
+   * @param requestsMax the number of requests after which the app is killed
+   */
   #historyOf({ home }: Phone, requestsMax = Number.POSITIVE_INFINITY): History {
     const site = this.#site;
     const storage = cutAfter(site.withQuota(this.#quotaBytes), requestsMax);
@@ -321,7 +330,10 @@ class Year {
     return new Set((await Promise.all(snapshots.map(({ id }) => this.#contentOf(id)))).flat().map(String));
   }
 
-  /** Looks only where a restore leads the person: in the default, and in the rivals that it names. */
+  /**
+   * Checks that nothing is lost. It looks only where a restore leads the person: in the default snapshot, and
+   * the conflicting ones that it names.
+   */
   async #expectNothingLost(day: number): Promise<void> {
     const { info, rivals } = await this.#site.device().open();
     const found = await this.#contentsOf([info, ...rivals]);
@@ -339,7 +351,7 @@ class Year {
 afterEach(() => void vi.useRealTimers());
 
 it.each(SEEDS)(
-  'nothing that was backed up and not deleted is ever lost: seed %i',
+  'in a year of mishaps, no data is lost that was backed up and not deleted: seed %i',
   { timeout: 900_000 },
   async (seed) => {
     const year = new Year(seed, {

@@ -1,4 +1,4 @@
-/** The shared zlib contexts behave as new ones would, whatever they were given before. */
+/** Tests that the shared zlib contexts behave like new ones, whatever they processed before. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ function outcomeOf(work: () => Uint8Array): string {
   }
 }
 
-it("agrees with Node's functions on whole, cut, changed and oversized input", () => {
+it("deflate and inflate agree with Node's functions on intact, truncated, corrupted and oversized input", () => {
   const harms = fc.constantFrom('none', 'cut', 'flip', 'limit');
   const property = fc.property(fc.nat(70_000), fc.boolean(), harms, fc.nat(), (bytes, isText, harm, at) => {
     const data = isText ? Buffer.alloc(bytes, `text ${at}`) : noise(at, bytes);
@@ -29,7 +29,7 @@ it("agrees with Node's functions on whole, cut, changed and oversized input", ()
   fc.assert(property);
 });
 
-it('uses the shared contexts on this Node, where the slower functions would give a Buffer', () => {
+it('deflate and inflate use the shared contexts on this Node, and not the slower fallback', () => {
   const deflated = deflate(new Uint8Array(9));
   expect([deflated, inflate(deflated, 9)].some(Buffer.isBuffer)).toBe(false);
 });

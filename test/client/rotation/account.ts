@@ -1,4 +1,4 @@
-/** An account in the fleet in memory, and devices whose requests a test can cut or come between. */
+/** Provides an account in an in-memory fleet, and devices whose requests a test can drop or intercept. */
 import '../fast-signatures.ts';
 import {
   ALL_METHODS,
@@ -33,7 +33,10 @@ export interface Request {
   readonly init: RequestInit;
 }
 
-/** @param before runs before each request. It may throw to drop it, or answer it. */
+/**
+ * Connects a device whose requests pass through a hook.
+ * @param before runs before each request. It may throw to drop it, or answer it.
+ */
 export function connectThrough(
   fleet: MemoryFleet,
   before: (request: Request) => unknown,
@@ -62,7 +65,10 @@ export const silencing =
 
 const isWrite = ({ op }: Request) => ['register', 'activate', 'cancel'].includes(op);
 
-/** The network is gone after so many requests that change something. A cut between readings leaves the same state. */
+/**
+ * Returns a hook that drops all requests after this many writes. An interruption between reads would leave
+ * the same state.
+ */
 export function cutAfter(writes: number): (request: Request) => void {
   let left = writes;
   return (request) => {
@@ -97,7 +103,7 @@ export async function plainAccount() {
   };
 }
 
-/** With a secret, and one recovery method of each kind. */
+/** Creates an account with a secret, and one recovery method of each kind. */
 export async function fullAccount() {
   const account = await plainAccount();
   const { vault, key } = account;
@@ -112,7 +118,7 @@ export async function fullAccount() {
   };
 }
 
-/** The registrations in force in all fleets, read by the low-level client. */
+/** Returns the active registrations in all fleets, read by the low-level client. */
 export async function inForce(fleet: MemoryFleet) {
   const all: (Registration | undefined)[] = [];
   for (const one of (await fleet.connect('alice')).entry.fleets) {

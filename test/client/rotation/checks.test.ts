@@ -1,6 +1,6 @@
 /**
- * The checks of a rotation that generated sequences rarely reach: each needs a node that lags, or a thief who acts
- * at one certain request.
+ * Tests the checks of a rotation that generated sequences rarely reach: each needs a node that lags, or a
+ * thief who acts at one particular request.
  */
 import '../fast-signatures.ts';
 import { expect, test, vi } from 'vitest';
@@ -35,7 +35,10 @@ async function plant(
   });
 }
 
-/** The thief acts once, while the owner writes the history: the new key is in force, and the next reading is due. */
+/**
+ * Connects the owner, and lets the thief act once while the key history is written. The new key is active by
+ * then, and the next reading is due.
+ */
 function connectWithThief(fleet: MemoryFleet, act: () => Promise<unknown>): Promise<Vault> {
   let acting: Promise<unknown> | undefined;
   return connectThrough(fleet, ({ op, kind }) => {
@@ -44,7 +47,7 @@ function connectWithThief(fleet: MemoryFleet, act: () => Promise<unknown>): Prom
   });
 }
 
-test('a node that has missed the rotation does not make the old key current', async () => {
+test('checkKey does not call the old key current because one node has missed the rotation', async () => {
   const { fleet, vault, key } = await plainAccount();
   fleet.stop(1);
   await vault.rotate(key, NEW_PIN);
@@ -60,7 +63,7 @@ test('a node that has missed the rotation does not make the old key current', as
   });
 });
 
-test('two nodes that lag in different slots leave the account unsettled', async () => {
+test('isSettled is false if two nodes lag in different slots', async () => {
   const { fleet } = (await new MemoryFleet().connect('alice')).fleet;
   const missedBy = (lagging: number) => ({
     generation: 2,
@@ -76,7 +79,7 @@ test('two nodes that lag in different slots leave the account unsettled', async 
     }
 });
 
-test('a thief who moves to the slot that was read already, in each reading, is found', async () => {
+test('rotate finds a thief who always moves to a slot that was already read', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   let hideout: RecoveryMethodId = CONTACTS;
   await plant(thief, hideout, key);
@@ -100,7 +103,7 @@ test('a thief who moves to the slot that was read already, in each reading, is f
   expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
 });
 
-test("a thief's registration that names the new owner key is deleted", async () => {
+test("rotate deletes a thief's registration that merely names the new owner key", async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const { client } = thief;
@@ -114,7 +117,7 @@ test("a thief's registration that names the new owner key is deleted", async () 
   expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
 });
 
-test('a slot of an unknown key needs consent also if it appears between two readings', async () => {
+test('rotate needs consent for a slot of an unknown key, even if it appears between two readings', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const vault = await connectWithThief(fleet, () => plant(thief, RECOVERY_CODE, generateKey(), key));
@@ -124,7 +127,7 @@ test('a slot of an unknown key needs consent also if it appears between two read
   expect(await kindsInForce(fleet)).toContain('recovery-code');
 });
 
-test('secrets that the thief deletes between two readings come along', async () => {
+test('rotate keeps secrets that the thief deletes between two readings', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.setSecret(key, 'seed', SEED);
   const vault = await connectWithThief(fleet, async () => {
@@ -134,14 +137,14 @@ test('secrets that the thief deletes between two readings come along', async () 
   expect((await vault.secrets(done.key)).get('seed')).toEqual(SEED);
 });
 
-test('the waiting time that a thief has shortened is not carried over', async () => {
+test('rotate does not carry over a waiting time that a thief has shortened', async () => {
   const { vault, key, device } = await plainAccount();
   await (await device({ policy: { coolingOffSeconds: 0 } })).store(PIN, key);
   await vault.rotate(key, NEW_PIN);
   expect((await vault.client.registration(PASSCODE))?.core.policy).toEqual(DEFAULT_POLICY);
 });
 
-test('a fleet that does not confirm that the account is gone is unfinished', async () => {
+test('rotate lists a fleet as unfinished if it does not confirm that the account is gone', async () => {
   const { fleet, vault: old, key, device } = await plainAccount();
   fleet.replace();
   await (await device({ fleet: 'active' })).store(PIN, key);
@@ -152,7 +155,7 @@ test('a fleet that does not confirm that the account is gone is unfinished', asy
   });
 });
 
-test('it stops if the thief takes the passcode back between two readings', async () => {
+test('rotate fails if the thief takes the passcode back between two readings', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const vault = await connectWithThief(fleet, () =>

@@ -1,4 +1,7 @@
-/** Sign-ups that fill the tokens keep nobody from rotating a key, and the reserve keeps nobody from moving. */
+/**
+ * Tests that HSMs filled by sign-ups keep nobody from rotating a key, and that their reserve keeps nobody
+ * from moving.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf } from '../../../src/client/index.ts';
@@ -25,7 +28,11 @@ import {
 
 const THIRD_PIN = '60937152';
 
-/** @returns a function that gives the nodes of a fleet's active part */
+/**
+ * Starts to watch the nodes.
+ * @returns a function that lists the nodes of the active fleet
+ * @returns a function that gives the nodes of a fleet's active part
+ */
 function watchActiveNodes(): (fleet: MemoryFleet) => Promise<readonly MemoryNode[]> {
   const seen = watchNodes();
   return async (fleet) => {
@@ -40,7 +47,7 @@ async function expectNoPower(fleet: MemoryFleet, old: string): Promise<void> {
   expect(owners).not.toContainEqual(ownerOf(secret(old)).publicKey);
 }
 
-test('whichever tokens are full, and wherever it is interrupted, a rotation ends the old key and loses nothing', async () => {
+test('rotate revokes the old key and loses nothing, whichever HSMs are full and wherever it is interrupted', async () => {
   const nodesOf = watchActiveNodes();
   await fc.assert(
     fc.asyncProperty(
@@ -68,7 +75,7 @@ test('whichever tokens are full, and wherever it is interrupted, a rotation ends
   );
 }, 600_000);
 
-test('with one token full and another node down, the old key loses its slots, and the call ends once that node is back', async () => {
+test('with one HSM full and another node down, rotate revokes the old key, and finishes once that node is back', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key } = await fullAccount();
   const [full, down] = (await nodesOf(fleet)) as [MemoryNode, MemoryNode];
@@ -85,7 +92,7 @@ test('with one token full and another node down, the old key loses its slots, an
   expect(await vault.rotate(key, NEW_PIN)).toMatchObject({ resumed: true, unfinished: [] });
 });
 
-/** An account in full tokens, whose passcode carries as many earlier keys as it can. */
+/** Creates an account in full HSMs, whose passcode carries as many earlier keys as it can. */
 async function withFiftyKeys() {
   const nodesOf = watchActiveNodes();
   const account = await plainAccount();
@@ -95,7 +102,7 @@ async function withFiftyKeys() {
   return { ...account, key, earlier: [account.key, ...earlierKeys], undo };
 }
 
-test('in full tokens, the 51st earlier key is dropped only with consent', async () => {
+test('with full HSMs, rotate drops the 51st earlier key only with consent', async () => {
   const { vault, key, earlier } = await withFiftyKeys();
   await expect(vault.rotate(key, THIRD_PIN)).rejects.toMatchObject(refused('too-large', { earlierKeys: 51 }));
   expect(await vault.earlierKeys(key)).toEqual(earlier);
@@ -104,7 +111,7 @@ test('in full tokens, the 51st earlier key is dropped only with consent', async 
 });
 
 test.each([1, 2, 3, 4])(
-  'once there is room, a rotation that is interrupted after %i writes keeps that key',
+  'once the HSMs have room, a rotation that is interrupted after %i writes keeps the 51st key',
   async (writes) => {
     const { fleet, key, earlier, undo, device } = await withFiftyKeys();
     for (const makeRoom of undo) makeRoom();
@@ -115,7 +122,7 @@ test.each([1, 2, 3, 4])(
   },
 );
 
-test('a key that a repeated call brings, and for which there is no room, is reported', async () => {
+test('a repeated rotate reports token-full if there is no room for a key that it adds', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key } = await fullAccount();
   for (const node of await nodesOf(fleet)) fillToken(node);
@@ -125,7 +132,7 @@ test('a key that a repeated call brings, and for which there is no room, is repo
   await expectNoPower(fleet, key);
 });
 
-test('the reserve refuses a sign-up, and serves an account that exists or was deleted', async () => {
+test('HSMs that are down to their reserve refuse a sign-up, but serve existing and deleted accounts', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key } = await plainAccount();
   for (const node of await nodesOf(fleet)) fillToReserve(node);
@@ -141,7 +148,7 @@ test('the reserve refuses a sign-up, and serves an account that exists or was de
 });
 
 test.each(['move', 'rotate'] as const)(
-  'the reserve of a new fleet takes an account that comes by %s',
+  'a new fleet that is down to its reserve accepts an account that arrives by %s',
   async (call) => {
     const nodesOf = watchActiveNodes();
     const { fleet, key, device } = await fullAccount();
@@ -156,7 +163,7 @@ test.each(['move', 'rotate'] as const)(
   },
 );
 
-test('a reset deletes nothing if the reserve of the new fleet would refuse the new key', async () => {
+test('finishStartOver deletes nothing if the new fleet has no room for the new key', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key, device } = await plainAccount();
   const { handle } = await vault.startOver();
@@ -170,7 +177,7 @@ test('a reset deletes nothing if the reserve of the new fleet would refuse the n
   expect(await later.checkKey(key)).toBe('current');
 });
 
-test('a history that exists is never deleted because a full token refuses its successor', async () => {
+test('rotate never deletes the key history just because a full HSM refuses its replacement', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key: first, device } = await plainAccount();
   const earlierKeys = Array.from({ length: 60 }, generateKey);
@@ -196,7 +203,7 @@ test('a history that exists is never deleted because a full token refuses its su
   expect(await other.earlierKeys(done.key)).toEqual([key, first, ...earlierKeys]);
 });
 
-test('without a history, a rotation counts as interrupted while the thief holds votes', async () => {
+test('without a key history, lastRotation reports interrupted while the thief holds votes', async () => {
   const { fleet, vault, key } = await plainAccount();
   const thief = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
   let isActive = false;
@@ -213,7 +220,7 @@ test('without a history, a rotation counts as interrupted while the thief holds 
   expect(await vault.account.lastRotation()).toBe('rotated');
 });
 
-test('a history under the old key has no key that the old key did not open before', async () => {
+test('a key history written under the old key reveals no key that the old key could not open before', async () => {
   const { fleet, vault, key, earlier, undo } = await withFiftyKeys();
   for (const makeRoom of undo) makeRoom();
   const interrupted = await connectThrough(fleet, cutAfter(2));
@@ -222,7 +229,10 @@ test('a history under the old key has no key that the old key did not open befor
   expect(await vault.earlierKeys(key)).toEqual(earlier);
 });
 
-/** Replaces the fleet. @returns a device for which the new tokens have room for nothing but the passcode */
+/**
+ * Replaces the fleet.
+ * @returns a device for which the new HSMs have room for nothing but the passcode
+ */
 async function withRoomForPasscode(fleet: MemoryFleet) {
   const nodesOf = watchActiveNodes();
   fleet.replace();
@@ -232,7 +242,7 @@ async function withRoomForPasscode(fleet: MemoryFleet) {
   });
 }
 
-test('a move deletes no history for which the new fleet has no room', async () => {
+test('move does not delete a key history for which the new fleet has no room', async () => {
   const { fleet, vault, key: first, device } = await plainAccount();
   const earlierKeys = Array.from({ length: 60 }, generateKey);
   const { key } = await vault.rotate(first, NEW_PIN, { earlierKeys });
@@ -240,7 +250,7 @@ test('a move deletes no history for which the new fleet has no room', async () =
   expect(await (await device()).earlierKeys(key)).toEqual([first, ...earlierKeys]);
 });
 
-test('without room for the secrets, a rotation returns the new key and lists their fleet as unfinished', async () => {
+test('without room for the secrets, rotate returns the new key and lists their fleet as unfinished', async () => {
   const { fleet, vault, key } = await plainAccount();
   await vault.setSecret(key, 'seed', SEED);
   expect(await (await withRoomForPasscode(fleet)).rotate(key, NEW_PIN)).toMatchObject({

@@ -1,4 +1,4 @@
-/** The laws of docs/spec/rotation.md, after each step of generated sequences. */
+/** Checks the invariants of docs/spec/rotation.md after each step of generated sequences. */
 import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -45,7 +45,9 @@ const run = (rotate: Rotate, onEnd = (_isKept: boolean) => {}) =>
     { numRuns: RUNS, endOnFailure: true },
   );
 
-test('the laws hold', { timeout: RUNS * 60_000 }, async () => {
+test('rotate keeps the invariants of the specification in generated sequences', {
+  timeout: RUNS * 60_000,
+}, async () => {
   const ends: boolean[] = [];
   const { failed, counterexample, errorInstance } = await run(
     (vault, key, passcode) => vault.rotate(key, passcode, { deleteUnopened: true }),
@@ -55,11 +57,12 @@ test('the laws hold', { timeout: RUNS * 60_000 }, async () => {
     throw new Error(`after ${ends.length} sequences: ${JSON.stringify(counterexample)}`, {
       cause: errorInstance,
     });
-  // Few laws apply once the thief has acted first.
+  // Most sequences must leave the account with its owner, because few invariants apply once the thief has
+  // acted first.
   expect(ends.filter(Boolean).length).toBeGreaterThan(RUNS / 2);
 });
 
-test('they fail for store with replace', async () => {
+test('the same invariants fail if store with replace is used instead of rotate', async () => {
   const { errorInstance } = await run(async (vault, old, passcode) => {
     const key = generateKey();
     await vault.store(passcode, key, { replace: old });

@@ -1,4 +1,4 @@
-/** An account in two fleets works as in one, and `move` brings it together. */
+/** Tests that an account works the same while it is in two fleets, and that `move` brings it together. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../../src/client/index.ts';
@@ -19,7 +19,7 @@ import {
   secret,
 } from './account.ts';
 
-test('cut after any write, every method works, the owner can object in both fleets, and the next call finishes', async () => {
+test('if move is interrupted after any write, all methods and cancel still work, and the next call finishes', async () => {
   for (let writes = 1; ; writes += stride(5)) {
     const { fleet, vault: old, key, code, contact, authenticators, device } = await fullAccount();
     fleet.replace();
@@ -50,7 +50,7 @@ test('cut after any write, every method works, the owner can object in both flee
   }
 });
 
-test('it takes the earlier keys along, and refuses another key', async () => {
+test('move takes the earlier keys along, and refuses another key', async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const { key } = await vault.rotate(old, NEW_PIN);
   fleet.replace();
@@ -61,7 +61,7 @@ test('it takes the earlier keys along, and refuses another key', async () => {
   expect(await other.move(key)).toMatchObject({ moved: [], left: [] });
 });
 
-test('what belongs to an earlier key stays, and is reported', async () => {
+test('move leaves behind what belongs to an earlier key, and reports it', async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const [code, key] = [await vault.addRecoveryCode(old), generateKey()];
   await vault.store(NEW_PIN, key, { replace: old });
@@ -74,7 +74,7 @@ test('what belongs to an earlier key stays, and is reported', async () => {
   expect(await (await device()).recoverWithCode(code)).toMatchObject({ key: old });
 });
 
-test('a passkey in each fleet: both work, before the move and after it', async () => {
+test('with one passkey in each fleet, both work before and after move', async () => {
   const { fleet, key, authenticators: first, device } = await fullAccount();
   fleet.replace();
   const [vault, second] = [await device({ fleet: 'active' }), new SoftwareAuthenticator()];
@@ -87,7 +87,7 @@ test('a passkey in each fleet: both work, before the move and after it', async (
   }
 });
 
-test('what is removed or replaced after the copy ends in the old fleet too', async () => {
+test('a method that is removed or replaced during an unfinished move stops working in the old fleet too', async () => {
   const { fleet, vault: old, key, code, device } = await fullAccount();
   fleet.replace();
   await attempt((await connectThrough(fleet, cutAfter(10))).move(key));
@@ -101,7 +101,7 @@ test('what is removed or replaced after the copy ends in the old fleet too', asy
   expect(await vault.secrets(key)).toEqual(new Map());
 });
 
-test('a secret with two values stays in both fleets, until the person agrees to lose one', async () => {
+test('a secret with different values in two fleets stays in both, until the person agrees to lose one', async () => {
   const { fleet, vault: old, key, device } = await plainAccount();
   await old.setSecret(key, 'seed', SEED);
   fleet.replace();
@@ -137,14 +137,14 @@ test.each(['move', 'rotate'])('%s adapts waiting times that the tenant no longer
   expect((await vault.secrets(Object(done).key ?? key)).get('seed')).toEqual(SEED);
 });
 
-test('a rotation keeps the secrets that the thief deletes in the old fleet meanwhile', async () => {
+test('rotate keeps the secrets that the thief deletes in the old fleet meanwhile', async () => {
   const { fleet, vault: thief, key } = await fullAccount();
   fleet.replace();
   const vault = await connectThrough(fleet, ({ op }) => op === 'events' && thief.delete(key));
   expect((await vault.secrets((await vault.rotate(key, NEW_PIN)).key)).get('seed')).toEqual(SEED);
 });
 
-test("a passcode that only names a key's owner does not make that key current", async () => {
+test('checkKey does not call a key current if the passcode merely names its owner key', async () => {
   const { vault, key } = await plainAccount();
   await vault.client.depositPlaceholder((await vault.client.registration(PASSCODE))!, {
     owner: ownerOf(secret(key)),

@@ -1,6 +1,7 @@
 /**
- * Generated schedules within one rotation: a thief acts between its readings and inside them, and nodes miss its
- * writes and do not catch up. Whatever happens, a call that returns has kept the laws of docs/spec/rotation.md.
+ * Runs generated schedules within one rotation: a thief acts between its readings and inside them, and nodes
+ * miss its writes and do not catch up. Whatever happens, a call that returns has kept the invariants of
+ * docs/spec/rotation.md.
  */
 import '../fast-signatures.ts';
 import fc from 'fast-check';
@@ -26,7 +27,7 @@ import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { attempt, connectThrough, inForce, offline, type Request, SEED, secret } from './account.ts';
 
-// Here no pause lets a node catch up.
+// Skip all pauses, so that no node can catch up during one.
 vi.mock('../../../src/client/transport/abort.ts', async (original) => ({
   ...(await original<object>()),
   sleep: async () => {},
@@ -44,9 +45,9 @@ async function hop(thief: Vault, from: RecoveryMethodId, to: RecoveryMethodId): 
 }
 
 interface Tactic {
-  /** Before a reading. */
+  /** What the thief does before a reading. */
   readonly between?: (thief: Vault, fleet: MemoryFleet) => Promise<unknown>;
-  /** After the recovery code is read, and before the contacts are. */
+  /** What the thief does after the recovery code is read, and before the contacts are. */
   readonly inside?: (thief: Vault) => Promise<unknown>;
   /** Why the owner cannot finish, if the tactic worked. */
   readonly refusal?: string;
@@ -123,7 +124,7 @@ async function race(
     if (op === 'register') writes += 1;
     if (op === 'activate' && missedBy[writes - 1]) return sendWithout(fleet, missedBy[writes - 1]!, request);
     if (op !== 'status') return undefined;
-    // A reading sends its requests at once, that for the recovery code first.
+    // A reading sends all its requests at once, beginning with that for the recovery code.
     if (kind === 'recovery-code') reading += 1;
     if (kind === 'recovery-code' && between && isDue()) acting = act();
     await acting;
@@ -142,7 +143,10 @@ async function race(
   await expectRevoked(fleet, first + readings <= 3);
 }
 
-/** @param wasEarly whether the thief stopped before the rotation cancelled what was announced */
+/**
+ * Checks that the old key has no power left.
+ * @param wasEarly whether the thief stopped before the rotation cancelled what was announced
+ */
 async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<void> {
   const vault = await fleet.connect('alice');
   const behind = new Set<string>();
@@ -162,20 +166,26 @@ async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<voi
   if (wasEarly) expect(await vault.announced(), 'law 1').toEqual([]);
 }
 
-/** So that a short run has a brief thief, a persistent one, and two nodes that lag in different slots. */
+/**
+ * Fixed schedules, so that even a short run has a brief thief, a persistent one, and two nodes that lag in
+ * different slots.
+ */
 const EXAMPLES: [Schedule][] = [
   [{ first: 2, readings: 1, missedBy: [] }],
   [{ first: 1, readings: 5, missedBy: [] }],
   [{ first: 1, readings: 1, missedBy: [0, 0, 2, 3, 0] }],
 ];
 
-test.each(Object.entries(TACTICS))('the thief %s', { timeout: RUNS * 60_000 }, (_, tactic) =>
-  fc.assert(
-    fc.asyncProperty(schedules, (schedule) => race(tactic, schedule)),
-    {
-      examples: EXAMPLES,
-      numRuns: EXAMPLES.length + RUNS,
-      endOnFailure: true,
-    },
-  ),
+test.each(Object.entries(TACTICS))(
+  'rotate revokes the old key or fails, while the thief %s',
+  { timeout: RUNS * 60_000 },
+  (_, tactic) =>
+    fc.assert(
+      fc.asyncProperty(schedules, (schedule) => race(tactic, schedule)),
+      {
+        examples: EXAMPLES,
+        numRuns: EXAMPLES.length + RUNS,
+        endOnFailure: true,
+      },
+    ),
 );

@@ -1,4 +1,7 @@
-/** What the owner removed in a newer fleet stays removed. No other tombstone ends or hides what an older fleet has. */
+/**
+ * Tests that what the owner removed in a newer fleet stays removed, and that no other tombstone ends or hides
+ * what an older fleet has.
+ */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
@@ -32,7 +35,7 @@ test.each([
   ['recovery-code', 'store'],
   ['passkey', 'rotate'],
   ['contacts', 'rotate'],
-] as const)('a move that was cut at the %s loses nothing to a cut %s', async (slot, call) => {
+] as const)('a move interrupted at the %s loses nothing to a later interrupted %s', async (slot, call) => {
   const { fleet, key, device } = await fullAccount();
   const before = await kindsInForce(fleet);
   fleet.replace();
@@ -50,7 +53,7 @@ test.each([
   expect(await kindsInForce(fleet)).toEqual(before);
 });
 
-test('removals outlast closed votes, and the retirement of their own fleet', async () => {
+test('a removed method stays removed after votes are closed, and after its own fleet retires', async () => {
   const { fleet, vault: oldest, key, device } = await fullAccount();
   fleet.replace();
   await expect((await device()).move(key, { beforeDeletion: offline })).rejects.toThrow('offline');
@@ -75,7 +78,7 @@ test('removals outlast closed votes, and the retirement of their own fleet', asy
   expect(await vault.move(key)).toMatchObject({ moved: [], left });
 });
 
-test('the tombstones of a deleted account remove nothing from the next one', async () => {
+test('the tombstones of a deleted account remove nothing from the next account during a move', async () => {
   const { fleet, vault: old, key, device } = await plainAccount();
   fleet.replace();
   const vault = await device({ fleet: 'active' });
@@ -88,7 +91,7 @@ test('the tombstones of a deleted account remove nothing from the next one', asy
   expect(await vault.recoverWithCode(code)).toMatchObject({ key });
 });
 
-test('after the deletion of an account, its new secrets need no retiring fleet', async () => {
+test('after an account was deleted, its new secrets can be used without the retiring fleet', async () => {
   const { fleet, vault: old, key, device } = await plainAccount();
   await old.setSecret(key, 'seed', SEED);
   fleet.replace();
@@ -102,7 +105,7 @@ test('after the deletion of an account, its new secrets need no retiring fleet',
 });
 
 test.each(['open votes', 'an empty list'])(
-  'secrets in a silent fleet are not taken for none after a rotation has deleted %s',
+  'secrets in an unavailable fleet do not look absent after a rotation has deleted %s',
   async (what) => {
     const { fleet, vault: old, key, device } = await plainAccount();
     fleet.replace();
@@ -120,7 +123,7 @@ test.each(['open votes', 'an empty list'])(
 );
 
 test.each(['a removal', 'another code'])(
-  'the latest code outlives a move, although the new fleet has %s',
+  'the latest recovery code survives a move, even if the new fleet has %s',
   async (what) => {
     const { fleet, vault: stale, key, device } = await plainAccount();
     fleet.replace();

@@ -1,4 +1,7 @@
-/** The fleet of an unfinished rotation begins to retire too, so two retiring fleets have different keys. */
+/**
+ * Tests two retiring fleets with different keys, as when the fleet of an unfinished rotation begins to retire
+ * too.
+ */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import {
@@ -24,7 +27,10 @@ import {
   silencing,
 } from './account.ts';
 
-/** The oldest fleet has the old key, the only copy of the secrets, and a thief's open votes. */
+/**
+ * Creates an account whose oldest fleet has the old key, the only copy of the secrets, and a thief's open
+ * votes.
+ */
 async function inTwoRetiringFleets() {
   const { fleet, vault: oldest, key: old, device } = await plainAccount();
   await oldest.setSecret(old, 'seed', SEED);
@@ -38,7 +44,7 @@ async function inTwoRetiringFleets() {
   return { fleet, old, key, newer, device };
 }
 
-/** Each returns the key that the account has then. */
+/** The calls under test. Each returns the key that the account has afterwards. */
 const CALLS: Record<string, (vault: Vault, old: string, key: string) => Promise<string>> = {
   'the same rotation': async (vault, old) => (await vault.rotate(old, NEW_PIN)).key,
   'another rotation': async (vault, _, key) => (await vault.rotate(key, '60937152')).key,
@@ -48,21 +54,24 @@ const CALLS: Record<string, (vault: Vault, old: string, key: string) => Promise<
   },
 };
 
-test.each(Object.entries(CALLS))('%s brings all to the third fleet, also after a cut', async (_, call) => {
-  // By then the third fleet has the passcode.
-  for (let writes = 0; writes <= 6; writes += stride(3)) {
-    const { fleet, old, key, device } = await inTwoRetiringFleets();
-    await attempt(call(await connectThrough(fleet, cutAfter(writes)), old, key));
-    const vault = await device();
-    expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
-    const now = await call(vault, old, key);
-    expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
-    expect((await vault.secrets(now)).get('seed')).toEqual(SEED);
-    expect(await vault.earlierKeys(now)).toContain(old);
-  }
-});
+test.each(Object.entries(CALLS))(
+  '%s brings the whole account to the third fleet, even after an interruption',
+  async (_, call) => {
+    // After six writes, the third fleet has the passcode.
+    for (let writes = 0; writes <= 6; writes += stride(3)) {
+      const { fleet, old, key, device } = await inTwoRetiringFleets();
+      await attempt(call(await connectThrough(fleet, cutAfter(writes)), old, key));
+      const vault = await device();
+      expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
+      const now = await call(vault, old, key);
+      expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+      expect((await vault.secrets(now)).get('seed')).toEqual(SEED);
+      expect(await vault.earlierKeys(now)).toContain(old);
+    }
+  },
+);
 
-test('the fleet that began to retire last decides, wherever the entry lists it', async () => {
+test('the fleet that began to retire last decides which key is current, wherever the entry lists it', async () => {
   const { fleet, old, key, newer, device } = await inTwoRetiringFleets();
   const profile = Object(fleet.optionsFor('alice').profile);
   const entry = JSON.parse(profile.entry);
@@ -75,27 +84,24 @@ test('the fleet that began to retire last decides, wherever the entry lists it',
   expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
   expect([await vault.checkKey(old), await vault.checkKey(key)]).toEqual(['replaced', 'current']);
   expect(await vault.account.checkOwner(ownerOf(secret(old)))).toBe('replaced');
-  // The command and the web client ask in this order.
+  // The CLI and the web client ask the fleets in this order.
   const { otherFleets } = await device({ ...reordered, fleet: 'active' });
   expect(otherFleets.map((one) => one.fleet.id)).toEqual([newer, first.id]);
 });
 
-test.each([PASSCODE, RECOVERY_CODE])(
-  'a move never overwrites the $kind of an unknown key',
-  async (method) => {
-    const { fleet, vault: oldest, key: old, device } = await plainAccount();
-    await oldest.addRecoveryCode(old);
-    const [unknown, input] = [secret(generateKey()), normalisePasscode(PIN)];
-    const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
-    for (const client of method === PASSCODE ? [oldest.client] : [oldest.client, holding])
-      await attempt(client.deposit(method, unknown, input, { owner: ownerOf(secret(old)) }));
-    fleet.replace();
-    await (await device({ fleet: 'active' })).store(PIN, old, { allowReplacedKey: true });
-    const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
-    fleet.replace();
-    await attempt((await device()).move(key));
-    expect(await oldest.client.recover(method, input)).toMatchObject({
-      opened: { secret: unknown.reveal() },
-    });
-  },
-);
+test.each([PASSCODE, RECOVERY_CODE])('move never overwrites the $kind of an unknown key', async (method) => {
+  const { fleet, vault: oldest, key: old, device } = await plainAccount();
+  await oldest.addRecoveryCode(old);
+  const [unknown, input] = [secret(generateKey()), normalisePasscode(PIN)];
+  const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
+  for (const client of method === PASSCODE ? [oldest.client] : [oldest.client, holding])
+    await attempt(client.deposit(method, unknown, input, { owner: ownerOf(secret(old)) }));
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(PIN, old, { allowReplacedKey: true });
+  const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
+  fleet.replace();
+  await attempt((await device()).move(key));
+  expect(await oldest.client.recover(method, input)).toMatchObject({
+    opened: { secret: unknown.reveal() },
+  });
+});

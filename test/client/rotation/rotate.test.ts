@@ -1,4 +1,4 @@
-/** What `rotate` refuses, reports and keeps. laws.test.ts has the generated sequences. */
+/** Tests what `rotate` refuses, reports and keeps. invariants.test.ts has the generated sequences. */
 import fc from 'fast-check';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import '../fast-signatures.ts';
@@ -36,7 +36,7 @@ import {
 
 const THIRD_PIN = '60937152';
 
-test('it ends and lists all recovery methods, and a repeat ends none of the new key', async () => {
+test("rotate ends and lists all recovery methods, and a repeated call ends none of the new key's", async () => {
   const { fleet, vault, key, device } = await fullAccount();
   const done = await vault.rotate(key, NEW_PIN);
   const ended = [
@@ -64,24 +64,27 @@ test.each([
   ['all methods', fullAccount, false],
   ['only a passcode, in a retiring fleet', plainAccount, true],
   ...sample([], [['all methods, in a retiring fleet', fullAccount, true] as const]),
-] as const)('cut after each write, another device finishes it at once: %s', async (_, make, isRetiring) => {
-  for (let writes = 1; ; writes += 1) {
-    const { fleet, key, device } = await make();
-    const kinds = (await kindsInForce(fleet)).filter((kind) => kind === 'passcode' || kind === 'secrets');
-    if (isRetiring) fleet.replace();
-    const first = await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
-    const other = await device();
-    const got = await other.recover((await other.checkKey(key)) === 'current' ? PIN : NEW_PIN);
-    expect([Object(got).key, ...(await other.earlierKeys(Object(got).key))]).toContain(key);
-    const done = await other.rotate(key, NEW_PIN);
-    expect(done.unfinished).toEqual([]);
-    expect(await kindsInForce(fleet)).toEqual([...kinds, 'key-history']);
-    expect(await other.earlierKeys(done.key)).toEqual([key]);
-    if (Object(first).unfinished?.length === 0) break;
-  }
-});
+] as const)(
+  'if rotate is interrupted after any write, another device finishes it at once: %s',
+  async (_, make, isRetiring) => {
+    for (let writes = 1; ; writes += 1) {
+      const { fleet, key, device } = await make();
+      const kinds = (await kindsInForce(fleet)).filter((kind) => kind === 'passcode' || kind === 'secrets');
+      if (isRetiring) fleet.replace();
+      const first = await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
+      const other = await device();
+      const got = await other.recover((await other.checkKey(key)) === 'current' ? PIN : NEW_PIN);
+      expect([Object(got).key, ...(await other.earlierKeys(Object(got).key))]).toContain(key);
+      const done = await other.rotate(key, NEW_PIN);
+      expect(done.unfinished).toEqual([]);
+      expect(await kindsInForce(fleet)).toEqual([...kinds, 'key-history']);
+      expect(await other.earlierKeys(done.key)).toEqual([key]);
+      if (Object(first).unfinished?.length === 0) break;
+    }
+  },
+);
 
-test('it refuses the old passcode in any spelling, also one that the thief has replaced since', async () => {
+test('rotate refuses the old passcode in any spelling, even one that the thief has replaced since', async () => {
   const { fleet, vault, key, device } = await plainAccount();
   const before = await inForce(fleet);
   for (const typed of [PIN, ` ${PIN}\u200b`, '８３１２０４６５'])
@@ -99,7 +102,7 @@ test.each([
   ['83-12-04-65', '8312 0465'],
   ['lantern–orchard', 'lantern-orchard'],
   ['well-lit – orchard', 'well-lit - orchard'],
-])('it refuses the old passcode "%s" as "%s"', async (old, typed) => {
+])('rotate refuses the old passcode "%s" typed as "%s"', async (old, typed) => {
   const { vault, key, device } = await plainAccount();
   await vault.store(old, key);
   await expect((await device()).rotate(key, typed)).rejects.toMatchObject(
@@ -107,7 +110,7 @@ test.each([
   );
 });
 
-test('given the old passcode, it refuses it with any separators', async () => {
+test('rotate with oldPasscode refuses that passcode with any separators', async () => {
   const { vault, key } = await plainAccount();
   const spelled = fc
     .array(fc.constantFrom('', ' ', '-', '–', '.'), { minLength: 8, maxLength: 8 })
@@ -120,7 +123,7 @@ test('given the old passcode, it refuses it with any separators', async () => {
   );
 });
 
-test('while it is unfinished, an old passkey gives only the old key, and a new one outlives it', async () => {
+test('during an unfinished rotation, an old passkey recovers only the old key, and a new passkey survives', async () => {
   const { fleet, vault, key, authenticators: old } = await fullAccount();
   const [newKey, authenticators] = [generateKey(), new SoftwareAuthenticator()];
   expect(await vault.account.lastRotation()).toBe('none');
@@ -135,7 +138,7 @@ test('while it is unfinished, an old passkey gives only the old key, and a new o
 });
 
 test.each([true, false])(
-  'store with replace reports what the old key has (keepContacts: %s)',
+  'store with replace reports what the old key still opens (keepContacts: %s)',
   async (keepContacts) => {
     const { vault, key: old } = await fullAccount();
     const [key, report] = [generateKey(), vi.fn()];
@@ -146,7 +149,7 @@ test.each([true, false])(
   },
 );
 
-test('a foreign key costs no guess, and a rotated one never the last', async () => {
+test('rotate with a foreign key uses no guess, and with an old key never spends the last guess', async () => {
   const { vault, key } = await plainAccount();
   await vault.rotate(key, NEW_PIN);
   await expect(vault.rotate(generateKey(), THIRD_PIN)).rejects.toMatchObject(refused('not-allowed'));
@@ -158,22 +161,25 @@ test('a foreign key costs no guess, and a rotated one never the last', async () 
   expect(await vault.status()).toMatchObject({ guessesLeft: 1 });
 });
 
-test.each(['its key', 'consent'])('the code of a still earlier key ends only with %s', async (given) => {
-  const { fleet, vault, key: first } = await plainAccount();
-  const [code, key] = [await vault.addRecoveryCode(first), generateKey()];
-  await vault.store(THIRD_PIN, key, { replace: first });
-  const before = await inForce(fleet);
-  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
-    refused('not-allowed', { unopened: 'recovery-code' }),
-  );
-  expect(await inForce(fleet)).toEqual(before);
-  const earlierKeys = given === 'consent' ? [] : [Object(await vault.recoverWithCode(code)).key];
-  const done = await vault.rotate(key, NEW_PIN, { earlierKeys, deleteUnopened: given === 'consent' });
-  expect(await vault.earlierKeys(done.key)).toEqual([key, ...earlierKeys]);
-  expect(await vault.recoverWithCode(code)).toEqual({ kind: 'nothing' });
-});
+test.each(['its key', 'consent'])(
+  'rotate ends the recovery code of a still earlier key only with %s',
+  async (given) => {
+    const { fleet, vault, key: first } = await plainAccount();
+    const [code, key] = [await vault.addRecoveryCode(first), generateKey()];
+    await vault.store(THIRD_PIN, key, { replace: first });
+    const before = await inForce(fleet);
+    await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
+      refused('not-allowed', { unopened: 'recovery-code' }),
+    );
+    expect(await inForce(fleet)).toEqual(before);
+    const earlierKeys = given === 'consent' ? [] : [Object(await vault.recoverWithCode(code)).key];
+    const done = await vault.rotate(key, NEW_PIN, { earlierKeys, deleteUnopened: given === 'consent' });
+    expect(await vault.earlierKeys(done.key)).toEqual([key, ...earlierKeys]);
+    expect(await vault.recoverWithCode(code)).toEqual({ kind: 'nothing' });
+  },
+);
 
-test('all earlier keys and the largest secrets outlive many rotations, and a passcode of the low-level client', async () => {
+test('all earlier keys and the largest secrets survive many rotations, and a low-level passcode change', async () => {
   const { vault, key, device } = await plainAccount();
   const secrets = new Map(
     Array.from({ length: 16 }, (_, i) => [`${i}`.padEnd(32, '.'), new Uint8Array(256).fill(i)]),
@@ -195,7 +201,7 @@ test('all earlier keys and the largest secrets outlive many rotations, and a pas
   expect(await other.earlierKeys(done.key)).toEqual([...keys, ...earlierKeys].slice(0, 150));
 });
 
-test('a fleet that cannot be reached is reported, and a later call empties it', async () => {
+test('rotate reports an unreachable fleet as unfinished, and a later call empties it', async () => {
   const { fleet, vault, key, device } = await fullAccount();
   fleet.replace();
   await (await device({ fleet: 'active' })).store(PIN, key);
@@ -212,7 +218,7 @@ test('a fleet that cannot be reached is reported, and a later call empties it', 
   expect((await other.secrets(done.key)).get('seed')).toEqual(SEED);
 });
 
-test('what was announced before is cancelled', async () => {
+test('rotate cancels the changes that were announced before it', async () => {
   const { vault, key, device } = await plainAccount();
   const { client } = await device();
   await client.deposit(RECOVERY_CODE, secret(generateKey()), secret(generateKey()), {
@@ -223,7 +229,7 @@ test('what was announced before is cancelled', async () => {
   expect(await vault.announced()).toEqual([]);
 });
 
-test('of two rotations at once, one that returns has the key in force', async () => {
+test('if two rotations run at once, one that returns has the active key', async () => {
   const { key, device } = await plainAccount();
   const pins = [NEW_PIN, THIRD_PIN];
   const results = await Promise.all(pins.map(async (pin) => attempt((await device()).rotate(key, pin))));
@@ -233,7 +239,7 @@ test('of two rotations at once, one that returns has the key in force', async ()
   expect(await vault.earlierKeys(opened.find(Boolean))).toEqual([key]);
 });
 
-test('the history gives no authority, answers no guess, and a login cannot delete it', async () => {
+test('the key history gives no authority, answers no guess, and cannot be deleted with a login alone', async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const { key } = await vault.rotate(old, NEW_PIN);
   const [{ client }, owner] = [await device(), ownerOf(secret(key))];
@@ -242,7 +248,7 @@ test('the history gives no authority, answers no guess, and a login cannot delet
   fleet.advance(30 * DAY_MS);
   expect(await client.remove(KEY_HISTORY)).toMatchObject({ kind: 'refused' });
 
-  // As a client of 0.4 deletes an account, and begins the next. `vault.store` would delete the history.
+  // Delete the account and begin the next as a client of 0.4 does. `vault.store` would delete the history.
   for (const method of ALL_METHODS)
     if (await client.registration(method)) await client.remove(method, { owner });
   await client.deposit(PASSCODE, secret(generateKey()), normalisePasscode(PIN));
@@ -255,7 +261,7 @@ test('the history gives no authority, answers no guess, and a login cannot delet
   });
 });
 
-test('with a saved new key it finishes although the new passcode was locked meanwhile', async () => {
+test('rotate with a saved newKey finishes even if the new passcode was locked meanwhile', async () => {
   const { fleet, vault, key } = await fullAccount();
   await expect(vault.rotate(key, NEW_PIN, { newKey: key })).rejects.toMatchObject(refused('malformed'));
   const newKey = generateKey();
@@ -273,7 +279,7 @@ test('with a saved new key it finishes although the new passcode was locked mean
 });
 
 test.each([false, true])(
-  "votes in the slots of a thief's own keys do not block it (retiring: %s)",
+  "open votes in the slots of a thief's own keys do not block rotate (retiring: %s)",
   async (isRetiring) => {
     const { fleet, vault, key, device } = await plainAccount();
     const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
@@ -290,7 +296,7 @@ test.each([false, true])(
   },
 );
 
-test("votes for a thief's first deposit in the new fleet delay it for an hour", async () => {
+test("votes for a thief's first deposit in the new fleet delay rotate for an hour", async () => {
   const { fleet, key, device } = await plainAccount();
   fleet.replace();
   const { client } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline(), {
@@ -307,7 +313,7 @@ test("votes for a thief's first deposit in the new fleet delay it for an hour", 
   expect(await vault.rotate(key, NEW_PIN)).toMatchObject({ unfinished: [] });
 });
 
-test('a history under a replaced key ends only with consent, or comes along with that key', async () => {
+test("rotate drops a replaced key's history only with consent, and keeps it if that key is passed", async () => {
   const { vault, key: first } = await plainAccount();
   const [second, key] = [(await vault.rotate(first, NEW_PIN)).key, generateKey()];
   await vault.store(NEW_PIN, key, { replace: second });
@@ -318,7 +324,7 @@ test('a history under a replaced key ends only with consent, or comes along with
   expect(await vault.earlierKeys(done.key)).toEqual([key, second, first]);
 });
 
-test("while it is unfinished, no call takes over a thief's contacts or their waiting time", async () => {
+test("during an unfinished rotation, no call takes over a thief's contacts or their waiting time", async () => {
   const { fleet, vault, key } = await plainAccount();
   await invite(vault, key, 'Mallory', 0);
   const newKey = generateKey();
@@ -330,7 +336,7 @@ test("while it is unfinished, no call takes over a thief's contacts or their wai
 });
 
 test.each(['oprfKey', 'unlock'])(
-  'a registration that keeps an invalid %s counts as foreign',
+  'isMadeWith rejects a registration that holds an invalid %s',
   async (name) => {
     const { vault, key } = await plainAccount();
     const registration = (await vault.client.registration(PASSCODE))!;

@@ -1,4 +1,7 @@
-/** While a retiring fleet is silent, calls do what they can and name that fleet. A later move undoes no removal. */
+/**
+ * Tests that calls do what they can while a retiring fleet is unavailable, and report that fleet. A later
+ * move undoes no removal.
+ */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
@@ -16,7 +19,7 @@ import {
   silencing,
 } from './account.ts';
 
-/** All is copied to the new fleet, and nothing is deleted in the old one. */
+/** Creates an account that is fully copied to the new fleet, with nothing deleted in the old one. */
 async function halfMoved() {
   const { vault: old, ...account } = await fullAccount();
   const { fleet, key, device } = account;
@@ -36,7 +39,7 @@ async function halfMoved() {
 const methodOf = async ({ account }: Vault, kind: string) =>
   (await account.methods()).find(({ method }) => method.kind === kind)!;
 
-test('reading and objecting work', async () => {
+test('announced, cancel and earlierKeys work while the retiring fleet is unavailable, and report it', async () => {
   const { vault, key, device, reported } = await halfMoved();
   await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
   expect(await reported(() => vault.announced())).toHaveLength(1);
@@ -47,7 +50,7 @@ test('reading and objecting work', async () => {
 });
 
 test.each(['removed', 'replaced'])(
-  'a code that is %s, and a removed contact, end with the move if the person agrees',
+  'a later move ends a recovery code that was %s, and a removed contact, if the person agrees',
   async (how) => {
     const { vault, old, key, owner, code, contact, device, reported } = await halfMoved();
     const method = await methodOf(vault, 'recovery-code');
@@ -73,7 +76,7 @@ test('repeating the removal of the last contact ends it in the old fleet', async
 });
 
 test.each([false, true])(
-  'a removed passkey is not copied again (its slot is reused: %s)',
+  'move does not copy a removed passkey again (its slot is reused: %s)',
   async (isReused) => {
     const { vault, old, key, owner, device, reported } = await halfMoved();
     const passkey = await methodOf(vault, 'passkey');
@@ -87,13 +90,13 @@ test.each([false, true])(
   },
 );
 
-test('if the fleet of the account is silent, no empty list says that all is well', async () => {
+test("announced throws instead of returning an empty list if the account's fleet is unavailable", async () => {
   const { fleet } = await plainAccount();
   const vault = await connectThrough(fleet, offline);
   await expect(vault.announced()).rejects.toMatchObject(refused('no-quorum'));
 });
 
-test('the new key objects in a fleet that its rotation did not reach', async () => {
+test('the new key can cancel changes in a fleet that its rotation did not reach', async () => {
   const { vault, old, key: first, contact, device } = await halfMoved();
   const { key } = await vault.rotate(first, NEW_PIN);
   await old.recoverWithContacts([contact]);
@@ -103,7 +106,7 @@ test('the new key objects in a fleet that its rotation did not reach', async () 
   expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'cancelled' });
 });
 
-test('cancel stops all that it can, and names what waits under an unknown key', async () => {
+test('cancel stops all that it can, and reports the changes that wait under an unknown key', async () => {
   const { vault, old, key: first, owner, contact, device } = await halfMoved();
   const key = generateKey();
   await vault.store(NEW_PIN, key, { replace: true, owner });

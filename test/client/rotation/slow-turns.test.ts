@@ -1,4 +1,7 @@
-/** During a flood with the same login, only some of a device's requests get their turn in time. */
+/**
+ * Tests a rotation during a flood with the same login, when only some of a device's requests are served in
+ * time.
+ */
 import { expect, test } from 'vitest';
 import { NEW_PIN } from '../device.ts';
 import { connectThrough, plainAccount, type Request } from './account.ts';
@@ -6,7 +9,10 @@ import { connectThrough, plainAccount, type Request } from './account.ts';
 const hang = ({ init: { signal } }: Request): Promise<never> =>
   new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason)));
 
-/** Serves so many readings of other slots than the passcode's, and the next ones only after the others have timed out. */
+/**
+ * Returns a hook that serves this many reads of slots other than the passcode's, and further ones only after
+ * those have timed out.
+ */
 function serving(count: number): (request: Request) => unknown {
   let served = 0;
   return (request) => {
@@ -17,13 +23,13 @@ function serving(count: number): (request: Request) => unknown {
   };
 }
 
-test('a rotation finishes although no reading of all slots does in time', async () => {
+test('rotate finishes even if no reading of all slots completes in time', async () => {
   const { fleet, key } = await plainAccount();
   const owner = await connectThrough(fleet, serving(11), { patienceMs: 2500 });
   expect(await owner.rotate(key, NEW_PIN)).toMatchObject({ unfinished: [] });
 });
 
-test('it gives up once a round brings no answer', async () => {
+test('rotate gives up with no-quorum once a round of reads brings no answer', async () => {
   const { fleet, key } = await plainAccount();
   const silent = (request: Request) => request.kind === 'secrets' && hang(request);
   const owner = await connectThrough(fleet, silent, { patienceMs: 2500 });

@@ -1,4 +1,4 @@
-/** Somebody with a login, a stolen key, and the codes and votes that they have collected with it. */
+/** Simulates a thief who has a login, a stolen key, and the codes and votes collected with it. */
 
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
@@ -23,7 +23,7 @@ const NO_HARDENING = { kdf: { kind: 'none' } } as const;
 
 type Action = (vault: Vault, thief: Thief) => Promise<unknown>;
 
-/** What leaves the owner's passcode, secrets and earlier keys alone. */
+/** The attacks that leave the owner's passcode, secrets and earlier keys alone. */
 const QUIET = {
   plantCode: (vault, { key, codes }) => vault.addRecoveryCode(key, { show: (code) => codes.push(code) }),
   plantContact: (vault, { key, contacts }) =>
@@ -56,7 +56,7 @@ const QUIET = {
   },
 } satisfies Record<string, Action>;
 
-/** What takes the account or its contents, if the thief acts first. */
+/** The attacks that take the account or its contents, if the thief acts first. */
 const DESTRUCTIVE = {
   releaseVotes: (vault, thief) => thief.releaseVotes(vault),
   finish: async ({ client }) => {
@@ -91,7 +91,7 @@ export interface Attack {
 
 export class Thief {
   key: string;
-  /** The key reveals it. */
+  /** The account's passcode, which the stolen key reveals. */
   passcode: string;
   readonly ownKey = generateKey();
   readonly codes: string[] = [];
@@ -108,7 +108,10 @@ export class Thief {
     this.passcode = passcode;
   }
 
-  /** @returns the key that the call gave, if any */
+  /**
+   * Carries out one attack.
+   * @returns the key that the call gave, if any
+   */
   async act({ action, holdsVotes, inOldFleet }: Attack): Promise<string | undefined> {
     const before = (request: Request) => {
       this.#headers = request.init.headers;
@@ -130,7 +133,7 @@ export class Thief {
   }
 
   async releaseVotes(vault: Vault): Promise<void> {
-    // For a fresh access token.
+    // Make any request, to get a fresh access token.
     await vault.client.status(PASSCODE);
     const { fetch } = this.#fleet.optionsFor('alice');
     for (const { url, init } of this.#held.values())

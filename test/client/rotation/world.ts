@@ -1,4 +1,4 @@
-/** An owner with two devices, a thief, and what the laws of docs/spec/rotation.md promise the owner. */
+/** Simulates an owner with two devices and a thief, and checks the invariants of docs/spec/rotation.md. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
@@ -42,7 +42,7 @@ export const OWNER_CALLS = [
 
 interface OnDevice {
   readonly device: number;
-  /** After so many writes. */
+  /** The number of writes after which the call is interrupted. */
   readonly cut?: number | undefined;
 }
 
@@ -54,19 +54,19 @@ export type Step =
     } & OnDevice)
   | ({ readonly kind: 'attack' } & Attack)
   | { readonly kind: 'steal' | 'week' | 'new fleet' }
-  /** 0: all are up. */
+  /** Stops this node. With 0, all nodes are up. */
   | { readonly kind: 'down'; readonly node: number };
 
 export class World {
   readonly #fleet = new MemoryFleet();
   readonly #rotate: Rotate;
-  /** What the passcode opened last. */
+  /** The key that the passcode opened last. */
   #key = generateKey();
-  /** The passcode that opened last, and a newer one that may be in force. */
+  /** The passcode that worked last, and a newer one that may be active. */
   #passcodes = [PIN];
   #names = 0;
   readonly #devices = [0, 1].map(() => ({ storage: memoryTexts(), key: this.#key }));
-  /** A backup may have been made with each key that was ever in force. */
+  /** Each key that was ever active. A backup may have been made with any of them. */
   readonly #usedKeys = new Set<string>();
   readonly #secrets = new Map([['seed', SEED]]);
   /** The owner's recovery code and passkey, while they must work. */
@@ -82,7 +82,10 @@ export class World {
     this.#rotate = rotate;
   }
 
-  /** @returns whether the account was still the owner's in the end */
+  /**
+   * Runs the steps, and checks the invariants after each.
+   * @returns whether the account was still the owner's in the end
+   */
   async run(steps: readonly Step[]): Promise<boolean> {
     const vault = await this.#connect({ device: 0 });
     await vault.store(PIN, this.#key);
@@ -108,7 +111,7 @@ export class World {
         this.#isRevoked = false;
         return Object.assign(this.#thief, { key: this.#key, passcode: this.#passcodes[0] });
       case 'week':
-        // A login alone gets its way unless the owner objects.
+        // A request made with only a login succeeds unless the owner cancels it.
         if (this.#isRevoked) await (await this.#connect({ device: 0 })).cancel(this.#key);
         return this.#fleet.advance(7 * DAY_MS);
       case 'new fleet':
@@ -133,7 +136,7 @@ export class World {
     return this.#passcodes[0]!;
   }
 
-  /** The device may have a key that was rotated out. */
+  /** Makes one of the owner's calls, on a device whose key may have been rotated out. */
   async #call(step: Step & { kind: 'call' }): Promise<void> {
     const [vault, device] = [await this.#connect(step), this.#devices[step.device]!];
     const [{ key }, name] = [device, `name ${++this.#names}`];
@@ -191,7 +194,7 @@ export class World {
     const before = new Set(await contents());
     await this.#thief.act(attack);
     this.#methods = {};
-    // Also a quiet call may send an activation that the thief's device has kept.
+    // Even a quiet attack may send an activation that the thief's device has kept.
     if (attack.action !== 'move') this.#isTaken ||= !isDeepStrictEqual(before, new Set(await contents()));
   }
 
@@ -208,7 +211,7 @@ export class World {
     );
     let done = await attempt(this.#rotate(vault, old, passcode));
     if (done instanceof HoldfastError && done.code === 'cooling-off' && !this.#isRevoked) {
-      // Votes for the thief's own key bar the old one for an hour.
+      // Votes for the thief's own key block the old key for an hour.
       this.#fleet.advance(3_600_000);
       done = await attempt(this.#rotate(vault, old, passcode));
     }
@@ -246,7 +249,7 @@ export class World {
     expect(digests(await inForce(this.#fleet)), 'law 1: the thief changes nothing').toEqual(digests(before));
   }
 
-  /** On a new device. */
+  /** Checks on a new device that the owner still has all that was promised. */
   async #checkOwner(): Promise<void> {
     const vault = await this.#fleet.connect('alice');
     let got = await vault.recover(this.#passcodes[0]!);
