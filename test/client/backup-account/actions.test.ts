@@ -1,4 +1,4 @@
-/** The rules of a `BackupAccount`'s actions that generated scenarios do not pin down. */
+/** Tests the rules of a `BackupAccount`'s actions that generated scenarios do not pin down. */
 import './world.ts';
 import { describe, expect, test } from 'vitest';
 import {
@@ -15,7 +15,7 @@ import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 withLongTimeouts();
 
 describe('a new recovery method', () => {
-  test('is refused beside an undefined member of another kind, and changes nothing', async () => {
+  test('is refused if its object also has an undefined member of another kind, and nothing changes', async () => {
     const { phone } = await turnedOn();
     const before = phone.account.state.methods;
     const kinds = ['passcode', 'recoveryCode', 'passkeyName'];
@@ -31,7 +31,7 @@ describe('a new recovery method', () => {
 });
 
 describe('unlock', () => {
-  test('cancels a reset and says so, but an earlier key cancels nothing', async () => {
+  test('cancels a pending reset and says so, but cancels nothing with an earlier key', async () => {
     const { world, phone, fresh, key } = await turnedOn();
     const passcode = world.newPasscode();
     await phone.account.reportLostDevice(passcode);
@@ -50,7 +50,7 @@ describe('unlock', () => {
     expect(await fresh.account.keysForRestore()).toEqual([await phone.account.exportKey(), key]);
   });
 
-  test('takes a printed key as people type it, without a guess, and keeps it while the fleet is down', async () => {
+  test('accepts a printed key as people type it, uses no guess, and saves the key while the fleet is down', async () => {
     const { fresh, key } = await turnedOn();
     const typed = `\ufeff ${key.toUpperCase().replace(/.{4}/g, '$&-').replace(/.{20}/g, '$&\r\n')}`;
     expect(await fresh.account.unlock({ key: key.slice(1) })).toMatchObject({ kind: 'refused' });
@@ -62,7 +62,7 @@ describe('unlock', () => {
     expect(fresh.account.state).toMatchObject({ screen: 'on', guessesLeft: 10 });
   });
 
-  test("counts a double click once, and shows a person's own wrong guesses only on other devices", async () => {
+  test('counts a double click as one guess, and alerts of wrong guesses only on other devices', async () => {
     const { phone, fresh } = await turnedOn();
     await Promise.all([1, 2].map(() => fresh.account.unlock({ passcode: '00000001' })));
     expect(fresh.account.state).toMatchObject({ guessesLeft: 9, alerts: [] });
@@ -85,7 +85,7 @@ describe('unlock', () => {
     });
   });
 
-  test("waits for a recovery by contacts, and tells this device's request from a stranger's", async () => {
+  test("waits for a recovery by contacts, and distinguishes this device's request from a stranger's", async () => {
     const { phone, fresh, key, memory } = await turnedOn();
     const contactCodes: string[] = [];
     await (await phone.account.vault()).addContact(key, 'Bob', { show: (code) => contactCodes.push(code) });
@@ -112,7 +112,7 @@ describe('unlock', () => {
 
 describe('an account without a passcode', () => {
   test.for(['recovery-code', 'passkey'] as const)(
-    'opens with its %s, and hides what happens to the stand-in',
+    'unlocks with its %s, and raises no alert when its random stand-in passcode is locked',
     async (kind) => {
       const { world, phone, fresh, key, memory } = await turnedOn(kind);
       const thief = await world.stranger();
@@ -129,7 +129,7 @@ describe('an account without a passcode', () => {
     },
   );
 
-  test('is not begun if the person dismisses the prompt, or mistypes the code', async () => {
+  test('is not created if the person dismisses the passkey prompt, or mistypes the code', async () => {
     const world = new World();
     const [{ account }] = world.phones;
     world.keyring.dismisses = true;
@@ -158,7 +158,7 @@ describe('an account without a passcode', () => {
     }
   });
 
-  test('pauses backups if a client of the lower layer removes its last method', async () => {
+  test('pauses backups if a low-level client removes its last method', async () => {
     const { world, phone, key } = await turnedOn('recovery-code');
     const { account } = await world.stranger();
     for (const found of await account.methods())
@@ -171,8 +171,8 @@ describe('an account without a passcode', () => {
   });
 });
 
-describe('what loses something', () => {
-  test('a reset, turning off and a new recovery code each need a confirmation', async () => {
+describe('actions that can lose something', () => {
+  test('finishReset, turnOff and replacing a recovery code each need a confirmation', async () => {
     const { world, phone, fresh, key, memory } = await turnedOn('recovery-code');
     expect(await phone.account.addMethod(world.choose('recovery-code') as never)).toMatchObject({
       losses: ['recovery-code'],
@@ -189,7 +189,7 @@ describe('what loses something', () => {
     expect(await world.wayTo(key)).toEqual({ recoveryCode: world.codes[1] });
   });
 
-  test("a reset goes on with its handle on another device, and never covers up a stranger's", async () => {
+  test("a reset continues with its handle on another device, and never hides a stranger's reset", async () => {
     const { world, fresh, memory } = await turnedOn();
     const { handle } = (await memory.openBackupAccount(USER).requestReset()) as { handle: string };
     await fresh.account.requestReset({ handle });
@@ -207,7 +207,7 @@ describe('what loses something', () => {
     });
   });
 
-  test('turning on again makes a new key, and keeps the old one', async () => {
+  test('turnOn after turnOff makes a new key, and keeps the old one for restores', async () => {
     const { phone, second, key } = await turnedOn();
     await phone.account.turnOff({ accept: ['backups'] });
     expect(kindsOf(phone.account.state)).toEqual([]);
@@ -217,7 +217,7 @@ describe('what loses something', () => {
     expect((await phone.account.signOut()).kind).toBe('confirm');
   });
 
-  test('signing out asks unless the fleet shows that the key comes back', async () => {
+  test('signOut asks for confirmation unless the fleet shows that the key can be recovered', async () => {
     const { world, phone } = await turnedOn();
     await phone.account.reportLostDevice(world.newPasscode());
     phone.break('offline');
@@ -252,7 +252,7 @@ describe('what loses something', () => {
   });
 });
 
-test('an interrupted change of the passcode leaves an alert until it is repeated', async () => {
+test('an interrupted changePasscode leaves an alert until it is repeated', async () => {
   const { world, phone } = await turnedOn();
   await phone.account.changePasscode('111111');
   expect(kindsOf(phone.account.state)).toEqual(['no-second-method']);
@@ -262,7 +262,7 @@ test('an interrupted change of the passcode leaves an alert until it is repeated
   expect(kindsOf(phone.account.state)).toEqual(['no-second-method']);
 });
 
-test('a passcode whose record is lost looks locked, and another method leads to a new one', async () => {
+test('a passcode whose record is lost shows as locked, and another method lets the person set a new one', async () => {
   const { world, phone, fresh, key } = await turnedOn();
   await phone.account.addMethod(world.choose('recovery-code') as never);
   world.fleet.loseRecords('passcode');
@@ -277,14 +277,14 @@ test('a passcode whose record is lost looks locked, and another method leads to 
   expect(await world.wayTo(key)).toEqual({ passcode: world.passcodes[0] });
 });
 
-test('of concurrent changes the last one stays, also if it equals the first', async () => {
+test('the last of several concurrent changePasscode calls wins, even if it equals the first', async () => {
   const { world, phone, key } = await turnedOn();
   const [other, last] = [world.newPasscode(), world.newPasscode()];
   await Promise.all([last, other, last].map((passcode) => phone.account.changePasscode(passcode)));
   expect(await world.wayTo(key)).toEqual({ passcode: last });
 });
 
-test('turnOn on a stale form replaces no method, whatever was interrupted', async () => {
+test('turnOn from an outdated screen replaces no recovery method, whatever was interrupted', async () => {
   const { world, phone, fresh, key } = await turnedOn('recovery-code');
   const [recoveryCode] = world.codes;
   await phone.call((account) => account.addMethod({ passkeyName: 'blue' }), { kind: 'kill', at: 5 });
@@ -294,7 +294,7 @@ test('turnOn on a stale form replaces no method, whatever was interrupted', asyn
   expect(await world.wayTo(key)).toEqual({ recoveryCode });
 });
 
-test('a pending change cannot be dismissed, and unlocking says if it could not cancel it', async () => {
+test('a pending change cannot be dismissed, and unlock says so if it could not cancel it', async () => {
   const { world, phone, fresh, key } = await turnedOn();
   await (await world.stranger()).startOver();
   const [alert] = (await phone.account.refresh()).alerts;
@@ -309,7 +309,7 @@ test('a pending change cannot be dismissed, and unlocking says if it could not c
   expect(fresh.account.state.alerts[0]).toEqual(alert);
 });
 
-test('a method is not reported as removed while a retiring fleet may still have it', async () => {
+test('removeMethod does not report success while a retiring fleet may still have the method', async () => {
   const { world, phone, memory } = await turnedOn();
   await phone.account.addMethod(world.choose('recovery-code') as never);
   const id = String(phone.account.state.methods[1]?.id);
@@ -326,7 +326,7 @@ test('a method is not reported as removed while a retiring fleet may still have 
   expect((await (await world.stranger()).recoverWithCode(world.codes[0] as string)).kind).toBe('nothing');
 });
 
-test('a record that only names the key is no recovery method', async () => {
+test('a registration that merely names the key is not listed as a recovery method', async () => {
   const { world, phone, key } = await turnedOn('recovery-code');
   await phone.account.addMethod({ passkeyName: 'blue' });
   const { client } = await world.stranger();

@@ -1,4 +1,4 @@
-/** The invariant that no state contradicts itself. */
+/** Checks the invariant that no state contradicts itself. */
 import { expect } from 'vitest';
 import type { AccountState } from '../../../src/client/index.ts';
 

@@ -1,4 +1,6 @@
-/** Generated scenarios of a `BackupAccount` on three phones. test/account/seeds.ts says how to run more. */
+/**
+ * Runs generated scenarios of a `BackupAccount` on three phones. test/account/seeds.ts says how to run more.
+ */
 import './world.ts';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -56,7 +58,7 @@ const scenario = fc.record({
 });
 
 test.for(SEEDS)(
-  'no key is lost, and the offered actions lead to on, with seed %i',
+  'no key is lost, and the offered actions always lead to the screen "on", with seed %i',
   { timeout: 1_800_000 },
   async (seed) => {
     const failures: number[] = [];
@@ -71,7 +73,7 @@ test.for(SEEDS)(
         for (const next of steps) await played.play(next);
         await played.leadToOn(last, remembers);
       }).catch((error: Error) => {
-        // A long run would show its failures only at its end.
+        // Print failures at once, because a long run would show them only at its end.
         process.stderr.write(`seed ${seed}, scenario ${index + 1}: ${error.message}\n\n`);
         failures.push(index + 1);
       });

@@ -43,7 +43,7 @@ test.for(CASES)(
   { timeout: 900_000 },
   async ([name, before, step]) => {
     let isReached = true;
-    // Each case begins at another moment, so that a sample has those before and after a write.
+    // Start each case at another moment, so that a short run samples kills both before and after a write.
     for (let at = name.length % stride(5); isReached; at += stride(5))
       await inScenario(3, async (scenario) => {
         for (const earlier of before) await scenario.play(earlier);

@@ -1,4 +1,6 @@
-/** A `BackupAccount` whose fleet keys come over the air: they go stale, and a newer bundle names a new fleet. */
+/**
+ * Tests a `BackupAccount` that downloads its fleet keys: they go stale, and a newer bundle names a new fleet.
+ */
 import './world.ts';
 import { expect, test, vi } from 'vitest';
 import { type BackupAccount, memoryTexts } from '../../../src/client/index.ts';
@@ -55,7 +57,11 @@ class LoggedFleet {
     this.#bundle = await this.#log.bundle({ cosignedAtMs: this.memory.nowMs - 1000 });
   }
 
-  /** @returns a function that starts the app on one device */
+  /**
+   * Creates a device.
+   * @returns a function that starts the app on it
+   * @returns a function that starts the app on one device
+   */
   device(): () => BackupAccount {
     const { fetch: send } = this.memory.optionsFor(USER);
     const options = {
@@ -84,7 +90,7 @@ async function turnedOn() {
   return { fleet, startPhone, key: await startPhone().exportKey() };
 }
 
-test('a refresh asks for no fleet keys, and a change does', async () => {
+test('refresh does not download the fleet keys, but an action does', async () => {
   const { fleet, startPhone } = await turnedOn();
   const phone = startPhone();
   fleet.requests = 0;
@@ -95,7 +101,7 @@ test('a refresh asks for no fleet keys, and a change does', async () => {
   expect(fleet.requests).toBe(3 + 2 + 2);
 });
 
-test('a key that is recovered under stale fleet keys restores, and backs up only once they are fresh', async () => {
+test('a key recovered under stale fleet keys can restore, but backs up only once they are fresh', async () => {
   const { fleet, startPhone, key } = await turnedOn();
   fleet.memory.advance(20 * DAY_MS);
   const tablet = fleet.device()();
@@ -108,7 +114,7 @@ test('a key that is recovered under stale fleet keys restores, and backs up only
   expect((await tablet.prepareBackup()).key).toBe(key);
 });
 
-test('a refresh learns of a new fleet, and follows a rotation there', async () => {
+test('refresh learns of a new fleet, and detects a rotation there', async () => {
   const { fleet, startPhone } = await turnedOn();
   fleet.memory.replace();
   await fleet.publish();

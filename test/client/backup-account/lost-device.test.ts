@@ -1,4 +1,7 @@
-/** A `BackupAccount` never backs up under a key that may be stolen, and never reports a rotation that was none. */
+/**
+ * Tests that a `BackupAccount` never backs up under a key that may be stolen, and never reports a rotation
+ * that did not happen.
+ */
 import './world.ts';
 import { expect, test } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';
@@ -15,7 +18,7 @@ async function interruptedRotation() {
     await phone.call((account) => account.reportLostDevice(passcode), { kind: 'kill', at });
   return { ...turned, passcode };
 }
-test('always leads to a new key, also if the person first types the current passcode', async () => {
+test('reportLostDevice always leads to a new key, even if the person first types the current passcode', async () => {
   const { world, phone } = await turnedOn();
   const current = world.newPasscode();
   await phone.account.reportLostDevice(current);
@@ -35,7 +38,7 @@ test('always leads to a new key, also if the person first types the current pass
   expect([stolen, undefined]).not.toContain(await phone.account.exportKey());
 });
 
-test('stops backups under the old key although the fleet is down afterwards', async () => {
+test('an interrupted reportLostDevice stops backups under the old key, even if the fleet is down afterwards', async () => {
   const { world, phone, key } = await turnedOn();
   for (let at = 6; (await (await world.stranger()).checkKey(key)) === 'current'; at += 1)
     await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at });
@@ -53,7 +56,7 @@ test('a key that was replaced once is not used again without an unlock', async (
   expect((await second.account.refresh()).screen).toBe('needs-unlock');
 });
 
-test('asks before it deletes a method of a key that the phone lacks, and keeps one that the phone has', async () => {
+test('reportLostDevice asks before deleting a method of an unknown key, and keeps a key that the phone has', async () => {
   const { world, phone, fresh, key } = await turnedOn('recovery-code');
   const other = generateKey();
   await (await world.stranger()).store('55190273', other, { replace: key });
@@ -72,7 +75,7 @@ test('asks before it deletes a method of a key that the phone lacks, and keeps o
   expect(await fresh.account.keysForRestore()).toContain(key);
 });
 
-test('never finishes an earlier rotation in place of a new one', async () => {
+test('reportLostDevice never finishes an earlier rotation instead of starting a new one', async () => {
   const { world, phone, second, passcode } = await interruptedRotation();
   const { key } = await phone.account.prepareBackup();
   await second.account.unlock({ key: String(key) });
@@ -82,7 +85,7 @@ test('never finishes an earlier rotation in place of a new one', async () => {
   expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
 });
 
-test('a report during an outage stops backups, and is not lost by signing out', async () => {
+test('reportLostDevice during an outage stops backups, and signOut does not silently drop the report', async () => {
   const { world, phone } = await turnedOn();
   phone.break('offline');
   expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
@@ -109,7 +112,7 @@ test('a new key that was replaced before this phone saw it is not used later', a
   expect(await phone.account.keysForRestore()).toContain(stolen);
 });
 
-test('turning on again does not take a key that has been in use unnoticed', async () => {
+test('a repeated turnOn does not reuse a key that has been in use unnoticed', async () => {
   const world = new World();
   const [phone, second] = world.phones;
   const passcode = world.newPasscode();
@@ -123,7 +126,7 @@ test('turning on again does not take a key that has been in use unnoticed', asyn
 });
 
 test.for(['pending', 'unseen', 'unreadable'])(
-  'a report also covers a current key that is %s on this phone',
+  'reportLostDevice also covers a current key that is %s on this phone',
   async (state) => {
     const { world, phone, second, passcode } = await (state === 'pending'
       ? interruptedRotation()
@@ -144,7 +147,7 @@ test.for(['pending', 'unseen', 'unreadable'])(
     await phone.account.reportLostDevice(world.newPasscode());
     expect([stolen, undefined]).not.toContain((await phone.account.prepareBackup()).key);
 
-    // The report has ended, so a later key of another phone is taken.
+    // The report is resolved, so the phone accepts a later key from another phone.
     await second.account.unlock({ passcode: world.passcodes[0] as string });
     await second.account.reportLostDevice(world.newPasscode());
     await phone.account.unlock({ passcode: world.passcodes[0] as string });
@@ -152,14 +155,14 @@ test.for(['pending', 'unseen', 'unreadable'])(
   },
 );
 
-test('a typing error in finishRotation changes nothing', async () => {
+test('finishRotation with a mistyped passcode changes nothing', async () => {
   const { world, phone, passcode } = await interruptedRotation();
   expect((await phone.account.finishRotation(`${passcode}x`)).kind).toBe('wrong');
   expect((await phone.account.finishRotation(passcode)).kind).toBe('done');
   expect(await world.wayTo(String(await phone.account.exportKey()))).toEqual({ passcode });
 });
 
-test("an interrupted turnOn is not repeated over another phone's later passcode", async () => {
+test("repeating an interrupted turnOn does not overwrite another phone's later passcode", async () => {
   const world = new World();
   const [phone, second] = world.phones;
   const passcode = world.newPasscode();

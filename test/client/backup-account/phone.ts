@@ -17,7 +17,10 @@ export interface Fault {
    * the call has ended. `pause` lets another device act.
    */
   readonly kind: 'kill' | 'stuck' | 'offline' | 'key store' | 'disk full' | 'pause';
-  /** Counts the moments before and after each write: to a node, the key store, or the account's notes. */
+  /**
+   * The moment of the fault. Moments are counted before and after each write: to a node, the key store, or
+   * the account's notes.
+   */
   readonly at: number;
   readonly meanwhile?: () => Promise<unknown>;
 }
@@ -37,7 +40,7 @@ export class Phone {
   requests = 0;
   isCutOffFrom: (url: string) => boolean = () => false;
   account!: BackupAccount;
-  /** In one process, the calls for one id take turns. Phones do not. */
+  /** A distinct id for each phone. In one process, calls for the same id would wait for each other. */
   readonly userId = randomUUID();
   readonly #fleet: LaggingFleet;
   readonly #options: Partial<BackupAccountOptions>;
@@ -62,7 +65,10 @@ export class Phone {
     });
   }
 
-  /** @returns no result if the app was killed, and whether the call has reached its fault */
+  /**
+   * Makes a call, with an optional fault.
+   * @returns no result if the app was killed, and whether the call has reached its fault
+   */
   async call<T>(
     use: (account: BackupAccount) => Promise<T>,
     fault?: Fault,
@@ -117,7 +123,10 @@ async function pass(process: Process): Promise<void> {
   else process.broken = fault.kind;
 }
 
-/** A full disk can still be read. The lower layer's writes are no moments: each is next to a request. */
+/**
+ * Wraps a store so that it can fail. A full disk can still be read. The lower layer's writes do not count as
+ * moments, because each is next to a request.
+ */
 function guarded(store: TextStorage, process: Process, part: 'key store' | 'disk full'): TextStorage {
   return {
     getItem: (name) => {

@@ -1,4 +1,4 @@
-/** Node's key store, shared by processes that run at once or are killed. */
+/** Tests Node's key store when it is shared by processes that run at once or are killed. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -17,7 +17,7 @@ function newFolder(): string {
   return folder;
 }
 
-test('two processes that add keys at once lose none, and only the user can read them', async () => {
+test('two processes that add keys at once lose none, and only the user can read the key file', async () => {
   const folder = newFolder();
   // A typed key is saved although the fleet is down. Each process waits until the other has begun.
   const program = `

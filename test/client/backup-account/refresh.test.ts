@@ -1,4 +1,4 @@
-/** When a `BackupAccount` asks the fleet, at what cost, and what it shows when a part fails. */
+/** Tests when a `BackupAccount` asks the fleet, at what cost, and what it shows when a part fails. */
 import './world.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type AccountState, generateKey, memoryTexts, openBackupAccount } from '../../../src/client/index.ts';
@@ -21,7 +21,7 @@ async function requestsOf(phone: Phone, call: 'refresh' | 'prepareBackup'): Prom
   return phone.requests;
 }
 
-test('an unchanged account takes two requests, whatever its past', async () => {
+test('refresh takes two requests for an unchanged account, whatever its past', async () => {
   const { world, phone, other } = await turnedOn();
   const pasts = [
     async () => undefined,
@@ -41,7 +41,7 @@ test('an unchanged account takes two requests, whatever its past', async () => {
 });
 
 test.for([0, 0.4, 1, 1.9])(
-  'a daily backup tells of a reset that is requested on day %s with four days to spare',
+  'a daily backup reports a reset that is requested on day %s, with four days left to cancel it',
   async (day) => {
     const { world, phone, memory } = await turnedOn();
     let hours = 0;
@@ -60,7 +60,7 @@ test.for([0, 0.4, 1, 1.9])(
   },
 );
 
-test('a refresh is due after a failed or interrupted one, and with another profile', async () => {
+test('a refresh is due after a failed or interrupted one, and after the profile has changed', async () => {
   const { world, phone } = await turnedOn();
   phone.break('offline');
   await phone.account.refresh();
@@ -72,7 +72,7 @@ test('a refresh is due after a failed or interrupted one, and with another profi
   expect((await (await world.stranger()).account.planMove()).unmoved).toEqual([]);
 });
 
-test('a refresh is due when the clock went back, also to a time after the last one', async () => {
+test('a refresh is due when the clock was set back, even to a time after the last refresh', async () => {
   const fleet = new MemoryFleet();
   let aheadMs = 0;
   const account = fleet.openBackupAccount(USER, { clock: () => fleet.nowMs + aheadMs });
@@ -85,7 +85,7 @@ test('a refresh is due when the clock went back, also to a time after the last o
   expect((await account.refreshIfDue()).checkedAtMs).toBe(fleet.nowMs);
 });
 
-test('offline it gives the last state and its age, and backups go on', async () => {
+test('offline, the account shows its last state and its age, and backups continue', async () => {
   const { phone, memory } = await turnedOn();
   const { checkedAtMs, methods } = phone.account.state;
   memory.advance(3 * DAY_MS);
@@ -100,7 +100,7 @@ test('offline it gives the last state and its age, and backups go on', async () 
   });
 });
 
-test('an outage, an unknown fleet and an unreadable key store never look like off', async () => {
+test('an outage, an unknown fleet or an unreadable key store never shows the screen "off"', async () => {
   const world = new World();
   const [phone, other] = world.phones;
   expect((await phone.account.refresh()).screen).toBe('off');
@@ -120,7 +120,7 @@ test('an outage, an unknown fleet and an unreadable key store never look like of
   });
 });
 
-test('a moved account does not look like off while its new fleet is down', async () => {
+test('a moved account does not show the screen "off" while its new fleet is down', async () => {
   const { world, phone, other, memory } = await turnedOn();
   world.fleet.cause({ event: 'new fleet' });
   other.restart();
@@ -131,7 +131,7 @@ test('a moved account does not look like off while its new fleet is down', async
   expect((await other.account.refresh()).screen).toBe('unavailable');
 });
 
-test('the move to a new fleet does not hide a reset', async () => {
+test('the move to a new fleet does not hide a pending reset', async () => {
   const { world, phone } = await turnedOn();
   await (await world.stranger()).startOver();
   world.fleet.cause({ event: 'new fleet' });
@@ -155,7 +155,7 @@ test('with an unreadable key store the owner still sees a reset, and cancels it 
   expect(await thief.announced()).toEqual([]);
 });
 
-test('a full disk hides no replaced key', async () => {
+test('a full disk does not hide that the key was replaced', async () => {
   const { world, phone, other } = await turnedOn();
   await other.account.unlock({ passcode: world.passcodes[0] as string });
   await other.account.reportLostDevice(world.newPasscode());
@@ -168,7 +168,7 @@ test('a full disk hides no replaced key', async () => {
 });
 
 test.for(['', '{', 'null', '{"version":1,"keys":[{"key":"KEY"}]}', '{"version":2}'])(
-  'a key store with %j is left alone, until the person signs out',
+  'a key store that holds %j is not overwritten until the person signs out',
   async (text) => {
     const key = generateKey();
     const writes: string[] = [];
@@ -219,7 +219,7 @@ test('a subscriber gets the saved state at once, and later ones as time passes',
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test('an old "off" is not shown while the fleet is asked again', async () => {
+test('an outdated screen "off" is not shown while the fleet is asked again', async () => {
   const fleet = new MemoryFleet();
   const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
   await fleet.openBackupAccount(USER, stores).refresh();
@@ -233,7 +233,7 @@ test('an old "off" is not shown while the fleet is asked again', async () => {
   expect([...screens]).toEqual(['loading', 'needs-unlock']);
 });
 
-test("a developer's mistake is thrown, and names its cause", async () => {
+test('a configuration mistake is thrown, and the error names its cause', async () => {
   const fleet = new MemoryFleet();
   const options = fleet.optionsFor(USER);
   expect(() => openBackupAccount(options as never)).toThrow(/userId/);
@@ -254,7 +254,7 @@ test("a developer's mistake is thrown, and names its cause", async () => {
   await expect(switching.prepareBackup()).rejects.toThrow(/another person/);
 });
 
-test('an aborted refresh does not show an old "off"', async () => {
+test('an aborted refresh does not show an outdated screen "off"', async () => {
   const fleet = new MemoryFleet();
   const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
   await fleet.openBackupAccount(USER, stores).refresh();
@@ -265,16 +265,23 @@ test('an aborted refresh does not show an old "off"', async () => {
   expect(account.state.screen).toBe('loading');
 });
 
-test.for([null, '{'])('a daily backup says so if the key store has only %j left', async (text) => {
-  const { phone, memory } = await turnedOn();
-  await phone.account.prepareBackup();
-  const keyStore = { getItem: () => text, setItem: () => undefined };
-  const account = memory.openBackupAccount(USER, { userId: phone.userId, storage: phone.storage, keyStore });
-  expect(await account.prepareBackup()).toMatchObject({
-    key: undefined,
-    urgentAlerts: [{ kind: 'key-missing' }],
-  });
-});
+test.for([null, '{'])(
+  'prepareBackup raises an urgent alert if the key store has only %j left',
+  async (text) => {
+    const { phone, memory } = await turnedOn();
+    await phone.account.prepareBackup();
+    const keyStore = { getItem: () => text, setItem: () => undefined };
+    const account = memory.openBackupAccount(USER, {
+      userId: phone.userId,
+      storage: phone.storage,
+      keyStore,
+    });
+    expect(await account.prepareBackup()).toMatchObject({
+      key: undefined,
+      urgentAlerts: [{ kind: 'key-missing' }],
+    });
+  },
+);
 
 test('a key store that cannot be written does not keep the owner from cancelling a reset', async () => {
   const { world, phone, other, memory } = await turnedOn();

@@ -1,4 +1,4 @@
-/** A `BackupAccount` on real cores that are restored from a snapshot, which is older than a rotation. */
+/** Tests a `BackupAccount` on real cores that are restored from a snapshot from before a rotation. */
 import '../fast-signatures.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import { type AccountState, memoryTexts, openBackupAccount } from '../../../src/client/index.ts';
@@ -11,7 +11,9 @@ function kindsOf(state: AccountState): string[] {
   return state.alerts.map(({ kind }) => kind).filter((kind) => kind !== 'no-second-method');
 }
 
-test('no phone loses its key, or backs up under the stolen one', { timeout: 600_000 }, async () => {
+test('after a fleet restore, no phone loses its key or backs up under the stolen one', {
+  timeout: 600_000,
+}, async () => {
   const operator = await Operator.begin(3);
   onTestFinished(() => operator.stop().then(() => operator.remove()));
   const newPhone = (userId: string) => {

@@ -39,7 +39,7 @@ export interface PhoneStep {
   readonly kind: Kind;
   readonly choice: number;
   readonly fault?: Omit<Fault, 'meanwhile'> | undefined;
-  /** Runs during a `pause`. */
+  /** Another phone's step, which runs during a `pause`. */
   readonly meanwhile?: PhoneStep | undefined;
 }
 
@@ -61,7 +61,7 @@ export class Scenario {
   readonly #used = new Map<Phone, Set<string>>();
   readonly #everUsed = new Set<string>();
   #thiefHandle: string | undefined;
-  /** A deletion has begun, or a write has reached only one node, and may still take effect. */
+  /** True once a deletion has begun, or a write has reached only one node. Either may still take effect. */
   #mayLackMethods = false;
 
   constructor(size: 3 | 5) {
@@ -85,7 +85,10 @@ export class Scenario {
     }
   }
 
-  /** @returns the result, unless the phone was killed */
+  /**
+   * Performs one step on a phone.
+   * @returns the result, unless the phone was killed
+   */
   async act(
     step: PhoneStep,
     isNested = false,
@@ -169,7 +172,7 @@ export class Scenario {
     const offered = (await phone.account.refresh()).actions.filter(
       (action) => action !== 'dismiss' && action !== 'refresh',
     );
-    // The last one is always signOut, which a step can name itself.
+    // Leave out the last action, which is always `signOut`. A step can name that explicitly.
     return offered[choice % Math.max(1, offered.length - 1)] ?? 'refresh';
   }
 
@@ -321,7 +324,7 @@ export class Scenario {
     expect(await vault.announced()).toEqual([]);
   }
 
-  /** What any node has activated, without the copies that a move makes. */
+  /** Returns what any node has activated, without the copies that a move makes. */
   #contents(): { owner: string | undefined; methods: string[] } {
     const slots = this.world.fleet.activeSlots();
     return {

@@ -1,4 +1,4 @@
-/** `accountState` on generated readings, also those of a restored fleet and of lost records. */
+/** Tests `accountState` on generated readings, including those of a restored fleet and of lost records. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { reconcile } from '../../../src/client/backup-account/key-list.ts';
@@ -92,7 +92,7 @@ const device = fc
     facts.keys === undefined ? { ...facts, problem: PROBLEM } : facts,
   ) as fc.Arbitrary<DeviceFacts>;
 
-test('no state contradicts itself, and each shows what a stranger has requested before all else', () => {
+test("accountState never contradicts itself, and lists a stranger's request first", () => {
   const screens = new Set<string>();
   fc.assert(
     fc.property(fc.option(reading, { nil: undefined, freq: 20 }), device, (read, facts) => {
@@ -122,7 +122,7 @@ test.for([
   [3, 1],
   [30, 2],
   [undefined, 2],
-])('with a waiting time of %s days, a reading is old after %s', ([waitDays, days]) => {
+])('with a waiting time of %s days, a reading is too old after %s days', ([waitDays, days]) => {
   const read = {
     ...EMPTY,
     ...(waitDays && { waitingTimeMs: waitDays * DAY_MS }),
@@ -131,7 +131,7 @@ test.for([
   expect([dueMs - 1, dueMs].map((nowMs) => isReadingOld(read, NOW_MS, nowMs))).toEqual([false, true]);
 });
 
-test("a restored fleet's conflict, or a lost record, does not end the use of a key", () => {
+test('reconcile keeps a key active if a restored fleet has a conflict, or a record is lost', () => {
   const keys = [{ key: 'a'.repeat(64), status: 'active' }] as const;
   const other = { ...EMPTY, isEmpty: false, owner: 'other', conflicts: [] };
   const statusAfter = (changed: object) =>

@@ -1,4 +1,7 @@
-/** One person with several phones, a thief with the login, and the fleet. The lower layer says what is true. */
+/**
+ * Simulates one person with several phones, a thief with the login, and the fleet. Tests read the true state
+ * through the lower layer.
+ */
 import '../../account/overlaps/fast-crypto.ts';
 import { beforeAll, vi } from 'vitest';
 import {
@@ -53,7 +56,7 @@ export class World {
     this.phones = [phone(), phone(), phone()];
   }
 
-  /** A new device with only the login. */
+  /** Connects a new device that has only the login. */
   stranger(): Promise<Vault> {
     return this.fleet.memory.connect(USER);
   }
@@ -96,7 +99,7 @@ export class World {
   }
 }
 
-/** Takes a new security key for each passkey, and tries them all. */
+/** Uses a new security key for each passkey, and tries them all in a recovery. */
 class Keyring {
   readonly #keys: SoftwareAuthenticator[] = [];
   /** The person closes the next prompt. */
@@ -120,7 +123,7 @@ class Keyring {
 
 export const kindsOf = ({ alerts }: Pick<AccountState, 'alerts'>) => alerts.map(({ kind }) => kind);
 
-/** Two phones that have the key, and a new one. */
+/** Creates two phones that have the key, and a new one that lacks it. */
 export async function turnedOn(kind: Kind = 'passcode') {
   const world = new World();
   const [phone, second, fresh] = world.phones;

@@ -1,4 +1,4 @@
-/** What a backup in the background notes for the person, and what each answer does. */
+/** Tests which alerts a background backup raises, and what each answer does. */
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
@@ -7,7 +7,7 @@ import { stride } from '../../sweep.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 describe('vanished files', () => {
-  it('raise an alert that outlasts a restart, and come back even after a day of hourly backups', async () => {
+  it('raise an alert that survives a restart, and can be restored even after a day of hourly backups', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const names = phone.shoot('today', 3);
@@ -37,7 +37,7 @@ describe('vanished files', () => {
     }
   });
 
-  it('raise no alert if the app names them, before or after the backup, however many they are', async () => {
+  it('raise no alert if the app reports them with noteDeleted, before or after the backup, however many', async () => {
     const world = new World();
     const phone = await world.usedPhone(100e3);
     const [late, ...named] = phone.photos as [string];
@@ -50,7 +50,7 @@ describe('vanished files', () => {
     expect([phone.kinds, (await world.find('old')).photos]).toEqual([[], 0]);
   });
 
-  it('raise an alert if a file of a name that was once deleted comes again, and vanishes', async () => {
+  it('raise an alert if a file reuses the name of a deleted one, and then vanishes', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.backups.noteDeleted(['media']);
@@ -63,7 +63,7 @@ describe('vanished files', () => {
     expect(phone.alerts).toMatchObject([{ names }]);
   });
 
-  it('raise no alert if the app names and deletes one while a backup runs', async () => {
+  it('raise no alert if the app reports and deletes one while a backup runs', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const [name] = phone.photos as [string];
@@ -93,7 +93,7 @@ describe('vanished files', () => {
     expect((await phone.backups.list()).filter(({ isRival }) => isRival)).toEqual([]);
   });
 
-  it('stay in the storage after a large loss until the person answers, also on the next phone', async () => {
+  it('stay in the storage after a large loss until the person answers, even on the next phone', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const { digests } = old;
@@ -107,7 +107,7 @@ describe('vanished files', () => {
     expect([phone.digests, phone.kinds]).toEqual([digests, []]);
   });
 
-  it('are given up only as far as the person has seen them', async () => {
+  it('are given up only if the answered alert named them', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.remove(phone.photos[0]!);
@@ -128,7 +128,7 @@ describe('vanished files', () => {
 
 describe('an emptied database', () => {
   it.each([5e3, 200e3])(
-    'is reported beside photos of %d bytes, and its last snapshot stays until the answer',
+    'is reported next to photos of %d bytes, and its last snapshot is kept until the person answers',
     async (bytes) => {
       const world = new World();
       const phone = await world.usedPhone(bytes);
@@ -166,7 +166,7 @@ describe('an emptied database', () => {
 });
 
 describe('another device’s backup', () => {
-  it('stays until the person keeps this device’s data, which then is the default', async () => {
+  it('is kept until the person chooses this device’s data, which then becomes the default', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();
@@ -179,7 +179,7 @@ describe('another device’s backup', () => {
     expect([phone.kinds, (await world.find('old')).messages]).toEqual([[], 0]);
   });
 
-  it('is not urgent while this device has the default, and a restore without an id asks which one', async () => {
+  it('is not urgent while this device has the default, and restore without an id asks which one', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const phone = await world.phone();
@@ -209,7 +209,7 @@ describe('another device’s backup', () => {
     expect(result).toMatchObject({ kind: 'state-changed' });
   });
 
-  it('is given up only after a fresh answer of the fleet', async () => {
+  it('can be given up only after the fleet has confirmed the key', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();
@@ -221,7 +221,7 @@ describe('another device’s backup', () => {
 });
 
 describe('a damaged storage', () => {
-  it('is reported by the next backup if it has lost a pack, and that backup restores', async () => {
+  it('is reported by the next backup if it has lost a pack, and that backup can be restored', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.objects.delete(
@@ -257,7 +257,7 @@ describe('a damaged storage', () => {
   });
 });
 
-describe('no backup for three days', () => {
+describe('going three days without a backup', () => {
   it('raises an alert with the cause of the last failure', async () => {
     const world = new World();
     const phone = await world.usedPhone();
@@ -272,7 +272,7 @@ describe('no backup for three days', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('says so if the system kills each backup, or never starts one', async () => {
+  it('raises an alert that says if the system kills each backup, or never starts one', async () => {
     const world = new World();
     const phone = await world.phone();
     phone.say('new', 1);
@@ -285,8 +285,8 @@ describe('no backup for three days', () => {
   });
 });
 
-describe('the result of a backup', () => {
-  it('has the urgent alerts of the key, also if it is aborted', async () => {
+describe('the result of backUp', () => {
+  it('includes the urgent alerts about the key, even if the backup is aborted', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await world.fleet.openBackupAccount('dana').requestReset();
@@ -300,7 +300,7 @@ describe('the result of a backup', () => {
     });
   });
 
-  it('is partial if a file is a link or has an impossible name, and the alert can be dismissed', async () => {
+  it('is partial if a file is a link or has an invalid name, and that alert can be dismissed', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     mkdirSync(join(phone.folder, '../elsewhere'));
@@ -315,7 +315,7 @@ describe('the result of a backup', () => {
   });
 });
 
-describe('a subscription', () => {
+describe('a subscription to Backups', () => {
   it('gets each change until it ends, and the state is the same object in between', async () => {
     const world = new World();
     const phone = await world.usedPhone();
@@ -335,7 +335,7 @@ describe('a subscription', () => {
   });
 });
 
-it('photos that are deleted to free a full phone raise no alert', async () => {
+it('deleting photos to free a full phone raises no alert, although noteDeleted cannot write', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.onWrite = () => {
@@ -351,7 +351,7 @@ it('photos that are deleted to free a full phone raise no alert', async () => {
   expect(phone.kinds).toEqual([]);
 });
 
-it('the next phone asks about an emptied database, although it has grown again', async () => {
+it('the next phone asks about an emptied database, even if it has grown again', async () => {
   const world = new World();
   const old = await world.usedPhone();
   old.database.exec('DELETE FROM messages');

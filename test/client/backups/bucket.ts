@@ -20,7 +20,11 @@ export class Bucket {
     return [...this.objects.keys()].filter((name) => name.startsWith(`${folder}/`));
   }
 
-  /** @param before runs before each call of this one device */
+  /**
+   * Returns the storage of one device.
+   * @param before runs before each of its calls
+   * @param before runs before each call of this one device
+   */
   storage(before?: Hook): HistoryStorage {
     const enter = async (verb: keyof HistoryStorage, name: string) => {
       await before?.(verb, name);

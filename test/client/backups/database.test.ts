@@ -1,4 +1,4 @@
-/** The copy of the app's database, with the manual's sample, Node's own files and real drivers. */
+/** Tests the copying of the app's database, with the manual's sample, Node's own files and real drivers. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
@@ -33,7 +33,10 @@ async function appWith(world: World, folder: string, database: Partial<AppDataba
   });
 }
 
-/** @param wrap changes how the connection is lent */
+/**
+ * Creates an app with a SQLite database.
+ * @param wrap changes how the connection is lent
+ */
 async function plainApp(journal: string, wrap = (query: Query) => query) {
   const [world, folder] = [new World(), newFolder()];
   const path = join(folder, 'messages.db');
@@ -65,7 +68,7 @@ describe.each(['WAL', 'DELETE', 'PERSIST'])('with journal_mode %s', (journal) =>
     expect((await inBackup((copy) => countIn(copy, 'new'))) % 2).toBe(0);
   });
 
-  it('a backup ends beside a thread that writes on another connection, and has whole transactions', async () => {
+  it('a backup finishes while a thread writes on another connection, and has only complete transactions', async () => {
     const { db, path, backups, inBackup } = await plainApp(journal);
     db.exec('PRAGMA busy_timeout = 60000');
     const writer = new Worker(
@@ -108,7 +111,7 @@ describe.each(['WAL', 'DELETE', 'PERSIST'])('with journal_mode %s', (journal) =>
   });
 });
 
-describe('a backup', () => {
+describe('backUp', () => {
   it('leaves a transaction of the app alone, and fails until it has ended', async () => {
     const { db, backups } = await plainApp('WAL');
     db.exec(`BEGIN; ${INSERT}`);
@@ -118,7 +121,7 @@ describe('a backup', () => {
   });
 
   it.each(['WAL', 'DELETE'])(
-    'leaves no transaction open if a reader blocks it, with journal_mode %s',
+    'leaves no transaction open if a reader blocks the checkpoint, with journal_mode %s',
     async (journal) => {
       const { db, path, backups } = await plainApp(journal);
       using reader = new DatabaseSync(path);
@@ -131,7 +134,7 @@ describe('a backup', () => {
     },
   );
 
-  it('keeps the locks of this process, so that a reader in another discards no later write', async () => {
+  it('keeps this process’s SQLite locks, so that a reader in another process discards no later write', async () => {
     const { db, path, backups } = await plainApp('WAL');
     await backups.backUp();
     const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1]);
@@ -143,7 +146,7 @@ describe('a backup', () => {
     expect(countElsewhere()).toBe('1\n');
   });
 
-  it('works with the app’s own function in an index, and beside its own table "marks"', async () => {
+  it('works if an index uses the app’s own function, and the app has its own table "marks"', async () => {
     const { db, backups, world } = await plainApp('WAL');
     db.function('folded', { deterministic: true }, (text) => String(text).toLowerCase());
     db.exec(`CREATE INDEX by_tag ON messages (folded(tag));
@@ -171,7 +174,7 @@ describe('a backup', () => {
     });
   });
 
-  it('leaves no copy of a message on the device, and after a kill none beyond the next start', async () => {
+  it('leaves no copy of a message on the device, and one left by a kill is gone after the next start', async () => {
     const phone = await new World().usedPhone();
     const secret = 'the spare key is under the pot';
     phone.database.exec(`INSERT INTO messages VALUES ('secret', '${secret}')`);
@@ -187,7 +190,7 @@ describe('a backup', () => {
     }
   });
 
-  it('takes turns with one of another object for the same folder', async () => {
+  it('waits for a backup of another object for the same folder', async () => {
     const { world, folder, db, backups } = await plainApp('WAL');
     const other = await appWith(world, folder, {
       withConnection: (use) => use((sql) => db.prepare(sql).all()),
@@ -197,8 +200,8 @@ describe('a backup', () => {
   });
 });
 
-describe('the layout of the data', () => {
-  it('may have the database outside the folder', async () => {
+describe('Backups', () => {
+  it('backs up and restores a database that is outside the folder', async () => {
     const world = new World();
     const [old, next] = [newFolder(), newFolder()];
     using db = new DatabaseSync(join(old, 'chat.sqlite'));
@@ -219,7 +222,7 @@ describe('the layout of the data', () => {
     ]);
   });
 
-  it('may have no database', async () => {
+  it('backs up and restores a folder without a database', async () => {
     const world = new World();
     const [old, next] = [newFolder(), newFolder()];
     const [first, second] = [await appWith(world, old, undefined), await appWith(world, next, undefined)];
@@ -238,7 +241,7 @@ describe('the layout of the data', () => {
     expect(second.state.alerts.filter(({ answers }) => answers.length > 0)).toEqual([]);
   });
 
-  it('refuses a snapshot without the app’s database', async () => {
+  it('refuses to restore a snapshot that lacks the app’s database', async () => {
     const { world, backups } = await plainApp('WAL');
     await backups.backUp();
     expect(await (await appWith(world, newFolder(), { path: 'other.db' })).restore()).toMatchObject({
@@ -265,7 +268,7 @@ function sqlcipher(path: string) {
   return { query };
 }
 
-it('SQLCipher’s database is backed up by its changed pages, and restores', async () => {
+it('a SQLCipher database is backed up by its changed pages, and can be restored', async () => {
   const world = new World();
   const [old, next] = [newFolder(), newFolder()];
   const { query } = sqlcipher(join(old, 'messages.db'));
@@ -285,7 +288,7 @@ it('SQLCipher’s database is backed up by its changed pages, and restores', asy
   expect((await backups.backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
 });
 
-it('a copy is not backed up if the file has changed while it was made', async () => {
+it('a copy of the database is not backed up if the file changed while it was made', async () => {
   let isCopying = false;
   const { path, backups } = await plainApp('WAL', (query) => (sql) => {
     if (sql.includes('page_size')) isCopying = true;

@@ -1,4 +1,4 @@
-/** `erase` removes deleted data from the storage, and nothing else. */
+/** Tests that `erase` removes deleted data from the storage, and nothing else. */
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -23,7 +23,7 @@ const hasSecret = async (world: World): Promise<boolean> =>
   Buffer.from(await (await world.history().open()).read('messages.db')).includes(SECRET);
 
 describe('erase', () => {
-  it('asks before it sends anything', async () => {
+  it('asks for confirmation before it sends anything', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.failAfter(0);
@@ -45,7 +45,7 @@ describe('erase', () => {
     expect([await hasSecret(world), phone.kinds]).toEqual([false, []]);
   });
 
-  it('takes what its own VACUUM frees for no loss', async () => {
+  it('does not report the pages that its own VACUUM frees as a loss', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.database.exec('UPDATE messages SET body = substr(body, 1, 45)');
@@ -80,7 +80,7 @@ describe('erase', () => {
     expect((await world.find('old')).photos).toBe(50);
   });
 
-  it('deletes and uploads nothing without the fleet', async () => {
+  it('deletes and uploads nothing while the fleet is unavailable', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const objects = [...world.bucket.objects.keys()];
@@ -103,7 +103,7 @@ describe('erase', () => {
     expect((await world.history().check()).intact.length).toBeGreaterThan(1);
   });
 
-  it('leaves no file out at a full quota, and keeps the earlier days if they would not make room', async () => {
+  it('refuses at a full quota instead of omitting files, and keeps earlier days that would not make room', async () => {
     const world = new World();
     const phone = await world.usedPhone(100e3);
     world.bucket.quotaBytes = world.bucket.usedBytes + 2e6;
@@ -125,7 +125,7 @@ describe('erase', () => {
     expect([(await world.find('old')).snapshots, phone.kinds]).toEqual([1, []]);
   });
 
-  it('does not say that it is done if another device backs up meanwhile', async () => {
+  it('does not report done if another device backs up meanwhile', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const other = await world.phone();
@@ -138,7 +138,7 @@ describe('erase', () => {
     expect((await world.find('other')).messages).toBe(20);
   });
 
-  it('asks apart before it deletes the backups of another key', async () => {
+  it('asks separately before it deletes the backups of another key', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await agreeing((options) => phone.account.turnOff(options));
@@ -150,7 +150,7 @@ describe('erase', () => {
     expect(world.bucket.namesIn('snapshots')).toHaveLength(1);
   });
 
-  it('leaves a backup that restores after a kill at any step, and finishes when it is called again', async () => {
+  it('leaves a restorable backup after a kill at any step, and finishes when it is called again', async () => {
     for (let steps = 0, isKilled = true; isKilled; steps += stride(11)) {
       const world = new World();
       const phone = await withDeletedSecret(world);
@@ -162,7 +162,7 @@ describe('erase', () => {
   });
 });
 
-it('a failed erase does not silence a later loss of the database', async () => {
+it('a failed erase does not suppress the alert for a later loss of the database', async () => {
   const world = new World();
   const phone = await world.usedPhone(50e3);
   world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
@@ -195,7 +195,7 @@ it('erase deletes no backup of another key while files have vanished', async () 
   expect(world.bucket.namesIn('snapshots')).toContain(`snapshots/${id}`);
 });
 
-it('erase is refused for open alerts only while one is shown', async () => {
+it('erase refuses with open-alerts only while such an alert is shown', async () => {
   const phone = await new World().usedPhone();
   const [name, other] = phone.photos;
   phone.remove(name!);

@@ -1,4 +1,4 @@
-/** When backups ask the fleet, and how they follow a rotation or a sign-out. */
+/** Tests when backups ask the fleet, and how they follow a rotation or a sign-out. */
 import { existsSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { agreeing } from './phone.ts';
@@ -6,8 +6,8 @@ import { HOUR_MS, World } from './world.ts';
 
 const markersIn = (world: World) => world.bucket.namesIn('floors').filter((name) => name.endsWith('.key'));
 
-describe('the cost of a backup', () => {
-  it('is no request to the fleet until a refresh is due', async () => {
+describe('backUp', () => {
+  it('sends no request to the fleet until a refresh is due', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.account.refresh();
@@ -18,7 +18,7 @@ describe('the cost of a backup', () => {
     expect(phone.fleetRequests).toBeGreaterThan(0);
   });
 
-  it('is one check of the budget in a week', async () => {
+  it('downloads its budget for checks only once a week', async () => {
     const world = new World();
     const phone = await world.usedPhone(200e3);
     phone.options = { checkBytesPerWeek: 5e6 };
@@ -54,8 +54,8 @@ describe('an outage', () => {
   });
 });
 
-describe('a rotation', () => {
-  it('stops the old phone before any backup under the new key, although no refresh is due there', async () => {
+describe('a key rotation', () => {
+  it('stops the old phone’s backups at once, even if no refresh is due there', async () => {
     const world = new World();
     const stolen = await world.usedPhone();
     const phone = await world.phone();
@@ -71,7 +71,7 @@ describe('a rotation', () => {
     expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
   });
 
-  it('has its marker written by the next backup if the storage was down, even on a phone without data', async () => {
+  it('gets its marker written by the next backup if the storage was down, even on a phone without data', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();
@@ -115,7 +115,7 @@ describe('a rotation', () => {
     expect([...world.bucket.objects.keys()]).toEqual(objects);
   });
 
-  it('lets backups go on once the fleet says that an unknown key is not the account’s', async () => {
+  it('is no longer suspected once the fleet says that an unknown key is not the account’s', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.objects.set(
@@ -129,7 +129,7 @@ describe('a rotation', () => {
   });
 });
 
-describe('a sign-out', () => {
+describe('signOut', () => {
   it('ends a running backup, which then writes nothing into the deleted folder', async () => {
     const world = new World();
     const phone = await world.usedPhone();

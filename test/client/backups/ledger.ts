@@ -1,11 +1,15 @@
-/** Knows what the storage must have: all that a backup has reported as saved, until the person gives it up. */
+/**
+ * Tracks what the storage must have: all that a backup has reported as saved, until the person gives it up.
+ */
 import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { expect } from 'vitest';
 import type { Phone } from './phone.ts';
 import { DAY_MS, type World } from './world.ts';
 
-/** A batch of messages is known by its tag, and a photo by its name. */
+/**
+ * Lists the batches of messages in a database. A batch is identified by its tag, as a photo is by its name.
+ */
 const tagsIn = (database: DatabaseSync): string[] =>
   database
     .prepare('SELECT DISTINCT tag FROM messages')
@@ -18,7 +22,7 @@ export const dataOf = (phone: Phone): string[] => [...messagesOf(phone), ...phon
 export class Ledger {
   readonly #world: World;
   readonly #saved = new Set<string>();
-  /** From when each may be gone. */
+  /** The time from which each batch or photo may be gone. */
   readonly #releasedAtMs = new Map<string, number>();
   readonly #contents = new Map<string, readonly string[]>();
 

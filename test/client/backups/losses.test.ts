@@ -1,8 +1,8 @@
-/** No earlier deletion, answer or restore excuses a later loss. */
+/** Tests that no earlier deletion, answer or restore hides a later loss. */
 import { expect, it } from 'vitest';
 import { HOUR_MS, World } from './world.ts';
 
-it('a file that was named, deleted and made anew is missed when it vanishes days later', async () => {
+it('a file that was deleted on purpose and recreated raises an alert when it vanishes days later', async () => {
   const phone = await new World().usedPhone();
   phone.write('avatar.jpg', 'first');
   await phone.live(1);
@@ -15,7 +15,7 @@ it('a file that was named, deleted and made anew is missed when it vanishes days
   expect(phone.kinds).toEqual(['vanished-files']);
 });
 
-it('files that were given up, and came back with the card, are missed the next time', async () => {
+it('files that were given up and then came back raise an alert when they vanish again', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.remove('media');
@@ -30,7 +30,7 @@ it('files that were given up, and came back with the card, are missed the next t
   expect(phone.kinds).toEqual(['vanished-files']);
 });
 
-it('files that were named after an interrupted backup do not hide a later loss of the database', async () => {
+it('noteDeleted after an interrupted backup does not hide a later loss of the database', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const names = phone.photos.slice(0, 40);
@@ -45,7 +45,7 @@ it('files that were named after an interrupted backup do not hide a later loss o
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });
 
-it('an earlier day that is restored and then emptied stays until the person answers', async () => {
+it('a restored snapshot whose database is then emptied is kept until the person answers', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -56,7 +56,7 @@ it('an earlier day that is restored and then emptied stays until the person answ
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });
 
-it('the next phone asks about a restored day that a migration has emptied', async () => {
+it('the next phone asks about a restored database that a migration has emptied', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -70,7 +70,7 @@ it('the next phone asks about a restored day that a migration has emptied', asyn
   expect([phone.kinds, next.kinds]).toEqual([['vanished-data'], ['vanished-data']]);
 });
 
-it('an emptied database is still asked about after another device’s backup was restored', async () => {
+it('the alert about an emptied database survives the restore of another device’s backup', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   await phone.restore(await phone.newestId());
@@ -83,7 +83,7 @@ it('an emptied database is still asked about after another device’s backup was
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });
 
-it('new photos in a folder that was cleared before their backup are missed when they vanish', async () => {
+it('new photos in a folder that was just deleted on purpose raise an alert when they vanish', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   await phone.backups.noteDeleted(['media']);
@@ -96,7 +96,7 @@ it('new photos in a folder that was cleared before their backup are missed when 
 });
 
 it.each(['messages', 'photos'] as const)(
-  'a restored day whose %s have vanished stays when an earlier day is restored',
+  'a restored snapshot whose %s have vanished is kept when an earlier one is restored',
   async (what) => {
     const world = new World();
     const phone = await world.usedPhone();
@@ -121,7 +121,7 @@ it.each(['messages', 'photos'] as const)(
   },
 );
 
-it('the snapshot of an open question stays, although the backup that asked it was interrupted', async () => {
+it('the snapshot of an unanswered alert is kept, even if the backup that raised it was interrupted', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.database.exec('DELETE FROM messages');

@@ -116,7 +116,10 @@ export class Phone {
     });
   }
 
-  /** Syncs nothing, because a kill loses no page of the system's cache. */
+  /**
+   * Returns a file system that counts its writes as steps. It syncs nothing, because a kill loses no page of
+   * the system's cache.
+   */
   #filesWith(step: () => void): FileSystem {
     const files = { ...nodeFileSystem, syncFile: async () => undefined, syncFolder: async () => undefined };
     for (const name of WRITES)
@@ -139,7 +142,10 @@ export class Phone {
     };
   }
 
-  /** Kills the process after so many steps of the work, and starts another. @returns whether the work was interrupted */
+  /**
+   * Kills the process after this many steps of the work, and starts another.
+   * @returns whether the work was interrupted
+   */
   async killedAfter(steps: number, work: () => Promise<unknown>): Promise<boolean> {
     this.#process.stepsLeft = steps;
     await work().catch((error) => (this.#process.stepsLeft < 0 ? undefined : Promise.reject(error)));
@@ -148,7 +154,7 @@ export class Phone {
     return isKilled;
   }
 
-  /** Opens it on first use, and creates it if there is none. */
+  /** The app's database. It is opened on first use, and created if there is none. */
   get database(): DatabaseSync {
     if (this.#connection === undefined) {
       mkdirSync(this.folder, { recursive: true });
@@ -200,7 +206,10 @@ export class Phone {
     );
   }
 
-  /** Gets 20 messages and backs up, so many times. @returns the last result */
+  /**
+   * Receives 20 messages and backs up, this many times.
+   * @returns the last result
+   */
   async live(times: number, tag = 'new', stepMs = 86_400_000) {
     for (let left = times; ; left -= 1) {
       this.#world.fleet.advance(stepMs);
@@ -210,7 +219,7 @@ export class Phone {
     }
   }
 
-  /** Those about the data. */
+  /** The alerts about the data, without those about the key. */
   get alerts(): BackupAlert[] {
     return this.backups.state.alerts.filter(({ answers }) => answers.length > 0);
   }

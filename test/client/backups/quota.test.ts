@@ -1,9 +1,12 @@
-/** At a full quota the messages are still backed up, and the person is offered only what makes room. */
+/**
+ * Tests that messages are still backed up at a full quota, and that the person is offered only answers that
+ * make room.
+ */
 import { describe, expect, it } from 'vitest';
 import { agreeing } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
-describe('a video that does not fit', () => {
+describe('a video that does not fit into the quota', () => {
   it('is left out, while messages and small photos are backed up and the earlier days stay', async () => {
     const world = new World();
     const phone = await world.usedPhone();
@@ -27,7 +30,7 @@ describe('a video that does not fit', () => {
     expect((await world.find('video')).byDefault.photos).toBe(1);
   });
 
-  it('is tried again only once a week if a try wastes much, or when the person asks', async () => {
+  it('is tried again only once a week if a try wastes much traffic, or when the person asks', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.quotaBytes = 25e6;
@@ -43,7 +46,7 @@ describe('a video that does not fit', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('keeps the last copy of a file that has grown, and files that the storage has under any name', async () => {
+  it('keeps its last copy if it is a file that has grown, and needs no room if the storage has it already', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.quotaBytes = world.bucket.usedBytes + 700e3;
@@ -55,8 +58,8 @@ describe('a video that does not fit', () => {
   });
 });
 
-describe('a full quota', () => {
-  it('is freed of what an interrupted upload has left, without a question', async () => {
+describe('at a full quota, Backups', () => {
+  it('deletes the leftovers of an interrupted upload without asking', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const video = phone.shoot('video', 1, 12e6);
@@ -69,7 +72,7 @@ describe('a full quota', () => {
     expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
   });
 
-  it('offers to delete the earlier days if that makes room, after a confirmation and a fresh answer of the fleet', async () => {
+  it('offers to delete earlier days if that makes room, once the person and the fleet have confirmed', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const film = phone.shoot('film', 1, 6e6);
@@ -96,7 +99,7 @@ describe('a full quota', () => {
     expect([phone.kinds, (await world.find('video')).byDefault.photos]).toEqual([[], 1]);
   });
 
-  it('does not offer the days that have the last copy of vanished files', async () => {
+  it('does not offer to delete the days that have the last copy of vanished files', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const film = phone.shoot('film', 1, 3e6);
@@ -110,7 +113,7 @@ describe('a full quota', () => {
     expect(phone.answersTo('storage-full')).toEqual(['retry']);
   });
 
-  it('offers the earlier days when not even the changes in the database fit', async () => {
+  it('offers to delete earlier days when not even the changes in the database fit', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.live(10);
@@ -124,7 +127,7 @@ describe('a full quota', () => {
     expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 220]);
   });
 
-  it('names a pinned snapshot if only its deletion makes room', async () => {
+  it('mentions a pinned snapshot in its question if only that deletion makes room', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const id = await phone.newestId();
@@ -140,7 +143,7 @@ describe('a full quota', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('offers to delete another device’s backup that leaves no room for this device’s first', async () => {
+  it('offers to delete another device’s backup that leaves no room for this device’s first one', async () => {
     const world = new World();
     await world.usedPhone(50e3);
     world.bucket.quotaBytes = 0.8 * world.bucket.usedBytes;
@@ -151,7 +154,7 @@ describe('a full quota', () => {
     expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 20]);
   });
 
-  it('deletes of another device’s backup nothing that this device’s data descends from', async () => {
+  it('spares the ancestors of this device’s data when it deletes another device’s backup', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const shared = await old.backups.list();
@@ -187,7 +190,7 @@ describe('a full quota', () => {
   });
 });
 
-it('after a reset, a snapshot without any file is not taken for a backup', async () => {
+it('after a reset, the preliminary snapshot without files does not count as a backup', async () => {
   const world = new World();
   const phone = await world.usedPhone(100e3);
   await agreeing((options) => phone.account.turnOff(options));
@@ -202,7 +205,7 @@ it('after a reset, a snapshot without any file is not taken for a backup', async
   expect(phone.backups.state.lastBackupAtMs).toBeUndefined();
 });
 
-it('a confirmation covers only the backups that it named', async () => {
+it('a confirmation to delete backups covers only the backups that it named', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const first = phone.shoot('precious', 1, 4e6);
@@ -241,7 +244,7 @@ it('the backups of another key cannot be deleted while a restore still needs the
   expect(phone.answersTo('storage-full')).not.toContain('delete-other-key-backups');
 });
 
-it('deleting the earlier days spares a pinned one with the last copy of vanished files', async () => {
+it('deleting the earlier days spares a pinned snapshot with the last copy of vanished files', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -275,7 +278,7 @@ it('the old key’s backups are not offered for deletion while they have vanishe
   expect(await phone.answer('vanished-data', 'restore')).toMatchObject({ kind: 'done' });
 });
 
-it('a full quota can be freed of the old key’s backups after vanished photos have come back', async () => {
+it('at a full quota, the old key’s backups can be deleted once vanished photos have come back', async () => {
   const world = new World();
   const phone = await world.usedPhone(50e3);
   phone.remove('media');

@@ -1,4 +1,4 @@
-/** Every restore ends, or refuses before it changes anything. */
+/** Tests that every restore either finishes, or refuses before it changes anything. */
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -28,7 +28,7 @@ describe('a restore on a new phone', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('is refused without a backup, and without the key', async () => {
+  it('is refused if there is no backup, or the phone lacks the key', async () => {
     const world = new World();
     const phone = await world.phone();
     expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'no-backup' });
@@ -78,7 +78,7 @@ describe('a restore on a new phone', () => {
     expect(phone.count('meanwhile')).toBe(1);
   });
 
-  it('is refused if the database is damaged, and an earlier snapshot then restores', async () => {
+  it('is refused if the snapshot’s database is damaged, and an earlier snapshot can then be restored', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const before = new Set(world.bucket.namesIn('packs'));
@@ -96,7 +96,7 @@ describe('a restore on a new phone', () => {
     expect(phone.count('old')).toBe(3000);
   });
 
-  it('ends after a kill at any step, with all data', async () => {
+  it('can be finished with all data after a kill at any step', async () => {
     const world = new World();
     const old = await world.phone();
     old.say('old', 300);
@@ -169,7 +169,7 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(0, -1), []]);
   });
 
-  it('takes a full phone for no damage', async () => {
+  it('does not report a full phone as a damaged backup', async () => {
     const world = new World();
     const old = await world.usedPhone(LARGE);
     const phone = await world.phone();
@@ -196,7 +196,7 @@ describe('an unfinished restore', () => {
     expect(phone.digests).toEqual(photos);
   });
 
-  it('takes the files from other snapshots if a phone that knows no pins has pruned its own', async () => {
+  it('takes the files from other snapshots if a phone that ignores pins has pruned its snapshot', async () => {
     const world = new World();
     const old = await world.usedPhone(LARGE);
     const phone = await world.halfRestored();
@@ -213,8 +213,8 @@ describe('an unfinished restore', () => {
   });
 });
 
-describe('damaged files', () => {
-  it('do not keep a restore open, and stay in the storage until the person gives them up', async () => {
+describe('files that are damaged in the storage', () => {
+  it('do not keep a restore unfinished, and stay in the storage until the person gives them up', async () => {
     const world = new World();
     await world.usedPhone(LARGE);
     const [pack] = bySize(world) as [string];
@@ -341,7 +341,7 @@ describe('a restore on a phone that has data', () => {
     expect(phone.count('late')).toBeGreaterThan(0);
   });
 
-  it('takes an outage for no reason to skip the backup of the replaced data', async () => {
+  it('does not skip the backup of the replaced data because of an outage', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.say('today', 5);
@@ -387,8 +387,8 @@ describe('a restore on a phone that has data', () => {
   });
 });
 
-describe('a restored snapshot', () => {
-  it('stays for 30 days from the restore, although it is a month old and a migration empties it', async () => {
+describe('a snapshot that was restored', () => {
+  it('is kept for 30 days from the restore, even if it is a month old and a migration empties the database', async () => {
     const world = new World();
     const former = await world.usedPhone(60e3);
     const phone = await world.phone();
@@ -403,7 +403,7 @@ describe('a restored snapshot', () => {
     expect([(await world.find('old')).messages, phone.kinds]).toEqual([3000, []]);
   });
 
-  it('outlasts a clock that jumps a year ahead', async () => {
+  it('is not pruned if the clock jumps a year ahead', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const id = await old.newestId();
@@ -414,7 +414,7 @@ describe('a restored snapshot', () => {
     expect((await old.backups.list()).map((info) => info.id)).toContain(id);
   });
 
-  it('is not continued by a database that was made anew, although it replaced other data', async () => {
+  it('is no ancestor of a recreated database, even if it had replaced other data', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.restore();

@@ -1,10 +1,10 @@
-/** A restore that is repeated, resumed, or followed by another. */
+/** Tests restores that are repeated, resumed, or followed by another. */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { agreeing } from './phone.ts';
 import { World } from './world.ts';
 
-it('status knows of an unfinished restore while a backup starts', async () => {
+it('status reports an unfinished restore even while a backup is starting', async () => {
   const world = new World();
   await world.usedPhone();
   const phone = await world.phone();
@@ -46,7 +46,7 @@ it('a restore that is called twice at once keeps what the app wrote while the fi
   expect(phone.count('fresh')).toBe(5);
 });
 
-it('an undelivered file stays although the app has a file of its name', async () => {
+it('an undelivered file stays in the backups even if the app has a file of the same name', async () => {
   const world = new World();
   const old = await world.usedPhone();
   old.write('settings.json', 'the settings of five years');
@@ -63,7 +63,7 @@ it('an undelivered file stays although the app has a file of its name', async ()
   expect([...sizes]).toContain(26);
 });
 
-it('undelivered files stay when an earlier day is restored', async () => {
+it('undelivered files stay in the backups when an earlier day is restored', async () => {
   const world = new World();
   const old = await world.usedPhone();
   const earlier = await old.newestId();
@@ -89,7 +89,7 @@ it('a log that a crash has left without its database is not applied to the resto
   expect(phone.count('old')).toBe(3000);
 });
 
-it('files whose snapshot is gone are not called damaged while the phone lacks the current key', async () => {
+it('files whose snapshot is gone are not reported as damaged while the phone lacks the current key', async () => {
   const world = new World();
   await world.usedPhone(250e3);
   const phone = await world.halfRestored();
@@ -104,7 +104,7 @@ it('files whose snapshot is gone are not called damaged while the phone lacks th
   expect(phone.photos).toHaveLength(50);
 });
 
-it('a restore with an id brings the database, although files of that snapshot are awaited', async () => {
+it('restore with an id fetches the database again, even if files of that snapshot are awaited', async () => {
   const world = new World();
   const old = await world.usedPhone();
   const id = await old.newestId();
@@ -117,7 +117,7 @@ it('a restore with an id brings the database, although files of that snapshot ar
   expect([result.kind, phone.count('old')]).toEqual(['done', 3000]);
 });
 
-it('the sample at the start does not replace the data if a backup finishes the restore first', async () => {
+it('the manual’s start-up sample does not replace the data if a backup finishes the restore first', async () => {
   const world = new World();
   await world.usedPhone();
   const phone = await world.phone();
@@ -137,7 +137,7 @@ it('the sample at the start does not replace the data if a backup finishes the r
   expect([hasSaid, phone.count('fresh')]).toEqual([true, 5]);
 });
 
-it('"Restore the last backup" works although another phone has pruned this one’s last', async () => {
+it('"Restore the last backup" works even if another phone has pruned this phone’s last snapshot', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const other = await world.phone();

@@ -1,4 +1,4 @@
-/** The manual's samples, and an app that switches to them from those of release 0.7. */
+/** Tests the manual's samples, and an app that switches to them from those of release 0.7. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -51,7 +51,7 @@ it('the samples back up, notify, answer, restore and erase', async () => {
   ]);
 });
 
-it('the example program tells of an emptied database, and restores it once the person agrees', async () => {
+it('the example program reports an emptied database, and restores it once the person agrees', async () => {
   vi.stubEnv('XDG_STATE_HOME', newFolder());
   const [world, device, cloud] = [new World(), newFolder(), newFolder()];
   const source = readFileSync('examples/message-history.ts', 'utf8')
@@ -138,7 +138,7 @@ describe('an app that used the samples of release 0.7', () => {
     expect((await backups.list()).filter(({ isRival }) => isRival)).toEqual([]);
   }
 
-  it('switches without a new upload or an alert, although most pages are free, and can go back', async () => {
+  it('switches to Backups without a new upload or an alert, even if most pages are free, and can go back', async () => {
     const world = new World();
     const app = await usedApp(world);
     app.database().exec('DELETE FROM messages WHERE rowid > 300');
@@ -147,14 +147,14 @@ describe('an app that used the samples of release 0.7', () => {
     expect(await app.backUp()).toMatchObject({ isDefault: true, rivals: [] });
   });
 
-  it('is told if the update that switches it empties the database', async () => {
+  it('gets an alert if the update that switches it to Backups empties the database', async () => {
     const world = new World();
     const app = await usedApp(world);
     app.database().exec('DELETE FROM messages');
     expect((await app.switched().backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
   });
 
-  it('does not take the default from the current phone by switching on a former one', async () => {
+  it('does not take the default from the current phone when a former phone switches to Backups', async () => {
     const world = new World();
     const former = await usedApp(world);
     const current = await oldApp(world);

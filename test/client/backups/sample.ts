@@ -3,7 +3,7 @@ import { codeBlocks } from '../../docs/pages.ts';
 
 const PAGES = ['docs/integrate/backups.md', 'docs/integrate/backup-details.md'];
 
-/** A module whose `startApp` takes what the page leaves to the app. */
+/** Returns the source of a module whose `startApp` takes what the page leaves to the app. */
 export function backupsDocument(): string {
   const samples = PAGES.flatMap((page) => codeBlocks(page, 'ts')).join('\n');
   const isImport = (line: string) => line.startsWith('import ');

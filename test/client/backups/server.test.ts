@@ -1,4 +1,4 @@
-/** `Backups` through the app's handler, with its quota, to a real S3 server. */
+/** Tests `Backups` through the app's handler, with its quota, against a real S3 server. */
 import { expect, it } from 'vitest';
 import { startStore, storeInstalled } from '../../backup/s3/object-store.ts';
 import { handlerFor, meteredStorage } from '../history/metered.ts';
@@ -6,7 +6,7 @@ import { agreeing } from './phone.ts';
 import { World } from './world.ts';
 
 it.runIf(storeInstalled).each([8e6, 30e6])(
-  'a quota of %d bytes takes the messages of every day beside a larger video',
+  'a quota of %d bytes holds the messages of every day, although a larger video does not fit',
   async (quotaBytes) => {
     await using store = await startStore();
     const handler = await handlerFor(store, 'histories', quotaBytes);

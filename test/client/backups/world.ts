@@ -51,7 +51,7 @@ export class World {
     this.key = key;
   }
 
-  /** Reads the storage with the low-level calls, past the bucket's counters and hooks. */
+  /** Reads the storage with the low-level calls, bypassing the bucket's counters and hooks. */
   history(): History {
     const copy = new Bucket();
     for (const [name, bytes] of this.bucket.objects) copy.objects.set(name, bytes);

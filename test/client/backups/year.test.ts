@@ -1,4 +1,4 @@
-/** Generated years of one person's phones, with mishaps, kills at any step, and random answers. */
+/** Simulates generated years of one person's phones, with mishaps, kills at any step, and random answers. */
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { AnswerId, BackupAlert } from '../../../src/client/history/index.ts';
@@ -22,7 +22,7 @@ class Year {
   readonly #world = new World();
   readonly #ledger = new Ledger(this.#world);
   readonly #dice: Dice;
-  /** The one in use first. The others are left on. */
+  /** The person's phones, the one in use first. The others are still switched on. */
   #phones: Phone[] = [];
   /** How many messages each phone had at its last backup. */
   readonly #savedCounts = new Map<Phone, number>();
@@ -216,7 +216,10 @@ class Year {
     await this.#ledger.expectNothingLost();
   }
 
-  /** Without mishaps, answers end every alert, and a new phone then gets exactly the data of the one in use. */
+  /**
+   * Checks that, without further mishaps, answers resolve every alert, and a new phone then gets exactly the
+   * data of the one in use.
+   */
   async #expectRecovery(): Promise<void> {
     const { bucket } = this.#world;
     const phone = this.#phone;
