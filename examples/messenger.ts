@@ -15,10 +15,11 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
 }
 
 /**
- * Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos.
+ * Call it for each scheduled backup, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads
+ * only new photos.
  * @param marks those in this copy of the database, to which the app has just added one
  * @param restoring whether a new phone has yet to fetch some photos, which would otherwise count as deleted
- * @param tell shows the person what is gone, and the rivals
+ * @param tell shows the person what is gone, and the conflicting snapshots
  * @returns the damage that a check of 10 MB has found, to show to the person
  * @throws at a full quota, with what the person can do
  */

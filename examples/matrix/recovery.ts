@@ -131,7 +131,10 @@ export class Recovery {
       throw new Error('this client has not synced the key of the backup yet: call again');
   }
 
-  /** A set-up that was cut short leaves one, whose key may be lost. The server shows an older version only after that. */
+  /**
+   * An interrupted set-up leaves one, whose key may be lost. The server shows an older version only after
+   * that.
+   */
   async #deleteEmptyBackups(): Promise<void> {
     for (let backup = await this.#fetchBackup(); backup?.count === 0; backup = await this.#fetchBackup())
       await this.#crypto.deleteKeyBackupVersion(backup.version);

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { play, shrink } from './play.ts';
+import { scenario } from './scenarios.ts';
 import { fleetSizeFor, IS_DEEP, SEEDS, SHRINK_MS } from './seeds.ts';
-import { story } from './stories.ts';
 
 const USERS = IS_DEEP ? 8 : 3;
 
@@ -12,7 +12,7 @@ test.for(SEEDS)(
   { timeout: 1_200_000 + SHRINK_MS },
   async (seed) => {
     const size = fleetSizeFor(seed);
-    const [steps] = fc.sample(story(USERS), { seed, numRuns: 1, unbiased: true });
+    const [steps] = fc.sample(scenario(USERS), { seed, numRuns: 1, unbiased: true });
     const [failure, ...others] = await play(size, steps!);
     const failures = failure
       ? [SHRINK_MS > 0 ? await shrink(size, failure, SHRINK_MS) : failure, ...others]

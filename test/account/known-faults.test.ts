@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { play } from './play.ts';
-import type { Action, FleetStep, UserStep } from './stories.ts';
+import type { Action, FleetStep, UserStep } from './scenarios.ts';
 
 const on = (user: string, device: UserStep['device'], ...actions: Action[]): UserStep[] =>
   actions.map((action) => ({ user, device, action }));
@@ -18,27 +18,37 @@ test('accounts behave as the model says through a fixed sequence of disasters', 
     ...on('later', 'phone', 'passcode'),
     ...on('deleted', 'tablet', 'passcode', 'code'),
     ...on('held', 'phone', 'passcode'),
-    ...on('cut', 'phone', 'passcode'),
+    ...on('interrupted', 'phone', 'passcode'),
     ...on('coded', 'phone', 'passcode', 'code', 'remove passcode'),
     ...on('locked', 'phone', 'passcode'),
     ...on('replaced', 'phone', 'passcode', 'code', 'replace', 'delete with an old key'),
-    { user: 'replaced', device: 'phone', action: 'passcode', cut: { messages: 0, afterVotes: true } },
+    {
+      user: 'replaced',
+      device: 'phone',
+      action: 'passcode',
+      interruption: { messages: 0, afterVotes: true },
+    },
     ...on('replaced', 'tablet', 'delete'),
     fleet('snapshot'),
     ...on('coded', 'tablet', 'delete'),
     ...on('locked', 'phone', 'passcode', 'lock'),
     ...on('later', 'phone', 'passcode'),
     ...on('deleted', 'tablet', 'delete'),
-    { user: 'cut', device: 'phone', action: 'passcode', cut: { messages: 0, afterVotes: true } },
+    {
+      user: 'interrupted',
+      device: 'phone',
+      action: 'passcode',
+      interruption: { messages: 0, afterVotes: true },
+    },
     fleet('restore without a site', 2),
-    ...on('cut', 'phone', 'read', 'startOver'),
+    ...on('interrupted', 'phone', 'read', 'startOver'),
     ...on('held', 'phone', 'recover', 'rotate', 'delete'),
     fleet('four days'),
     fleet('four days'),
     ...on('held', 'phone', 'resume'),
     ...on('deleted', 'tablet', 'read'),
     ...on('coded', 'tablet', 'read'),
-    ...on('cut', 'phone', 'finishStartOver', 'delete with an old key'),
+    ...on('interrupted', 'phone', 'finishStartOver', 'delete with an old key'),
     fleet('return'),
     fleet('heal', 0),
     fleet('outage', 1),

@@ -18,8 +18,8 @@ import {
   takeOverMajority,
   takeSnapshot,
 } from './model/disasters.ts';
+import type { FleetStep } from './scenarios.ts';
 import { DELAY_MS, NEXT_LABELS, POLL, Service } from './service.ts';
-import type { FleetStep } from './stories.ts';
 
 const DAY_SECONDS = 86_400;
 const SPARES_PER_SITE = 3;
@@ -212,7 +212,6 @@ export class Operator {
   /**
    * Restores the fleet from its snapshot.
    * @param wanted the fate of the given site. All others die.
-   * @param wanted the fate of that site. All others die.
    */
   async #restore(given: number, wanted: Fate): Promise<Effect> {
     const disaster = this.#disaster;
@@ -233,7 +232,6 @@ export class Operator {
   /**
    * Starts the node that was absent during a restore.
    * @param hasOldEntry if true, only the others' hellos tell the node of the restore
-   * @param hasOldEntry then only the others' hellos tell the node of the restore
    */
   async #return(site: number, hasOldEntry: boolean): Promise<void> {
     const { withOldEntry } = this.#disaster;

@@ -3,11 +3,11 @@ import type { TextStorage } from '../../src/client/index.ts';
 import { type Device, newDevice } from '../node/snapshot/devices.ts';
 import { App, type View } from './app.ts';
 import { type Account, EMPTY, GUESSES, type Item, keysIn, PARTS, type Part } from './model/account.ts';
-import { type Call, complete, cutShort, type Outcome } from './model/calls.ts';
+import { type Call, complete, interruptedChange, type Outcome } from './model/calls.ts';
 import { bringBack, noticesOf, repair } from './model/disasters.ts';
 import type { Effect } from './operator.ts';
+import type { Action, Interruption, UserStep } from './scenarios.ts';
 import { DELAY_MS, type Service } from './service.ts';
-import type { Action, Cut, UserStep } from './stories.ts';
 
 /** The device for each call that waits, because such a call continues only on the device that began it. */
 const DEVICES: Partial<Record<Action, string>> = {
@@ -64,7 +64,7 @@ export class Owner {
    * Performs one step, and compares its result with the model.
    * @returns the result, or undefined if the model does not describe this call in this state
    */
-  async act({ action, cut, device: wanted }: Omit<UserStep, 'user'>): Promise<string | undefined> {
+  async act({ action, interruption, device: wanted }: Omit<UserStep, 'user'>): Promise<string | undefined> {
     if (action === 'lock') return this.#lock(wanted);
     const role = DEVICES[action] ?? wanted;
     if (this.#callFor(action, role) === undefined) return undefined;
@@ -84,7 +84,7 @@ export class Owner {
     if (call === undefined) return 'read';
     // The reply to a wrong guess can be lost after it was counted, so that a repetition is another guess.
     if (role !== 'new' && !this.#deviceKeys.has(role)) this.#deviceKeys.set(role, this.#key);
-    const result = await this.#call(device, role, call, action === 'mistype' ? undefined : cut);
+    const result = await this.#call(device, role, call, action === 'mistype' ? undefined : interruption);
     if (call.name === 'replaceByLogin' && result !== 'waiting') this.#replacement = undefined;
     if (role !== 'new') this.#learnKey(role, call, result);
     return result;
@@ -96,7 +96,7 @@ export class Owner {
     if (!('item' in call) || (call.name === 'set' && call.part !== 'passcode')) return;
     if (result.endsWith('done')) this.#deviceKeys.set(role, call.item.key);
     // After an interruption the app has both keys, and asks which one is the account's.
-    else if (result.startsWith('cut')) this.#deviceKeys.delete(role);
+    else if (result.startsWith('interrupted')) this.#deviceKeys.delete(role);
   }
 
   /**
@@ -135,13 +135,18 @@ export class Owner {
     ]);
   }
 
-  async #call(device: Device, role: string, call: Call, cut: Cut | undefined): Promise<string> {
-    const first = await this.#perform(device, call, cut);
-    const isFailure = first.isCut && !/^(done|key)/.test(first.result);
+  async #call(
+    device: Device,
+    role: string,
+    call: Call,
+    interruption: Interruption | undefined,
+  ): Promise<string> {
+    const first = await this.#perform(device, call, interruption);
+    const isFailure = first.isInterrupted && !/^(done|key)/.test(first.result);
     const before = this.#possible;
     if (isFailure && !REPEATED.includes(call.name)) {
-      this.#allow(before.flatMap((account) => cutShort(account, role, call)));
-      if (!cut?.isRepeated) return 'cut';
+      this.#allow(before.flatMap((account) => interruptedChange(account, role, call)));
+      if (!interruption?.isRepeated) return 'interrupted';
       await this.check();
       // A repetition finishes the call, as if there had been only one.
       this.#allow(before.map((account) => (DEVICES[call.name as Action] ? repair(account) : account)));
@@ -150,7 +155,7 @@ export class Owner {
     // The manual says to ask again if the owner has cancelled.
     if (result === 'cancelled') ({ result } = await this.#perform(device, call));
     this.#accept(result, (account) => complete(account, role, call));
-    if (result !== 'delayed') return isFailure ? `cut, then ${result}` : result;
+    if (result !== 'delayed') return isFailure ? `interrupted, then ${result}` : result;
     this.#service.pass(DELAY_MS);
     ({ result } = await this.#perform(device, call));
     this.#accept(result, (account) => complete(account, role, call).filter(([one]) => one !== 'delayed'));
@@ -259,28 +264,28 @@ export class Owner {
     return action === 'finishStartOver' ? { name: action, item: fresh } : { name: action };
   }
 
-  async #perform({ vault, network, storage }: Device, call: Call, cut?: Cut) {
+  async #perform({ vault, network, storage }: Device, call: Call, interruption?: Interruption) {
     const arm = ({ messages }: { messages: number }): void => {
       Object.assign(network, {
         requestsLeft: Math.ceil(messages / 2),
         losesReply: messages % 2 === 1,
-        isStuck: cut?.isStuck && !call.name.startsWith('recover'),
+        isStuck: interruption?.isStuck && !call.name.startsWith('recover'),
         tamper: undefined,
       });
     };
-    if (cut?.afterVotes === false) arm(cut);
-    else if (cut)
+    if (interruption?.afterVotes === false) arm(interruption);
+    else if (interruption)
       network.tamper = (answer) => {
-        if (answer.said.some(({ signed }) => Buffer.from(signed.bytes).includes('-vote'))) arm(cut);
+        if (answer.said.some(({ signed }) => Buffer.from(signed.bytes).includes('-vote'))) arm(interruption);
         return answer;
       };
     const result = await this.#app.perform(vault, call);
-    const isCut = network.requestsLeft <= 0;
+    const isInterrupted = network.requestsLeft <= 0;
     arm({ messages: Infinity });
     // The key is back even if its confirmation is lost. The next start of the app sends that.
-    if (isCut && result.startsWith('key')) await newDevice(this.#service, this.#name, 0, storage);
-    if (isCut) await this.#service.untilAgreed();
-    return { result, isCut };
+    if (isInterrupted && result.startsWith('key')) await newDevice(this.#service, this.#name, 0, storage);
+    if (isInterrupted) await this.#service.untilAgreed();
+    return { result, isInterrupted };
   }
 }
 

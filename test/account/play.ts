@@ -5,7 +5,7 @@ import { Module } from '../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { SOFTHSM } from '../hsm/pkcs11/softhsm.ts';
 import { Operator } from './operator.ts';
 import { Owner } from './owner.ts';
-import type { Step } from './stories.ts';
+import type { Step } from './scenarios.ts';
 
 /** An account that did not do what the model says. */
 export interface Failure {

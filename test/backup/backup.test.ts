@@ -322,7 +322,7 @@ describe('a file that changes while it is read', () => {
   const big = () => join(folder, 'big');
   const bytes = 16 << 20;
 
-  it('is cut to its original size if it is large, and reported', async () => {
+  it('is truncated to its original size if it is large, and reported', async () => {
     writeFileSync(big(), Buffer.alloc(bytes, 'x'));
     const { changed } = await during(() => appendFileSync(big(), 'more'));
     expect(changed).toEqual([{ path: 'big', why: 'it changed while it was read' }]);
@@ -376,7 +376,7 @@ describe('a backup', () => {
     for (const at of [back, tarred('--zstd')]) expect(inventory(at)).toEqual(before);
   });
 
-  it('is refused as a whole if it is cut short or changed, and leaves nothing behind', async () => {
+  it('is refused entirely if it is truncated or changed, and leaves nothing behind', async () => {
     writeFileSync(join(folder, 'big'), systemRandom(60_000));
     await backup();
     const file = join(store, ARCHIVE_FILE);

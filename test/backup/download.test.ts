@@ -1,4 +1,4 @@
-/** A download of the web client is one file, which the command reads like a folder of versions. */
+/** Tests that a download of the web client is one file, which the CLI reads like a folder of versions. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ async function download(): Promise<string> {
   return file;
 }
 
-it('has the files of one version, for the command and for tar', async () => {
+it('has the files of one version, for the CLI and for tar', async () => {
   const file = await download();
   execFileSync('tar', ['-xf', file, '-C', folder]);
   expect(readdirSync(join(folder, VERSION)).sort()).toEqual(VERSION_FILES.toSorted());

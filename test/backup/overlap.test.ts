@@ -1,4 +1,4 @@
-/** Reading ahead, writing behind and hashing on a thread change no byte, however a stream is cut. */
+/** Reading ahead, writing behind and hashing on a thread change no byte, however a stream is split. */
 import { createHash, randomBytes } from 'node:crypto';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';

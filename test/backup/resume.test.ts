@@ -1,6 +1,6 @@
 /**
- * An interrupted restore resumes where it was, and refuses a backup that was cut or changed as any restore
- * does.
+ * An interrupted restore resumes where it was, and refuses a backup that was truncated or changed as any
+ * restore does.
  */
 import { randomBytes } from 'node:crypto';
 import {

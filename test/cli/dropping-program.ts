@@ -14,7 +14,7 @@ const coordinator = http
 await once(coordinator.listen(0, '127.0.0.1'), 'listening');
 const { port } = coordinator.address() as AddressInfo;
 
-// Behind a proxy the command would not call `http.request`.
+// Behind a proxy the CLI would not call `http.request`.
 for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) delete process.env[name];
 const { request } = http;
 http.request = ((url: string, options: http.RequestOptions) =>

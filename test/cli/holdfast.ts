@@ -17,7 +17,7 @@ export function ran(program: string, args: readonly string[]): Promise<Ran> {
   });
 }
 
-/** @throws what the command wrote, unless it ended with 0 */
+/** @throws what the CLI wrote, unless it ended with 0 */
 export async function holdfastJson(...args: readonly string[]): Promise<unknown> {
   const { code, out, err } = await holdfast(...args, '--json');
   if (code !== 0) throw new Error(err);

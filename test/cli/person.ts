@@ -84,9 +84,9 @@ export class Device {
     const options = names.flatMap((name, i) => [`--${name}-fd`, `${3 + i}`]);
     const child = spawn(process.execPath, [...QUICK_START, ...program, ...this.#withOptions(args, options)], {
       stdio: ['ignore', 'pipe', 'pipe', ...names.map(() => 'pipe' as const)],
-      // Without a terminal, so that the command asks nobody.
+      // Without a terminal, so that the CLI asks nobody.
       detached: true,
-      // For a `program` that wraps the command.
+      // For a `program` that wraps the CLI.
       env: { ...process.env, HOLDFAST_MAIN: MAIN },
     });
     const [, out, err, ...pipes] = child.stdio as unknown as [null, Readable, Readable, ...Writable[]];
@@ -108,7 +108,7 @@ export class Device {
     return { child, ended };
   }
 
-  /** @throws what the command wrote, unless it ended with 0 */
+  /** @throws what the CLI wrote, unless it ended with 0 */
   async json<T>(args: readonly string[], secrets?: Secrets): Promise<T> {
     const { code, out, err } = await this.run([...args, '--json'], secrets);
     if (code !== 0) throw new Error(`${args.join(' ')}: ${code}: ${err}`);

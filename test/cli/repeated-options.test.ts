@@ -54,7 +54,7 @@ it.for(Object.values(commands).flatMap((listed) => Object.entries(listed)))(
   },
 );
 
-it('the command warns, and goes on with the last value', async () => {
+it('the CLI warns of a repeated option, and uses its last value', async () => {
   const { err } = await holdfast('node', 'start', '--config', 'first.json', '--config=last.json');
   expect(err).toMatch(/^warning: .*--config.* the last one counts\n.*last\.json/);
   expect(err).not.toContain('first.json');

@@ -15,7 +15,7 @@ export interface Ran {
   readonly err: string;
 }
 
-/** A secret becomes the number of a file descriptor from which the command can read it. */
+/** A secret becomes the number of a file descriptor from which the CLI can read it. */
 export type Argument = string | { readonly secret: string };
 
 export interface Request {
@@ -77,7 +77,7 @@ function takeRunner(inherited: string, { nodeOptions = [], ...options }: Process
   return spawn(process.execPath, [...QUICK_START, ...nodeOptions, PROGRAM], {
     ...options,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    // Without a terminal, so that the command asks nobody.
+    // Without a terminal, so that the CLI asks nobody.
     detached: true,
   });
 }

@@ -69,19 +69,19 @@ it('the terminal does not show a secret while it is typed', async () => {
   expect(shown).not.toContain('01234');
 });
 
-it('the command prompts on the terminal even if standard input is redirected', async () => {
+it('the CLI prompts on the terminal even if standard input is redirected', async () => {
   const { code, shown } = await atTerminal('recovery-code check < /dev/null', [
     ['Recovery code: ', `${CODE}\r`],
   ]);
   expect({ code, shown }).toEqual({ code: 0, shown: expect.stringContaining('No typing errors') });
 });
 
-it('Ctrl-C at a prompt is no error, and ends the command as the signal does', async () => {
+it('Ctrl-C at a prompt is no error, and ends the CLI as the signal does', async () => {
   const { code, shown } = await atTerminal('key64 enter', [['64-digit key: ', '\x03']]);
   expect({ code, shown }).toEqual({ code: 130, shown: expect.not.stringContaining('error') });
 });
 
-it('the end of the input ends the command, and nothing is done', async () => {
+it('the end of the input at a prompt ends the CLI, and nothing is done', async () => {
   const { code, shown } = await atTerminal('key64 enter', [['64-digit key: ', '\x04']]);
   expect({ code, shown }).toEqual({
     code: 1,
@@ -160,5 +160,5 @@ it('the terminal asks before a backup that looks like an accident, and continues
 
 it('without a terminal the error names the option', async () => {
   const { code, err } = await new Device(root).run(['recovery-code', 'check']);
-  expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('give --recovery-code-fd') });
+  expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('pass --recovery-code-fd') });
 });

@@ -1,4 +1,4 @@
-/** What scripts can rely on: exit codes, where the command writes, and messages that name the next step. */
+/** Tests what scripts can rely on: exit codes, where the CLI writes, and messages that name the next step. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ it.each([
   ['an unknown option', ['dev', 'status', '--fast']],
   ['a size that no fleet has', ['dev', 'up', '--nodes', '4']],
   ['a missing option', ['token', 'check']],
-])('the command exits with 2 for %s', async (_what, args) => {
+])('the CLI exits with 2 for %s', async (_what, args) => {
   const { code, out, err } = await holdfast(...args);
   expect({ code, out }).toEqual({ code: 2, out: '' });
   expect(err).not.toBe('');
@@ -36,13 +36,13 @@ it.each(['dev', 'operator', 'ceremony', 'token', 'dev up', 'ceremony verify', 'w
   },
 );
 
-it('the command exits with 1 after a failure, and says what to do next', async () => {
+it('the CLI exits with 1 after a failure, and says what to do next', async () => {
   const { code, out, err } = await holdfast('dev', 'status', '--dir', join(folder, 'nowhere'));
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toMatch(/^error: missing: there is no fleet in .*holdfast dev up/);
 });
 
-it('the command exits quietly when its output pipe closes, as with head', () => {
+it('the CLI exits quietly when its output pipe closes, as with head', () => {
   const { status, stderr } = spawnSync('sh', ['-c', '"$0" "$1" --help | true', process.execPath, MAIN], {
     encoding: 'utf8',
   });
@@ -62,7 +62,7 @@ it('the status warns of a backup that is older than a week, and of one that nobo
   expect(good).toMatch(/ago\.$/);
 });
 
-it('the command writes no colours without a terminal', async () => {
+it('the CLI writes no colours without a terminal', async () => {
   const { out, err } = await holdfast('ceremony', 'dry-run', 'development-fleet', '--nodes', '3');
   expect(out).toContain('node-3/pages');
   expect(out + err).not.toContain('\x1b');

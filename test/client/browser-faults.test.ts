@@ -46,7 +46,6 @@ afterAll(() => browser?.close(), BUSY_MS);
 /**
  * Opens a page for a user.
  * @param isLost tells which scripts do not load
- * @param isLost says which scripts do not load
  */
 async function pageOf(user: string, isLost: (path: string) => boolean = () => false): Promise<Page> {
   const { login, fetch } = fleet.optionsFor(user);

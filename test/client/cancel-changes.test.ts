@@ -19,9 +19,9 @@ import { DAY_MS, Device, PIN } from './device.ts';
 async function twoDeletions(lost?: number) {
   const [fleet, key] = [new MemoryFleet(), crypto.getRandomValues(new Uint8Array(32))];
   const { fetch } = fleet.optionsFor('alice');
-  const objections = new Set<string>();
+  const cancellations = new Set<string>();
   // The client tries each cancellation at every node, with the same signature.
-  const isLost = (body: string) => [...objections.add(body)].indexOf(body) === lost;
+  const isLost = (body: string) => [...cancellations.add(body)].indexOf(body) === lost;
   const vault = await new Device(fleet, 'alice', {
     fetch: async (url, init) =>
       url.endsWith('/cancel') && isLost(String(init.body))

@@ -188,13 +188,15 @@ test('finishDeletion deletes an account with two keys, after a wait for each', a
 /**
  * Returns a device that gets the votes for its change, but cannot activate it until `isInterrupted` is false.
  */
-async function cutBeforeActivation(fleet: MemoryFleet): Promise<{ vault: Vault; isCut: boolean }> {
+async function interruptBeforeActivation(
+  fleet: MemoryFleet,
+): Promise<{ vault: Vault; isInterrupted: boolean }> {
   const { fetch } = fleet.optionsFor('dana');
-  const device: { vault: Vault; isCut: boolean } = {
-    isCut: true,
+  const device: { vault: Vault; isInterrupted: boolean } = {
+    isInterrupted: true,
     vault: await fleet.connect('dana', {
       fetch: (url, init) =>
-        device.isCut && url.endsWith('activate')
+        device.isInterrupted && url.endsWith('activate')
           ? Promise.reject(new TypeError('offline'))
           : fetch(url, init),
     }),
@@ -203,13 +205,13 @@ async function cutBeforeActivation(fleet: MemoryFleet): Promise<{ vault: Vault; 
 }
 
 test('if a change takes effect during the wait, a repeated announcement waits the full time again', async () => {
-  let laptop!: Awaited<ReturnType<typeof cutBeforeActivation>>;
+  let laptop!: Awaited<ReturnType<typeof interruptBeforeActivation>>;
   const { fleet, announce, finish } = await announced(async (_, own) => {
-    laptop = await cutBeforeActivation(own);
+    laptop = await interruptBeforeActivation(own);
     await expect(laptop.vault.store(NEW_PIN, key)).rejects.toMatchObject({ code: 'no-quorum' });
   });
   fleet.advance(WEEK_MS - 1000);
-  laptop.isCut = false;
+  laptop.isInterrupted = false;
   await laptop.vault.account.resume();
   expect(await finish()).toBe('changed');
   fleet.advance(1000);
@@ -219,7 +221,7 @@ test('if a change takes effect during the wait, a repeated announcement waits th
 
 test('finishDeletion reports changed and deletes nothing if the owner has only begun a change', async () => {
   const { fleet, phone, finish } = await announced();
-  const { vault } = await cutBeforeActivation(fleet);
+  const { vault } = await interruptBeforeActivation(fleet);
   await expect(vault.store(NEW_PIN, key)).rejects.toMatchObject({ code: 'no-quorum' });
   fleet.advance(WEEK_MS);
   expect([await finish(), await kindsIn(phone)]).toEqual(['changed', ['passcode', 'recovery-code']]);
@@ -285,19 +287,23 @@ const ACTS = {
 
 test('finishDeletion deletes only an untouched account, whatever the owner does and wherever it is interrupted', async () => {
   const names = Object.keys(ACTS) as (keyof typeof ACTS)[];
-  const cuts = fc.tuple(fc.constantFrom('request', 'reply'), fc.nat(24));
-  const law = fc.asyncProperty(fc.constantFrom(...names), cuts, async (act, [fault, after]) => {
-    const { fleet, phone, first, finish } = await announced();
-    await ACTS[act](phone);
-    const before = await kindsIn(phone);
-    fleet.advance(WEEK_MS);
-    const device = new Device(fleet, 'dana');
-    const { account } = await device.connect();
-    device.fail(fault, after);
-    await account.finishDeletion(first.handle).catch((error) => expect(error.code).toBe('no-quorum'));
-    const expected = act === 'waiting' ? ['done', []] : [act.split(' ')[0], before];
-    expect([await finish(), await kindsIn(phone)]).toEqual(expected);
-  });
+  const interruptions = fc.tuple(fc.constantFrom('request', 'reply'), fc.nat(24));
+  const invariant = fc.asyncProperty(
+    fc.constantFrom(...names),
+    interruptions,
+    async (act, [fault, after]) => {
+      const { fleet, phone, first, finish } = await announced();
+      await ACTS[act](phone);
+      const before = await kindsIn(phone);
+      fleet.advance(WEEK_MS);
+      const device = new Device(fleet, 'dana');
+      const { account } = await device.connect();
+      device.fail(fault, after);
+      await account.finishDeletion(first.handle).catch((error) => expect(error.code).toBe('no-quorum'));
+      const expected = act === 'waiting' ? ['done', []] : [act.split(' ')[0], before];
+      expect([await finish(), await kindsIn(phone)]).toEqual(expected);
+    },
+  );
   const examples = names.map((name): [typeof name, ['reply', number]] => [name, ['reply', 15]]);
-  await fc.assert(law, { seed: 98, examples, numRuns: runs(7, 200) });
+  await fc.assert(invariant, { seed: 98, examples, numRuns: runs(7, 200) });
 });

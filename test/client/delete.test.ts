@@ -17,8 +17,8 @@ import { MemoryNode } from '../../src/client/testing/node.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { keyId, signMessage } from '../../src/protocol/exports/statements.ts';
 import { isLong } from '../sweep.ts';
-import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { interruptedChange } from './interrupted.ts';
 import { secret } from './rotation/account.ts';
 import { fillToken, watchNodes } from './watch-nodes.ts';
 
@@ -36,7 +36,6 @@ const DELETIONS = {
 
 /**
  * Creates an account.
- * @param keys with two, a replaced key still has its recovery code
  * @param keys with two, a replaced key still has its recovery code
  */
 async function account(keys: number): Promise<MemoryFleet> {
@@ -67,38 +66,38 @@ test.each(isLong ? ALL : FIRST)(
   'an interrupted change of the %s does not survive a deletion (%i keys, by the %s, fleet is %s)',
   async (change, keys, by, state) => {
     const fleet = await account(keys);
-    const cut = await cutShort(fleet, CHANGES[change]);
+    const interrupted = await interruptedChange(fleet, CHANGES[change]);
     if (state === 'retiring') fleet.replace();
     const tablet = await fleet.connect('dana', { fleet: 'active' });
     await DELETIONS[by](tablet);
-    await cut.account.resume();
+    await interrupted.account.resume();
     expect(await tablet.account.methods()).toEqual([]);
   },
 );
 
 test('resume reports once that a deletion has superseded its change', async () => {
   const fleet = await account(1);
-  const cut = await cutShort(fleet, CHANGES.code);
+  const interrupted = await interruptedChange(fleet, CHANGES.code);
   await (await fleet.connect('dana')).delete(key);
-  expect(await cut.account.resume()).toMatchObject([
+  expect(await interrupted.account.resume()).toMatchObject([
     { method: RECOVERY_CODE, outcome: { kind: 'superseded' } },
   ]);
-  expect(await cut.account.resume()).toEqual([]);
+  expect(await interrupted.account.resume()).toEqual([]);
 });
 
 test('resume finishes an interrupted first store', async () => {
-  const cut = await cutShort(new MemoryFleet(), CHANGES.passcode);
-  await cut.account.resume();
-  expect(await cut.client.holds(PASSCODE)).toBe('registration');
+  const interrupted = await interruptedChange(new MemoryFleet(), CHANGES.passcode);
+  await interrupted.account.resume();
+  expect(await interrupted.client.holds(PASSCODE)).toBe('registration');
 });
 
 test('resume does not treat an account whose passcode record is lost as empty', async () => {
   const nodes = watchNodes();
   const fleet = await account(1);
-  const cut = await cutShort(fleet, CHANGES.code);
+  const interrupted = await interruptedChange(fleet, CHANGES.code);
   await CHANGES.passcode(await fleet.connect('dana'));
-  for (const { records } of nodes()) records.delete(cut.client.slot(PASSCODE));
-  expect((await cut.account.resume()).map(({ outcome }) => outcome.kind)).not.toContain('superseded');
+  for (const { records } of nodes()) records.delete(interrupted.client.slot(PASSCODE));
+  expect((await interrupted.account.resume()).map(({ outcome }) => outcome.kind)).not.toContain('superseded');
 });
 
 describe.each([1, 2, 3])('if node %i has missed a change, and the next node is down', (number) => {
@@ -130,27 +129,26 @@ describe.each([1, 2, 3])('if node %i has missed a change, and the next node is d
 
   test('resume does not bring the deleted key back', async () => {
     const fleet = await account(1);
-    const cut = await cutShort(fleet, CHANGES.code);
+    const interrupted = await interruptedChange(fleet, CHANGES.code);
     await missed(async () => (await fleet.connect('dana')).delete(key), fleet);
-    await cut.account.resume();
+    await interrupted.account.resume();
     fleet.start(next);
-    expect(await cut.client.holds(RECOVERY_CODE)).not.toBe('registration');
+    expect(await interrupted.client.holds(RECOVERY_CODE)).not.toBe('registration');
   });
 });
 
 test('resume keeps a change while too few nodes answer to tell whether the account is empty', async () => {
   const fleet = await account(1);
-  const cut = await cutShort(fleet, CHANGES.code);
+  const interrupted = await interruptedChange(fleet, CHANGES.code);
   fleet.stop(1, 2);
-  expect(await cut.account.resume()).toMatchObject([{ outcome: { error: { code: 'no-quorum' } } }]);
+  expect(await interrupted.account.resume()).toMatchObject([{ outcome: { error: { code: 'no-quorum' } } }]);
   fleet.start(1, 2);
-  await cut.account.resume();
-  expect(await cut.client.holds(RECOVERY_CODE)).toBe('registration');
+  await interrupted.account.resume();
+  expect(await interrupted.client.holds(RECOVERY_CODE)).toBe('registration');
 });
 
 /**
  * Runs a deletion that is interrupted.
- * @param reaching how many of its writes reach the nodes
  * @param reaching how many of its writes reach the nodes
  */
 async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> {
@@ -167,7 +165,7 @@ async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> 
 
 test('an interrupted delete does not register the passcode again, which would give its guesses back', async () => {
   const fleet = await account(2);
-  await cutShort(fleet, CHANGES.passcode);
+  await interruptedChange(fleet, CHANGES.passcode);
   const thief = await fleet.connect('dana');
   // The first write is refused.
   await deleteUntil(2, fleet);
@@ -178,21 +176,21 @@ test('with one key, an interrupted delete leaves the passcode working', async ()
   const fleet = await account(1);
   const tablet = await fleet.connect('dana');
   await tablet.addRecoveryCode(key);
-  await cutShort(fleet, CHANGES.passcode);
+  await interruptedChange(fleet, CHANGES.passcode);
   await deleteUntil(1, fleet);
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
 
 test('delete is on hold while an interrupted change to a third key has votes', async () => {
   const fleet = await account(2);
-  await cutShort(fleet, (vault) => vault.store(NEW_PIN, generateKey(), { replace: key }));
+  await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, generateKey(), { replace: key }));
   const tablet = await fleet.connect('dana');
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off', evidence: { onHold: true } });
 });
 
 test('without the key, account.delete closes open votes only with keepPasscode', async () => {
   const fleet = await account(1);
-  await cutShort(fleet, CHANGES.code);
+  await interruptedChange(fleet, CHANGES.code);
   const stranger = (await fleet.connect('dana')).account;
   const waits = (kind: string) => [{ method: { kind }, secondsLeft: expect.any(Number) }];
   expect(await stranger.delete({ owners: [ownerOf(secret(oldKey))] })).toMatchObject(waits('passcode'));
@@ -207,7 +205,7 @@ test("open votes at a replaced key's code do not keep a third key's secrets from
   await phone.store(PIN, oldKey, { replace: true, owner: ownerOf(secret(firstKey)) });
   await phone.addRecoveryCode(oldKey);
   await phone.store(PIN, key, { replace: true, owner: ownerOf(secret(oldKey)) });
-  await cutShort(fleet, CHANGES.code);
+  await interruptedChange(fleet, CHANGES.code);
   await phone.delete(key);
   expect(await phone.account.methods()).toEqual([]);
 });
@@ -271,7 +269,7 @@ test('a deletion with keepPasscode leaves the passcode working if open votes blo
   const fleet = await account(2);
   const phone = await fleet.connect('dana');
   await CHANGES.secret(phone);
-  await cutShort(fleet, CHANGES.passcode);
+  await interruptedChange(fleet, CHANGES.passcode);
   const deletion = phone.account.delete({ owners: [ownerOf(secret(key))], keepPasscode: true });
   await expect(deletion).rejects.toMatchObject({ code: 'not-allowed' });
   expect((await phone.recover(PIN)).kind).toBe('opened');

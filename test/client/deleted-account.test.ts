@@ -3,8 +3,8 @@ import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
-import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { interruptedChange } from './interrupted.ts';
 import { secret } from './rotation/account.ts';
 import { watchNodes } from './watch-nodes.ts';
 
@@ -32,7 +32,7 @@ test.for([undefined, 'activate'])(
     const fleet = await deletedByLogin();
     const options = fleet.optionsFor('dana');
     let isOffline = false;
-    const cut = await fleet.connect('dana', {
+    const interrupted = await fleet.connect('dana', {
       ...options,
       async fetch(url, init) {
         const response = isOffline ? undefined : await options.fetch(url, init);
@@ -40,7 +40,9 @@ test.for([undefined, 'activate'])(
         return isOffline || !response ? Promise.reject(new TypeError('offline')) : response;
       },
     });
-    await cut.store(PIN, key).catch(({ code }) => expect([code, lost]).toEqual(['no-quorum', 'activate']));
+    await interrupted
+      .store(PIN, key)
+      .catch(({ code }) => expect([code, lost]).toEqual(['no-quorum', 'activate']));
     const next = await fleet.connect('dana', lost ? options : {});
     const { key: rotated } = await next.rotate(key, NEW_PIN);
     expect(await next.earlierKeys(rotated)).toEqual([key]);
@@ -49,7 +51,7 @@ test.for([undefined, 'activate'])(
 
 test('the note of an interrupted first store does not cause a later key history to be deleted', async () => {
   const fleet = await deletedByLogin();
-  const tablet = await cutShort(fleet, (vault) => vault.store(PIN, key), 'register');
+  const tablet = await interruptedChange(fleet, (vault) => vault.store(PIN, key), 'register');
   const phone = await fleet.connect('dana');
   await phone.store(PIN, key);
   const { key: rotated } = await phone.rotate(key, NEW_PIN);

@@ -56,7 +56,6 @@ export class Device {
   /**
    * Arms a fault.
    * @param after how many such steps succeed first
-   * @param after how many such steps go well first
    */
   fail(fault: Fault, after = 0): void {
     [this.#fault, this.#left, this.isHit] = [fault, after, false];

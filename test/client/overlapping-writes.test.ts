@@ -14,8 +14,8 @@ import {
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
-import { cutShort, pausedAt } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { interruptedChange, pausedAt } from './interrupted.ts';
 import { secret } from './rotation/account.ts';
 import { PASSKEY } from './vault-cases.ts';
 
@@ -69,7 +69,7 @@ test.for([
 test('a passcode change fails if another one was activated before it got its votes', async () => {
   const { fleet, phone } = await account();
   // Its votes are under the earlier generation, so the nodes still vote for the tablet's.
-  const laptop = await cutShort(fleet, (vault) => vault.store(NEW_PIN, oldKey));
+  const laptop = await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, oldKey));
   const tablet = await pausedAt(fleet, 'register', () => laptop.account.resume());
   expect(await errorOf(tablet.store(THIRD_PIN, oldKey))).toEqual({ code: 'stale-generation' });
   expect(await phone.checkPasscode(NEW_PIN, oldKey)).toBe(true);
@@ -79,7 +79,7 @@ test('store does not confirm a write that another can still overwrite, but confi
   const { fleet } = await account();
   let laptop!: Vault;
   const tablet = await pausedAt(fleet, 'activate', async () => {
-    laptop = await cutShort(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
+    laptop = await interruptedChange(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
   });
   const change = () => tablet.store(NEW_PIN, oldKey);
   expect(await errorOf(change())).toEqual({ code: 'stale-generation', mayBeInForce: true });
@@ -91,7 +91,7 @@ test('store does not confirm a write that another can still overwrite, but confi
 
 test('resume drops an announced replacement once the passcode that it was to replace has changed', async () => {
   const { fleet, phone } = await account();
-  const laptop = await cutShort(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
+  const laptop = await interruptedChange(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
   const tablet = await fleet.connect('dana');
   await expect(tablet.store(NEW_PIN, key, { replace: true })).rejects.toMatchObject({ code: 'cooling-off' });
   await laptop.account.resume();
@@ -120,7 +120,7 @@ test('addRecoveryCode that overlaps a rotation never gives the old key a method'
 
 test('resume drops a recovery code whose key was rotated out since', async () => {
   const { fleet, phone } = await account();
-  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
+  const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
   await NEW_KEYS.rotation(phone);
   expect(await tablet.account.resume()).toMatchObject([
     { method: RECOVERY_CODE, outcome: { kind: 'superseded' } },
@@ -172,7 +172,7 @@ test('delete also deletes a recovery code that is added meanwhile, so that a new
 
 test('delete closes the votes of an interrupted recovery code, whose activation may still arrive', async () => {
   const { fleet, phone } = await account();
-  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.delete(oldKey);
   await tablet.client.push(RECOVERY_CODE);
   expect(await kindsIn(phone)).toEqual([]);
@@ -188,7 +188,7 @@ test('delete stops if a passcode is stored meanwhile', async () => {
 
 test('a deletion by login deletes only what it announced', async () => {
   const { fleet, phone } = await account();
-  const laptop = await cutShort(fleet, (vault) => vault.store(NEW_PIN, oldKey));
+  const laptop = await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, oldKey));
   const stranger = (await fleet.connect('dana')).account;
   await stranger.delete();
   await laptop.account.resume();
@@ -249,7 +249,7 @@ test('resume does not finish the saved copy of a move once the account is delete
   fleet.replace();
   const tablet = await fleet.connect('dana', { fleet: 'active' });
   const registration = (await tablet.account.methods())[0]!.registration;
-  const saved = await cutShort(
+  const saved = await interruptedChange(
     fleet,
     (vault) =>
       vault.client.depositAgain(PASSCODE, registration, secret(oldKey), `copy of ${registration.digest}`),
@@ -365,7 +365,7 @@ test('store reports mayBeInForce if a replacement is aborted during its report',
 
 test('resume does not activate a recovery code in an account that a login has deleted', async () => {
   const { fleet, phone } = await account();
-  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.account.delete();
   fleet.advance(7 * DAY_MS);
   await phone.account.delete();

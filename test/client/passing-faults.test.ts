@@ -66,7 +66,7 @@ class Device {
     return openHistory({ vault, key: KEY, storage, state: this.options.storage!, retryDelaysMs: [] });
   }
 
-  cut(...parts: Part[]): void {
+  disconnect(...parts: Part[]): void {
     this.outage = { parts, callsLeft: 0 };
   }
 
@@ -95,7 +95,7 @@ async function deviceWithKey() {
   return { device, vault };
 }
 
-async function night(device: Device) {
+async function scheduledBackup(device: Device) {
   const history = device.history(await connect(device.options));
   const result = await history.backup([{ name: 'db', data: crypto.getRandomValues(new Uint8Array(99)) }]);
   await history.prune({ keep: 1 });
@@ -128,10 +128,10 @@ describe('with a transient failure at each external call', () => {
     addRecoveryCode: (vault) => vault.addRecoveryCode(KEY),
     setSecret: (vault) =>
       vault.setSecret(KEY, 'seed', crypto.getRandomValues(new Uint8Array(9)), { replace: true }),
-    night: (_, device) => night(device),
+    scheduledBackup: (_, device) => scheduledBackup(device),
   };
 
-  it.each(sample(['store', 'night'], ['status', 'recover', 'addRecoveryCode', 'setSecret']))(
+  it.each(sample(['store', 'scheduledBackup'], ['status', 'recover', 'addRecoveryCode', 'setSecret']))(
     '%s fails with a retryable error, and then works',
     async (name) => {
       const call = calls[name]!;
@@ -202,14 +202,14 @@ describe("an error that the app's login throws", () => {
 describe('a device that has connected before', () => {
   it('checks a passcode while the exchange and the fleet are down, and works normally once they are back', async () => {
     const { device, vault: before } = await deviceWithKey();
-    device.cut('fleet', 'exchange');
+    device.disconnect('fleet', 'exchange');
     const vault = await connect(device.options);
     expect(vault.account.id).toBe(before.account.id);
     expect(await vault.checkPasscode(PIN, KEY)).toBe(true);
     await expect(vault.status()).rejects.toSatisfy(isRetryable);
     device.user = 'erin';
     await expect(connect(device.options)).rejects.toMatchObject({ code: 'account-service-away' });
-    device.cut();
+    device.disconnect();
     await expect(vault.status()).rejects.toThrow('somebody else is logged in');
     device.user = 'dana';
     expect(await vault.status()).toMatchObject({ kind: 'stored' });
@@ -226,11 +226,11 @@ describe('a device that has connected before', () => {
 
   it('backs up while the fleet and the exchange are down, even if there is a retiring fleet', async () => {
     const { device } = await deviceWithKey();
-    device.cut('fleet', 'exchange');
-    expect(await night(device)).toMatchObject({ keyChecked: false });
+    device.disconnect('fleet', 'exchange');
+    expect(await scheduledBackup(device)).toMatchObject({ keyChecked: false });
     device.fleet.replace();
     Object.assign(device.options.profile, device.fleet.optionsFor('').profile);
-    expect(await night(device)).toMatchObject({ keyChecked: false });
+    expect(await scheduledBackup(device)).toMatchObject({ keyChecked: false });
   });
 
   it('gets a retryable error if it needs the unavailable fleet to identify an earlier key', async () => {
@@ -239,9 +239,9 @@ describe('a device that has connected before', () => {
     await openHistory({ vault, key: KEY, storage }).backup([]);
     const { key } = await vault.rotate(KEY, NEW_PIN);
     const history = openHistory({ vault, key, storage, state: memoryTexts() });
-    device.cut('fleet');
+    device.disconnect('fleet');
     await expect(history.open()).rejects.toSatisfy(isRetryable);
-    device.cut();
+    device.disconnect();
     await history.backup([]);
     const stale = openHistory({ vault, key: KEY, storage }).open();
     await expect(stale).rejects.toSatisfy((error) => error.code === 'superseded' && !isRetryable(error));
@@ -254,11 +254,11 @@ describe('a scheduled backup', () => {
     for (const _ of [1, 2]) {
       device.fleet.advance(24 * HOUR_MS);
       device.requests.length = 0;
-      expect(await night(device)).toMatchObject({ keyChecked: true, lockedOut: false });
+      expect(await scheduledBackup(device)).toMatchObject({ keyChecked: true, lockedOut: false });
       expect(device.requests).toEqual(['status']);
     }
     for (let guess = 0; guess < 10; guess += 1) await vault.recover(`1111111${guess}`);
-    expect(await night(device)).toMatchObject({ lockedOut: true });
+    expect(await scheduledBackup(device)).toMatchObject({ lockedOut: true });
   });
 
   it('shares that status only with a prune, and only for five minutes', async () => {
@@ -277,7 +277,7 @@ describe('a scheduled backup', () => {
     expect(await requestsOf(prune, -HOUR_MS)).toBe(1);
     expect(await requestsOf(() => history.backup([]))).toBe(1);
     const { id } = await history.backup([]);
-    device.cut('fleet');
+    device.disconnect('fleet');
     await expect(history.delete({ id })).rejects.toThrow('nothing was deleted');
   });
 });

@@ -13,8 +13,8 @@ import {
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
-import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
+import { interruptedChange } from './interrupted.ts';
 import { secret } from './rotation/account.ts';
 import { PASSKEY } from './vault-cases.ts';
 import { watchNodes } from './watch-nodes.ts';
@@ -104,7 +104,7 @@ test.for(['resume', 'delete'] as const)(
     await phone.store(PIN, oldKey);
     await phone.addRecoveryCode(oldKey);
     await phone.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
-    const tablet = await cutShort(fleet, (vault) => vault.delete(oldKey), 'register');
+    const tablet = await interruptedChange(fleet, (vault) => vault.delete(oldKey), 'register');
     await phone.store(NEW_PIN, key, { replace: oldKey });
     await tablet.account[call]();
     expect(await phone.account.methods()).toHaveLength(3);

@@ -10,8 +10,8 @@ import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/testing/i
 import { fail } from '../../src/protocol/base/errors.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { runs } from '../sweep.ts';
-import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { interruptedChange } from './interrupted.ts';
 import { fillToken, watchNodes } from './watch-nodes.ts';
 
 const WEEK_MS = 7 * DAY_MS;
@@ -100,7 +100,7 @@ test('the reset of an account with a lost record stays pending if finishStartOve
   const nodes = watchNodes();
   const { fleet, old } = await account();
   for (const { records } of nodes()) records.delete(old.client.slot(PASSCODE));
-  const phone = await cutShort(fleet, async (vault) => {
+  const phone = await interruptedChange(fleet, async (vault) => {
     await vault.startOver();
     fleet.advance(30 * DAY_MS);
     await vault.finishStartOver(NEW_PIN, key);
@@ -114,13 +114,13 @@ test('repeating finishStartOver on another device deletes the old key history', 
   const { handle } = await phone.startOver();
   fleet.advance(WEEK_MS);
   const { fetch } = fleet.optionsFor('dana');
-  const cut = await fleet.connect('dana', {
+  const interrupted = await fleet.connect('dana', {
     fetch: (url, init) =>
       url.endsWith('register') && String(init.body).includes('key-history')
         ? Promise.reject(new TypeError('offline'))
         : fetch(url, init),
   });
-  expect(await codeOf(cut.finishStartOver(NEW_PIN, key, { handle }))).toBe('no-quorum');
+  expect(await codeOf(interrupted.finishStartOver(NEW_PIN, key, { handle }))).toBe('no-quorum');
   await (await fleet.connect('dana')).finishStartOver(NEW_PIN, key, { handle });
   expect(await codeOf(old.earlierKeys(rotated))).toBe('not-allowed');
 });
@@ -157,7 +157,7 @@ test('a reset is no longer pending once the owner holds the votes for a change o
   const phone = await fleet.connect('dana');
   await (await fleet.connect('dana')).store(PIN, oldKey);
   await phone.startOver();
-  await cutShort(fleet, (vault) => vault.store(PIN, oldKey));
+  await interruptedChange(fleet, (vault) => vault.store(PIN, oldKey));
   expect(await phone.pendingStartOver()).toBeUndefined();
 });
 
@@ -188,7 +188,7 @@ test('a repeated startOver deletes nothing, even if the nodes have already count
 
 test('an interrupted finishStartOver can be repeated while another node is down', async () => {
   const { fleet } = await account();
-  const phone = await cutShort(fleet, async (vault) => {
+  const phone = await interruptedChange(fleet, async (vault) => {
     await vault.startOver();
     fleet.advance(WEEK_MS);
     fleet.stop(3);
@@ -202,7 +202,7 @@ test('an interrupted finishStartOver can be repeated while another node is down'
 test('finishStartOver closes the votes of an interrupted move before it deletes anything', async () => {
   const { fleet } = await account();
   fleet.replace();
-  await cutShort(fleet, (vault) => vault.move(oldKey));
+  await interruptedChange(fleet, (vault) => vault.move(oldKey));
   const phone = await fleet.connect('dana');
   await phone.startOver();
   await expect(phone.finishStartOver(NEW_PIN, key)).rejects.toMatchObject({
@@ -222,7 +222,7 @@ test.for(['before', 'after'])(
   async (when) => {
     const fleet = new MemoryFleet();
     await (await fleet.connect('dana')).store(PIN, oldKey);
-    const holder = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+    const holder = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
     fleet.replace();
     const { fetch } = fleet.optionsFor('dana');
     let hasDeleted = false;
@@ -284,7 +284,7 @@ test.for([
 test('finishStartOver leaves no change of the old account for this device to resume', async () => {
   const fleet = new MemoryFleet();
   await (await fleet.connect('dana')).store(PIN, oldKey);
-  const phone = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
+  const phone = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
   await phone.startOver();
   fleet.advance(WEEK_MS);
   await phone.finishStartOver(NEW_PIN, key);

@@ -8,8 +8,8 @@ import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { KEY_HISTORY, PASSCODE } from '../../src/protocol/registration/slot.ts';
-import { cutShort } from './cut-short.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+import { interruptedChange } from './interrupted.ts';
 
 const WEEK_MS = 7 * DAY_MS;
 const SEED = Uint8Array.of(1);
@@ -58,7 +58,10 @@ test('the old key works until finishStartOver, and afterwards no earlier key has
 test.each<[string, (old: Vault, fleet: MemoryFleet) => Promise<unknown>]>([
   ['cancels', (old) => old.cancel(oldKey)],
   ['adds a secret', (old) => old.setSecret(oldKey, 'seed', SEED)],
-  ['holds the votes for a new passcode', (_, fleet) => cutShort(fleet, (vault) => vault.store(PIN, oldKey))],
+  [
+    'holds the votes for a new passcode',
+    (_, fleet) => interruptedChange(fleet, (vault) => vault.store(PIN, oldKey)),
+  ],
 ])('finishStartOver deletes nothing if the owner %s', async (_, act) => {
   const { fleet, old, phone } = await account();
   await old.addRecoveryCode(oldKey);
@@ -92,7 +95,7 @@ test('without a waiting time, startOver deletes nothing, and finishStartOver onl
 
 test('finishStartOver empties a retiring fleet, and voids the votes that the old key holds there', async () => {
   const { fleet } = await account();
-  const holder = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  const holder = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();
   const device = new Device(fleet, 'dana');
   await (await device.connect()).startOver();
@@ -140,7 +143,7 @@ test("after store with replace, the old code reports replaced, and each key's de
 
 test("the old key's votes in a retiring fleet do not keep delete from emptying the active one", async () => {
   const { fleet } = await account();
-  await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();
   const phone = await fleet.connect('dana', { fleet: 'active' });
   await phone.store(PIN, oldKey);
@@ -176,7 +179,7 @@ test("an interrupted finishStartOver can be repeated, keeps the tenant's limits,
   const fleet = new MemoryFleet({ coolingOff: { minSeconds: 14 * 86_400 } });
   const policy = { coolingOffSeconds: 14 * 86_400 };
   await (await fleet.connect('dana')).store(PIN, oldKey, { policy });
-  const phone = await cutShort(fleet, async (vault) => {
+  const phone = await interruptedChange(fleet, async (vault) => {
     await fails(vault.store(PIN, generateKey(), { replace: true }), 'cooling-off');
     await vault.startOver();
     fleet.advance(2 * WEEK_MS);
@@ -196,8 +199,8 @@ test('a history backup names no date for a replacement that the owner has cancel
 
 test('resume drops a change on hold that release 0.6 saved as announced', async () => {
   const { fleet } = await account();
-  await cutShort(fleet, (vault) => vault.store(NEW_PIN, key, { replace: oldKey }));
-  const tablet = await cutShort(fleet, (vault) => vault.delete(oldKey), 'events');
+  await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, key, { replace: oldKey }));
+  const tablet = await interruptedChange(fleet, (vault) => vault.delete(oldKey), 'events');
   fleet.advance(DAY_MS);
   expect(await tablet.account.resume()).toMatchObject([{ outcome: { kind: 'refused' } }]);
   expect(await tablet.checkKey(oldKey)).toBe('current');

@@ -148,7 +148,7 @@ export const CASES: readonly Case[] = [
   },
   {
     method: 'move',
-    about: 'with one fleet (rotation/move.test.ts cuts it between two)',
+    about: 'with one fleet (rotation/move.test.ts interruptions it between two)',
     call: (vault, { key }, options) => vault.move(key, options),
     after: (got) => expect(got).toMatchObject({ moved: [], left: [] }),
   },

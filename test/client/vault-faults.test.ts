@@ -20,7 +20,7 @@ async function begin({ isNew, before }: Case): Promise<[Person, Vault]> {
 }
 
 /** Returns the digests of the active passcode and recovery code. */
-const inForce = ({ other }: Person) =>
+const activeRegistrations = ({ other }: Person) =>
   Promise.all(
     [PASSCODE, RECOVERY_CODE].map(async (method) => (await other.client.registration(method))?.digest),
   );
@@ -39,7 +39,7 @@ async function expectDone(one: Case, result: unknown, person: Person): Promise<v
 async function interrupt(one: Case, fault: Fault, step: number): Promise<string | undefined> {
   const [person, vault] = await begin(one);
   const { device } = person;
-  const before = await inForce(person);
+  const before = await activeRegistrations(person);
   device.fail(fault, step);
   let result = await one
     .call(vault, person, { signal: device.abort.signal })
@@ -48,7 +48,7 @@ async function interrupt(one: Case, fault: Fault, step: number): Promise<string 
   if (!device.isHit) return undefined;
   const last = device.sent.at(-1) ?? '';
   device.mend();
-  const after = await inForce(person);
+  const after = await activeRegistrations(person);
   // With a full storage the app goes on. Otherwise it may as well have been killed.
   const again = fault === 'write' ? vault : await device.connect();
   if (result instanceof Error) {
@@ -64,7 +64,7 @@ async function interrupt(one: Case, fault: Fault, step: number): Promise<string 
         expect(await again.status()).toMatchObject({ interruptedCode: 'took-effect' });
       opens(await again.recoverWithCode(seen), person.key);
     }
-    expect(await inForce(person)).toEqual(after);
+    expect(await activeRegistrations(person)).toEqual(after);
     result = await one.call(again, person, {});
   }
   await again.client.push(PASSCODE);

@@ -114,9 +114,9 @@ describe('a passcode', () => {
         device.mend();
         if (isAsked) expect(await vault.status()).toMatchObject({ interrupted });
         else if (fault === 'reply') await expect(vault.recover(PIN)).rejects.toEqual(refused('superseded'));
-        const inForce = fault === 'reply' ? NEW_PIN : PIN;
-        expect(await vault.checkPasscode(inForce, key)).toBe(true);
-        expect(await vault.recover(inForce)).toMatchObject({ key });
+        const active = fault === 'reply' ? NEW_PIN : PIN;
+        expect(await vault.checkPasscode(active, key)).toBe(true);
+        expect(await vault.recover(active)).toMatchObject({ key });
       }
     },
   );

@@ -5,7 +5,6 @@ import type { SlotState } from '../../src/protocol/quorum/effects.ts';
 /**
  * Starts to watch the in-memory nodes.
  * @returns a function that lists the nodes that have answered so far
- * @returns a function that gives the nodes that have answered so far
  */
 export function watchNodes(): () => readonly MemoryNode[] {
   const handle = vi.spyOn(MemoryNode.prototype, 'handle');

@@ -106,11 +106,11 @@ it('a second device reads an old message by PIN, also after the recovery key was
   expect([await third.recovery.restore(), await readOn(third)]).toEqual([true, MESSAGE]);
 }, 900_000);
 
-it('a reset that is cut short loses nothing, and a reset by another client needs its key once', async () => {
+it('an interrupted reset loses nothing, and a reset by another client needs its key once', async () => {
   const { first, readOn } = await withOldMessage('erin');
   // Matrix has the new key as its default by then, and its secrets under the old one.
-  vi.spyOn(first.client.secretStorage, 'store').mockRejectedValueOnce(new Error('cut'));
-  await expect(first.recovery.reset()).rejects.toThrow('cut');
+  vi.spyOn(first.client.secretStorage, 'store').mockRejectedValueOnce(new Error('interrupted'));
+  await expect(first.recovery.reset()).rejects.toThrow('interrupted');
   first.client.stopClient();
   const second = await newDevice('erin');
   expect([await second.recovery.restore(), await readOn(second)]).toEqual([true, MESSAGE]);
@@ -176,8 +176,8 @@ it('a set-up does not take the key of an earlier backup for that of the current 
   await register('ines');
   const first = await newDevice('ines');
   await first.recovery.setUp();
-  vi.spyOn(first.client.secretStorage, 'store').mockRejectedValueOnce(new Error('cut'));
-  await expect(first.client.getCrypto().resetKeyBackup()).rejects.toThrow('cut');
+  vi.spyOn(first.client.secretStorage, 'store').mockRejectedValueOnce(new Error('interrupted'));
+  await expect(first.client.getCrypto().resetKeyBackup()).rejects.toThrow('interrupted');
   first.client.stopClient();
   expect(await (await newDevice('ines')).recovery.setUp()).toBe(true);
   expect(await (await newDevice('ines')).recovery.restore()).toBe(true);

@@ -49,7 +49,7 @@ function expectBackupAndRestore(holdfast: string): void {
   expect(readFileSync(join(at, 'back/file'), 'utf8')).toBe('hello');
 }
 
-describe('installed globally from its tarball, the command', () => {
+describe('installed globally from its tarball, the CLI', () => {
   const holdfast = join(folder, 'global/bin/holdfast');
   beforeAll(
     () => void run(folder, 'npm', 'install', '--global', '--prefix', 'global', tarball('holdfast')),
@@ -117,7 +117,7 @@ describe('from a git URL', () => {
   });
 
   it.each(sample<(typeof npms)[number]>([npms[1]], [npms[0]]))(
-    'with npm %s, a project gets the command, and the client with its types',
+    'with npm %s, a project gets the CLI, and the client with its types',
     (_, npm) => {
       const project = mkdtempSync(join(folder, 'project-'));
       writeFileSync(join(project, 'package.json'), '{"type":"module"}');
@@ -145,7 +145,7 @@ describe('from a git URL', () => {
   // It builds the package once more.
   if (isLong)
     it.each(npms)(
-      'with npm %s, the command installs globally',
+      'with npm %s, the CLI installs globally',
       (version, npm) => {
         const prefix = `from-git-${version}`;
         run(folder, 'node', npm, 'install', '--global', '--prefix', prefix, ...flags, url);

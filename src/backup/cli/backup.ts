@@ -75,7 +75,7 @@ export function backup(): Command {
     const home = homeOf(options);
     if (options.environment !== undefined) loadVariables(options.environment);
     if (!key64 && (await home.hasOnlyKey64()))
-      fail('configuration', 'this device has only a 64-digit key, and no fleet: give --key64');
+      fail('configuration', 'this device has only a 64-digit key, and no fleet: pass --key64');
     if (options.dryRun) return dryRun(folder, to, key64, options);
     const done = key64
       ? await backUpWithKey64(home, folder, to, progress(), backupOptionsOf(options))

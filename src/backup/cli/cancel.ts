@@ -11,7 +11,7 @@ import { unlockOf } from './unlock.ts';
 
 const OUTCOMES = {
   cancelled: 'is cancelled, for good',
-  late: 'came into force already',
+  late: 'has already taken effect',
   skipped:
     'STILL WAITS in another fleet, where your account has another key. Run holdfast cancel on a device that has that key, or with its recovery code (--recovery-code)',
 } as const;
@@ -23,7 +23,7 @@ export function cancel(): Command {
   return withUnlockOptions(
     command(
       'cancel',
-      'object to replacements and deletions that are announced for your account',
+      'cancel the replacements and deletions that are announced for your account',
       'holdfast cancel',
     ),
   ).action(async (options: CommonOptions & UnlockOptions) => {

@@ -15,7 +15,7 @@ export const isScript = (options: CommonOptions & ConfirmOptions): boolean =>
   options.yes === true || Object.keys(options).some((name) => name.endsWith('Fd'));
 
 /**
- * Scripts are never asked: they have no terminal, or give a secret on a descriptor.
+ * Scripts are never asked: they have no terminal, or pass a secret on a descriptor.
  * @param options all options of the command
  * @param inScript what happens instead of the question; by default a warning
  */

@@ -64,7 +64,7 @@ function add(): Command {
         if (options.json) printJson({ code, ...(link && { link }) });
         else print(`\n  ${link ?? code}\n`);
       });
-      say(`Give this to your contact. It is in force. ${describe(contacts)}`);
+      say(`Give this to your contact. It is active. ${describe(contacts)}`);
     });
 }
 

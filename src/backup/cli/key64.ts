@@ -89,7 +89,7 @@ function check(): Command {
       else if (compared) print(`This is the key (${shortRecipient(recipient)}).`);
       else
         print(
-          `These are 64 digits, but this device has no key to compare them with (${shortRecipient(recipient)}). Give --backup to compare with a backup.`,
+          `These are 64 digits, but this device has no key to compare them with (${shortRecipient(recipient)}). Pass --backup to compare with a backup.`,
         );
     });
 }

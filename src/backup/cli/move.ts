@@ -99,7 +99,7 @@ export function move(): Command {
           print('Nothing to move: no other fleet holds a backup key of this account.');
           if (oldProfile === undefined)
             say(
-              'If your key is in a fleet of the first release: set this device up for the new fleet, and give --from OLD_PROFILE',
+              'If your key is in a fleet of the first release: set this device up for the new fleet, and pass --from OLD_PROFILE',
             );
         }
         for (const moved of moves) {

@@ -157,7 +157,7 @@ function startOver(): Command {
         if (options.json) printJson({ until });
         else
           print(
-            `It is announced, and the owner can object until ${until}.\nThen, on this device: holdfast passcode start-over --finish${elsewhere}`,
+            `The reset is announced, and the owner can cancel it until ${until}.\nThen, on this device: holdfast passcode start-over --finish${elsewhere}`,
           );
         return;
       }

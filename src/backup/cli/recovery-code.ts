@@ -51,7 +51,7 @@ function generate(): Command {
         confirmLoss(options),
       );
       say(
-        'The recovery code above is in force. Write it down or print it, and try it: holdfast recovery-code check',
+        'The recovery code above is active. Write it down or print it, and try it: holdfast recovery-code check',
       );
     });
 }

@@ -33,7 +33,7 @@ async function withHistory<T>(
 ): Promise<T> {
   const storage = await openHistoryStorage(from);
   const run = (key: BackupKey, vault?: HistoryOptions['vault']): Promise<T> => {
-    // The command's own client of S3 retries already.
+    // The CLI's own S3 client already retries.
     const history = openHistory({
       storage,
       key: key.reveal(),

@@ -74,7 +74,7 @@ export function restore(): Command {
       if (to === undefined)
         return fail(
           'configuration',
-          'say where to restore: give --to FOLDER, or --list to see what the backup holds',
+          'say where to restore: pass --to FOLDER, or --list to see what the backup holds',
         );
       if (await holdsHistory(from)) return (await histories()).restoreHistory(from, to, only, options);
       await restoreWith(unlockOf(options), from, to, options, {

@@ -91,14 +91,14 @@ function dialogOf(options: Options): RotationDialog {
       const names = kinds.map((kind) => methodName({ kind })).join(', ');
       await requireConsent(
         `the rotation would delete what it cannot open or carry over (${names}). Secrets, or the backups of a still earlier key, may be lost for good`,
-        'Give that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, give --delete-unopened',
+        'Pass that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, give --delete-unopened',
       );
     },
     async confirmDrop() {
       if (options.dropOldestKeys) return;
       await requireConsent(
         'this account has no room for more earlier keys, so your passcode would no longer open the oldest backups',
-        'Save the keys (holdfast key --all), and give --drop-oldest-keys',
+        'Save the keys (holdfast key --all), and pass --drop-oldest-keys',
       );
     },
     async report(result, makeCode) {
@@ -129,5 +129,5 @@ async function offerCode(options: Options, makeCode: MakeCode): Promise<void> {
   if (options.json || !(await agrees(options, 'Make a new recovery code now, in place of any other?')))
     return say('Next, make a new recovery code: holdfast recovery-code generate');
   await makeCode((code) => print(`\n  ${code}\n`));
-  say('The recovery code above is in force. Write it down or print it.');
+  say('The recovery code above is active. Write it down or print it.');
 }

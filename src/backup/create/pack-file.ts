@@ -33,7 +33,7 @@ export interface PackObserver {
   folder(names: readonly string[], device: bigint): void;
   /** Counts a file that is in the backup. */
   file(path: string, bytes: number): void;
-  /** Reports something that should be in the backup, and is not, or not whole. */
+  /** Reports something that should be in the backup, but is missing or incomplete. */
   leftOut(problem: FileProblem): void;
   /** Counts something that is left out on purpose. */
   notKept(kind: OmittedKind): void;

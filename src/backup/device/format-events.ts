@@ -63,6 +63,6 @@ export const TIME_UNKNOWN = 'time unknown';
 /** @returns a note if the history may lack events, because some of it is only known from later proofs */
 export function describeEventGaps(events: readonly AccountEvent[]): string | undefined {
   return events.some(({ timeMs }) => timeMs === 0)
-    ? 'The nodes that recorded some of this are away, or were replaced. Earlier events may be missing.'
+    ? 'The nodes that recorded some of this are unavailable, or were replaced. Earlier events may be missing.'
     : undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * What the command stores on a person's device: the profile with the user, the trusted fleet and the
+ * What the CLI stores on a person's device: the profile with the user, the trusted fleet and the
  * recipient for new backups, and the owner key (account/local-keys.ts). It stores the backup key only if the
  * person asks for it (account/key.ts), and never a passcode.
  *
@@ -84,7 +84,7 @@ export class DeviceHome {
     if (had.key ?? had.earlierKeys ?? had.tools ?? had.earlierTools)
       fail(
         'not-allowed',
-        `this device keeps a key of ${before.user}: remove it (holdfast key --forget), or give another --home`,
+        `this device keeps a key of ${before.user}: remove it (holdfast key --forget), or pass another --home`,
       );
     return this.save({ ...from, user });
   }

@@ -1,4 +1,4 @@
-/** How the functions of a device talk to the person. The command and the web client implement it. */
+/** How the functions of a device talk to the person. The CLI and the web client implement it. */
 
 /** Shows a message to the person. */
 export type Log = (line: string) => void;

@@ -106,7 +106,7 @@ function completeListing(output: string, errors: string): Listing {
   };
 }
 
-/** If getfattr was killed, only the files up to its last empty line are whole. */
+/** If getfattr was killed, only the files up to its last empty line are complete. */
 function truncatedListing(output: string): Listing {
   const byPath = parseGetfattr(output.slice(0, output.lastIndexOf('\n\n') + 1));
   return { byPath, isIncomplete: (path) => !byPath.has(path) };

@@ -47,7 +47,7 @@ export async function readHeader(
     if (start) return { ...start, rest: bytes.subarray(start.header.length + start.nonce.length) };
     if (bytes.length > HEADER_BYTES_MAX) fail('malformed', 'this is not an age file: its header has no end');
     const next = await chunks.next();
-    if (next.done) return fail('malformed', 'this is not an age file, or it is cut short');
+    if (next.done) return fail('malformed', 'this is not an age file, or it is truncated');
     bytes = concatBytes(bytes, next.value);
   }
 }

@@ -42,7 +42,7 @@ export function createCompressor(): (entry: AsyncIterable<Uint8Array>) => AsyncG
 }
 
 /**
- * Node decompresses only the first frame of what it is given, so this cuts the stream into frames.
+ * Node decompresses only the first frame of what it is given, so this splits the stream into frames.
  * @param chunks are copied
  * @param ended called at the end of each frame, with the lengths of both streams so far
  * @throws `malformed`; errors of `chunks`

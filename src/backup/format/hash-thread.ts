@@ -18,8 +18,8 @@ const BLOCKS_MAX = 8;
 const SHA256_BYTES = 32;
 
 /**
- * Hashes each block and hands it back. Answers `null` with the digest and the tag. It is a text, because the
- * commands are bundled and know no paths of their files.
+ * Hashes each block and hands it back. Answers `null` with the digest and the tag. It is a string of source
+ * code, because the commands are bundled and know no paths of their files.
  */
 const THREAD = `
   const { parentPort, workerData: key } = process.getBuiltinModule('node:worker_threads');

@@ -54,7 +54,7 @@ export async function* decryptPayload(
   let counter = firstChunk;
   for await (const { bytes, last } of blocks(ciphertext, buffer.length, buffer)) {
     const { plaintext, isAuthentic } = decryptChunk(key, bytes, counter++, last);
-    yield isAuthentic ? freeable(plaintext) : fail('malformed', 'the age file is damaged or cut short');
+    yield isAuthentic ? freeable(plaintext) : fail('malformed', 'the age file is damaged or truncated');
   }
 }
 

@@ -6,7 +6,7 @@ export interface Block {
 }
 
 /**
- * Cuts a stream into blocks. Each has exactly `size` bytes, except the last: that has 1 to `size` bytes, or
+ * Splits a stream into blocks. Each has exactly `size` bytes, except the last: that has 1 to `size` bytes, or
  * none if the stream is empty. So a full block is held back until more data or the end follows.
  * @param chunks their producer may reuse the memory
  * @param reuse if set, each block is valid only until the next one is requested, and may be part of a chunk

@@ -66,7 +66,7 @@ function whySpared(
   const last = newest.missing(record.subfolders ?? []).find((subfolder) => !isCovered(subfolder));
   return (
     last &&
-    `it is the last with the files of ${last.path}. If they are gone on purpose, give --drop-missing once`
+    `it is the last with the files of ${last.path}. If they are gone on purpose, pass --drop-missing once`
   );
 }
 

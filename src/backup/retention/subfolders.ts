@@ -1,6 +1,6 @@
 /**
  * Counts the files in each subfolder of a backup, to notice a disk that was mounted inside the folder and is
- * away now. What is left of such a disk is an empty folder, or none.
+ * unavailable now. What is left of such a disk is an empty folder, or none.
  */
 
 export interface Subfolder {

@@ -109,7 +109,7 @@ export async function openDamagedPayload(
     for (const { shift, reader } of readers) {
       if (at + shift < 0 || at + shift >= stored) continue;
       const bytes = await reader.read(at + shift, length);
-      // Without a record, what looks like the last chunk may be where the file was cut.
+      // Without a record, what looks like the last chunk may be where the file was truncated.
       for (const isLast of last ? [true, false] : [false]) {
         const chunk = decryptChunk(cipherKey, bytes, counter, isLast);
         if (chunk.isAuthentic) return chunk;

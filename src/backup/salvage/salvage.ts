@@ -1,5 +1,5 @@
 /**
- * Makes a whole tar stream of what is authentic in a damaged archive, and lists the rest. It reads the
+ * Makes a valid tar stream of what is authentic in a damaged archive, and lists the rest. It reads the
  * archive twice: first to find the entries (locate.ts), then to pass on those of which every chunk opens. So
  * a restore never writes a byte that is not authentic, and never a part of a file.
  */

@@ -348,9 +348,9 @@ export const texts = {
     give: (name: string) => `Give this to ${name}`,
     giveLead: 'Let them scan it, or send the link, or print it. You see it only now.',
     given: 'They have it',
-    notYet: 'This code is not in force until you press “They have it”.',
+    notYet: 'This code is not active until you press “They have it”.',
     unsaved: (name: string) =>
-      `You did not finish adding ${name}, so that code is not in force. Add them again.`,
+      `You did not finish adding ${name}, so that code is not active. Add them again.`,
     understood: 'OK',
     remove: (name: string) => `Remove ${name}?`,
     replace: (name: string) => `Replace the code of ${name}?`,
@@ -391,7 +391,7 @@ export const texts = {
     unsuitable: 'This passkey cannot protect your backups. Try another device or browser.',
   },
 
-  /** The command says these in the same words. */
+  /** The CLI uses the same words for these. */
   method: methodName,
   item: describeItem,
   threshold: describeThreshold,

@@ -1,7 +1,7 @@
 /**
- * Keeps the latest registration that a device knows to have been in force, to bring it back if all nodes lose
- * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md).
- * It has a record of its own, which earlier releases never read.
+ * Keeps the latest registration that a device knows to have been active, to bring it back if all nodes lose
+ * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md). It has a
+ * record of its own, which earlier releases never read.
  */
 import { equalBytes, type Id, utf8 } from '#protocol/base';
 import type { PendingDeposit, SlotStatus } from '#protocol/client';
@@ -27,7 +27,7 @@ export async function loadKept(pendingStore: PendingStore, slot: Id): Promise<Pe
   return record;
 }
 
-/** @param deposit one that has been in force, because any read may send it to the nodes */
+/** @param deposit must have been active, because any read may send it to the nodes */
 export async function saveKept(
   pendingStore: PendingStore,
   slot: Id,
@@ -54,7 +54,10 @@ async function isUnacknowledged(
   );
 }
 
-/** Call it before an unfinished deposit is dropped. Afterwards nothing would show that its copy was never in force. */
+/**
+ * Call it before an unfinished deposit is dropped. Afterwards nothing would show that its copy was never
+ * active.
+ */
 export async function forgetUnacknowledged(pendingStore: PendingStore, slot: Id): Promise<void> {
   const kept = (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
   if (kept !== undefined && (await isUnacknowledged(pendingStore, slot, kept)))

@@ -1,4 +1,4 @@
-/** What a device keeps between sessions, and how any store of texts keeps it. */
+/** Defines what a device keeps between sessions, and keeps it in any store of strings. */
 
 import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';

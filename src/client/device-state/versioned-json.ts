@@ -31,7 +31,7 @@ export function parseRecord<T>(schema: v.Schema<T>, text: string, what: string, 
   return decodeJson(schema, record, what);
 }
 
-/** A store of texts, such as React Native's AsyncStorage. Names have letters, digits and dots. */
+/** A store of strings, such as React Native's AsyncStorage. Names have letters, digits and dots. */
 export interface TextStorage {
   /** Returns the text, or nothing if none was saved. */
   readonly getItem: (name: string) => Promise<string | null | undefined> | string | null | undefined;

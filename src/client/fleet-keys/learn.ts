@@ -65,8 +65,8 @@ export interface LearnFleetOptions {
   /** Maximum duration of one request, in milliseconds. */
   readonly callLimitMs?: number;
   /**
-   * For a nightly backup: asks no node while the bundle that this device keeps is not stale. A later answer brings a
-   * newer one for the next session.
+   * For a scheduled backup: asks no node while the bundle that this device keeps is not stale. A later answer
+   * brings a newer one for the next session.
    */
   readonly keptKeys?: boolean;
 }

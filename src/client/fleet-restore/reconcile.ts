@@ -91,7 +91,10 @@ async function isBehind(reader: Reader, status: SlotStatus): Promise<boolean> {
   return kept !== undefined && ['missing', 'replaced'].includes(compareWithKept(fleet, kept, status));
 }
 
-/** It notes the tokens last, so after a cut the next call begins again. @returns whether it has any record */
+/**
+ * Saves the tokens last, so that after an interruption the next call begins again.
+ * @returns whether the device has any record
+ */
 async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
   const pendingStore = cautious(given.pendingStore);
   const reader = { ...given, pendingStore };
@@ -102,7 +105,7 @@ async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
   const isDecided = outcomes.every(({ comparison }) => comparison !== 'undecided');
   const met = isDecided ? successorsIn(status).filter((token) => !hasMet(reconciled, token)) : [];
   if (await saveReconciled(pendingStore, account, { tokens: [...reconciled.tokens, ...met], conflicts })) {
-    // Nodes never take a replaced record. After a further restore they need the one in force.
+    // Nodes never take a replaced record. After a further restore they need the active one.
     for (const outcome of outcomes) {
       if (outcome.comparison === 'replaced') await saveKept(pendingStore, outcome.registration.slot);
       await keepRecord(reader, outcome.method, outcome.status);
@@ -149,10 +152,10 @@ async function maySend(
 ): Promise<boolean> {
   if (method === PASSCODE || passcode?.comparison === 'held') return true;
   // A device keeps no passcode once it has seen its lock, nor for an account that never had one.
-  const inForce = (passcode?.status ?? (await run(PASSCODE, fetchStatus))).registration?.core;
-  if (passcode === undefined && (inForce === undefined || inForce.tombstone)) return true;
+  const active = (passcode?.status ?? (await run(PASSCODE, fetchStatus))).registration?.core;
+  if (passcode === undefined && (active === undefined || active.tombstone)) return true;
   // An empty account has nothing to lose, and a recovery code may be all that is left of it.
-  return !core.tombstone && (inForce === undefined || equalBytes(core.ownerKey, inForce.ownerKey));
+  return !core.tombstone && (active === undefined || equalBytes(core.ownerKey, active.ownerKey));
 }
 
 async function conflictsAfter(
@@ -189,8 +192,8 @@ async function conflictIn(
   return sideOfRestore(restore, proof) === 'after' ? 'replaced' : undefined;
 }
 
-/** Tells whether the passcode in force has neither the key of the kept one, nor the next after a rotation. */
-function losesKey({ method, registration: { core }, status: { registration: inForce } }: Outcome): boolean {
-  if (method !== PASSCODE || core.tombstone || inForce === undefined) return false;
-  return !equalBytes(inForce.core.ownerKey, core.ownerKey) && !isSuccessorOf(inForce, core.ownerKey);
+/** Tells whether the active passcode has neither the key of the kept one, nor the next after a rotation. */
+function losesKey({ method, registration: { core }, status: { registration: active } }: Outcome): boolean {
+  if (method !== PASSCODE || core.tombstone || active === undefined) return false;
+  return !equalBytes(active.core.ownerKey, core.ownerKey) && !isSuccessorOf(active, core.ownerKey);
 }

@@ -29,7 +29,7 @@ export interface Catalogue {
   readonly keys: Keyring;
   readonly mayBeReplaced: boolean;
   /** True if the vault was unavailable, which may be the only reason for `mayBeReplaced`. */
-  readonly isVaultAway: boolean;
+  readonly isVaultUnavailable: boolean;
   /** The snapshots, newest first. */
   readonly entries: readonly Entry[];
   readonly records: Listing;
@@ -146,7 +146,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   return {
     keys,
     mayBeReplaced,
-    isVaultAway: session.isVaultAway,
+    isVaultUnavailable: session.isVaultUnavailable,
     entries,
     records,
     manifests,

@@ -141,7 +141,7 @@ export function setupsOf(options: HistoryOptions): Setups {
   const { format = 1, retryDelaysMs = RETRY_DELAYS_MS } = options;
   if (format !== 1 && format !== 2) fail('malformed', '"format" must be 1 or 2');
   if (device !== undefined && (typeof device !== 'string' || device.length > DEVICE_LENGTH_MAX))
-    fail('malformed', `"device" must be a text of at most ${DEVICE_LENGTH_MAX} characters`);
+    fail('malformed', `"device" must be a string of at most ${DEVICE_LENGTH_MAX} characters`);
   if (!Array.isArray(retryDelaysMs) || !retryDelaysMs.every(Number.isFinite))
     fail('malformed', '"retryDelaysMs" must be a list of numbers');
   if (cache !== undefined && typeof cache?.put !== 'function')

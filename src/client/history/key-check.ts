@@ -26,12 +26,12 @@ type Question<T> = (vault: NonNullable<Setup['vault']>, key: Uint8Array) => Prom
 async function ask<T>(session: Session, question: Question<T>): Promise<T | undefined> {
   const { setup, signal } = session;
   const { vault, backupKey } = setup;
-  session.isVaultAway = false;
+  session.isVaultUnavailable = false;
   try {
     return vault && (await abortable(() => question(vault, backupKey.reveal()), signal));
   } catch (error) {
     if (error instanceof HoldfastError && error.code === 'aborted') throw error;
-    session.isVaultAway = isRetryable(error);
+    session.isVaultUnavailable = isRetryable(error);
     return undefined;
   }
 }
@@ -113,11 +113,9 @@ async function refuseWaitingKey(session: Session): Promise<void> {
   const access = await askAccess(session);
   if (access?.kind !== 'replaced' || access.untilMs === undefined) return;
   const { untilMs } = access;
-  fail(
-    'cooling-off',
-    `this key is not in force yet: the account can start over from ${isoSeconds(untilMs)}`,
-    { untilMs },
-  );
+  fail('cooling-off', `this key is not active yet: the account can start over from ${isoSeconds(untilMs)}`, {
+    untilMs,
+  });
 }
 
 /**
@@ -188,9 +186,9 @@ export async function identifyKeys(
   return { earlier, mayBeReplaced: false };
 }
 
-export const refuseUnknownKey = ({ isVaultAway }: { readonly isVaultAway: boolean }): never =>
+export const refuseUnknownKey = ({ isVaultUnavailable }: { readonly isVaultUnavailable: boolean }): never =>
   fail(
     'superseded',
     'this device has seen signs of another key, and no fleet confirms that this key is current: recover the current key, or try again when the fleet answers',
-    isVaultAway ? { unconfirmed: true } : {},
+    isVaultUnavailable ? { unconfirmed: true } : {},
   );

@@ -19,7 +19,7 @@ import { type ReadChunk, readChunks } from './read-chunks.ts';
 import { type Listing, type Session, unlessDamaged } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
-export interface WholeManifest extends Manifest {
+export interface FullManifest extends Manifest {
   /** In format 2, the chunks of the manifest's own parts. */
   readonly parts?: ChunkTable;
 }
@@ -60,7 +60,7 @@ export class ManifestReader {
    * Reads a snapshot's manifest. Throws `storage-unfaithful` if it is damaged.
    * @param partial leaves out the items of damaged parts
    */
-  async read(entry: Entry, partial = false): Promise<WholeManifest> {
+  async read(entry: Entry, partial = false): Promise<FullManifest> {
     const root = await this.#rootOf(entry);
     if (!root.hasParts) return root;
     const joined = new JoinedManifest();

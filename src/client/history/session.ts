@@ -79,7 +79,7 @@ export class Session {
   /** The bytes that a prune can free once this backup has finished. */
   droppedBytes = 0;
   /** Whether the last question to the vault met a transient failure. */
-  isVaultAway = false;
+  isVaultUnavailable = false;
   readonly #onProgress: HistoryCallOptions['onProgress'];
 
   constructor(setup: Setup, { signal, onProgress }: HistoryCallOptions) {

@@ -44,7 +44,10 @@ export class AppLogin {
     this.#options = options;
   }
 
-  /** While the exchange is away, the result only names the account. The nodes refuse it, and so it gets renewed. */
+  /**
+   * While the exchange is unavailable, the result only names the account. The nodes refuse it, and so it gets
+   * renewed.
+   */
   async first(): Promise<Secret<string>> {
     const token = await this.#logIn();
     try {

@@ -226,7 +226,7 @@ export class Depositor {
 
   /**
    * Nodes refuse another owner's deposit while somebody may hold their votes for a recovery code or a passkey
-   * that is not in force. A deletion makes these votes worthless.
+   * that is not active. A deletion makes these votes worthless.
    * @returns whether there were such votes, and none is left
    */
   async #closeOpenVotes(by: RemoveOptions): Promise<boolean> {

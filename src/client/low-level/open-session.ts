@@ -59,8 +59,8 @@ export function openSession(options: AnyClientOptions): OpenedSession {
       if (!forked.has(fork.node)) options.onFork?.(fork);
       forked.add(fork.node);
     });
-  // Begin at a random node. If all clients used the same one, it could drop their guesses and so cut all of
-  // them off.
+  // Begin at a random node. If all clients used the same one, it could drop their guesses and so lock all of
+  // them out.
   const [randomIndex = 0] = systemRandom(1);
   const transportTo = (reached: EntryFleet) => ({
     urls: urlsFrom(reached, options.first ?? randomIndex),

@@ -76,7 +76,7 @@ export interface ClientSessionOptions {
   readonly first?: number;
 }
 
-/** Ten guesses, a week to object, and a month until a locked key is destroyed. */
+/** Ten guesses, a week to cancel a change, and a month until a locked key is destroyed. */
 export const DEFAULT_POLICY: Policy = {
   guesses: PASSCODE_GUESSES_MAX,
   coolingOffSeconds: 7 * 86_400,

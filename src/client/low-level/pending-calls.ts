@@ -10,7 +10,7 @@ import type { VaultClient } from './vault-client.ts';
  * Lists what is announced for an account, in all recovery methods.
  * @param client of the account
  * @param events from `VaultClient.events`
- * @returns what is not in force, cancelled or expired, for `VaultClient.cancel`
+ * @returns what is not active, cancelled or expired, for `VaultClient.cancel`
  * @throws `no-quorum`
  * @example
  * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
@@ -23,13 +23,13 @@ export async function pendingChanges(
 }
 
 /**
- * Objects to all of these changes, also after too few nodes took one of the objections.
+ * Cancels all of these changes. It continues even if too few nodes accept one of the cancellations.
  * @param client of the account
  * @param waiting from `pendingChanges`
  * @param by as for `VaultClient.cancel`
  * @returns the outcome for each change
- * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if
- *   another one is in force too
+ * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if another
+ * one has taken effect too
  * @example
  * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
  */

@@ -1,4 +1,4 @@
-/** Finds in an account's events what waits for the owner's objection, and objects. pending-calls.ts documents both. */
+/** Finds the announced changes in an account's events, and cancels them. pending-calls.ts documents both. */
 
 import { type AboutMethod, fail, HoldfastError, type Id, withOldMethodName } from '#protocol/base';
 import {
@@ -54,7 +54,7 @@ export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> 
   readonly fleet?: Id;
 }
 
-/** Lists what is announced, and is not in force, cancelled or expired. */
+/** Lists what is announced, and is not active, cancelled or expired. */
 export async function pendingChanges(
   client: AccountClient,
   events: readonly SeenEvent[],
@@ -64,12 +64,12 @@ export async function pendingChanges(
     const slot = client.slot(method);
     const own = events.filter((event) => event.slot === slot);
     if (!own.some(({ kind }) => kind === 'announced')) continue;
-    const inForce = await registrationIn(client, method);
-    const pending = pendingEvents(own, inForce?.generation ?? 0);
+    const active = await registrationIn(client, method);
+    const pending = pendingEvents(own, active?.generation ?? 0);
     const needsEstimate = pending.some(({ seen }) =>
       seen.some(({ readyTimeMs }) => readyTimeMs === undefined),
     );
-    const waitMs = needsEstimate ? await shortestWaitMs(client, inForce) : 0;
+    const waitMs = needsEstimate ? await shortestWaitMs(client, active) : 0;
     for (const event of pending)
       all.push(withOldMethodName({ method, ...describeAnnouncement(event, waitMs), fleet: client.fleet }));
   }
@@ -85,8 +85,8 @@ async function registrationIn(
 }
 
 /** Returns a lower bound of the wait in a slot. An empty slot waits at least as long as the passcode. */
-async function shortestWaitMs(client: AccountClient, inForce: Registration | undefined): Promise<number> {
-  const deciding = inForce?.core.tombstone === false ? inForce : await registrationIn(client, PASSCODE);
+async function shortestWaitMs(client: AccountClient, active: Registration | undefined): Promise<number> {
+  const deciding = active?.core.tombstone === false ? active : await registrationIn(client, PASSCODE);
   return deciding?.core.tombstone === false ? 1000 * deciding.core.policy.coolingOffSeconds : 0;
 }
 
@@ -113,15 +113,17 @@ export function describeAnnouncement(
   };
 }
 
-/** What became of the owner's objection to a change. */
+/** The outcome of the owner's cancellation of a change. */
 export interface Cancellation extends Omit<PendingChange, 'fleet'> {
-  /** `late`: the change came into force before the objection, or nodes have answered a recovery by contacts. */
+  /**
+   * `late`: the change took effect before the cancellation, or nodes have answered a recovery by contacts.
+   */
   readonly outcome: 'cancelled' | 'late';
-  /** Number of nodes that confirm the objection. */
+  /** Number of nodes that confirm the cancellation. */
   readonly nodes: number;
 }
 
-/** Objects to all of these changes, also after too few nodes took one of the objections. */
+/** Cancels all of these changes. It continues even if too few nodes accept one of the cancellations. */
 export async function cancelChanges(
   client: AccountClient,
   waiting: readonly WithEitherMethodName<PendingChange>[],
@@ -130,7 +132,7 @@ export async function cancelChanges(
   const done: Cancellation[] = [];
   let unfinished: Refusals | undefined;
   const stillWaiting = (): string =>
-    `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
+    `too few nodes accepted your cancellation, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
   try {
     for (const given of waiting) {
       const change = withOldMethodName({ ...given, method: methodOf(given) });
@@ -138,21 +140,21 @@ export async function cancelChanges(
       if (objected.kind === 'unfinished') unfinished = objected;
       else if (objected.kind === 'late') done.push({ ...change, outcome: 'late', nodes: 0 });
       else {
-        // After the objection, so that no answer can come between.
+        // Check after the cancellation, so that no answer can come in between.
         const outcome = (await wasAnswered(client, change)) ? 'late' : 'cancelled';
         done.push({ ...change, outcome, nodes: objected.stands.length });
       }
     }
     return unfinished === undefined ? done : failWithCause(unfinished, stillWaiting());
   } catch (error) {
-    // The next try no longer lists what is in force, and would report a success.
+    // A retry would no longer list the change that took effect, and would report a success.
     if (error instanceof HoldfastError && error.code !== 'alarm')
       failIfLate(done, `. Also, ${stillWaiting()}`);
     throw error;
   }
 }
 
-/** A recovery by contacts is announced under the next generation. An objection takes no answer back. */
+/** A recovery by contacts is announced under the next generation. A cancellation takes no answer back. */
 async function wasAnswered(client: AccountClient, { method, generation }: PendingChange): Promise<boolean> {
   if (method.kind !== 'contacts') return false;
   const { events } = await client.events(method);
@@ -162,22 +164,24 @@ async function wasAnswered(client: AccountClient, { method, generation }: Pendin
   );
 }
 
-/** @throws `stale-generation` if an objection came too late; with the evidence `keyGivenOut` for contacts */
+/**
+ * @throws `stale-generation` if a cancellation came too late; with the evidence `keyGivenOut` for contacts
+ */
 export function failIfLate(done: readonly Cancellation[], more = ''): void {
   const late = done.filter(({ outcome }) => outcome === 'late');
   if (late.some(({ method }) => method.kind === 'contacts'))
     fail(
       'stale-generation',
-      `the objection came too late: whoever asked with your contacts' codes may have your key already. Unless that was you, rotate the key${more}`,
+      `the cancellation came too late: whoever asked with your contacts' codes may have your key already. Unless that was you, rotate the key${more}`,
       { keyGivenOut: true },
     );
-  if (late.length > 0) fail('stale-generation', `a change came into force before the objection${more}`);
+  if (late.length > 0) fail('stale-generation', `a change took effect before the cancellation${more}`);
 }
 
 /**
- * Returns the announcements above the active generation. It omits one only if so many nodes report it cancelled that
- * at least one of them is honest, or if it has expired. One node's report is enough to object, because an objection
- * to something that nobody announced changes nothing.
+ * Returns the announcements above the active generation. It omits one only if so many nodes report it
+ * cancelled that at least one of them is honest, or if it has expired. One node's report is enough to cancel,
+ * because cancelling something that nobody announced changes nothing.
  */
 function pendingEvents(events: readonly SeenEvent[], generationInForce: number): readonly SeenEvent[] {
   const cancelled = new Set(

@@ -16,7 +16,7 @@ export async function statusWithRepair(
   const status = await takeStatus(pendingStore, client, run, await run(method, fetchStatus));
   if (!status.lost) return status;
   const slot = slotId(client.place);
-  // If the tokens count an unfinished deposit, it was in force, and only its acknowledgements were lost. But a
+  // If the tokens count an unfinished deposit, it was active, and only its acknowledgements were lost. But a
   // restored fleet may have used its generation again.
   const unfinished = (await pendingStore.load(slot).catch(() => undefined))?.deposit;
   const kept = [await loadKept(pendingStore, slot), status.restored ? undefined : unfinished].find(

@@ -112,10 +112,10 @@ export class VaultClient {
   }
 
   /**
-   * Asks the nodes for the status of a recovery method: the registration in force, and each node's counters.
-   * If the nodes have lost its record and this device has it, the client brings it back.
+   * Asks the nodes for the status of a recovery method: the active registration, and each node's counters. If
+   * the nodes have lost its record and this device has it, the client brings it back.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
-   * @returns the registration in force, if there is one, whether it is locked, and the report of each node
+   * @returns the active registration, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
    * @example
    * const { registration, locked } = await client.status(PASSCODE);
@@ -127,7 +127,7 @@ export class VaultClient {
   /**
    * Asks the nodes whether a recovery method keeps a key.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
-   * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
+   * @returns the active registration, locked or not; undefined if there is none, or it was deleted
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const hasCode = (await client.registration(RECOVERY_CODE)) !== undefined;
@@ -145,7 +145,7 @@ export class VaultClient {
    * @param input the result of `choosePasscode` or `readRecoveryCode`
    * @param options the policy, the hardening of the passcode, and who approves the deposit
    * @returns `deposited` when the key is in the fleet; `waiting` if the account has another owner, who may
-   *   object first
+   * cancel it first
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
    *   fleet's bundle failed; `no-quorum`
    * @example
@@ -271,12 +271,13 @@ export class VaultClient {
   }
 
   /**
-   * Objects to a registration that somebody announced.
+   * Cancels a registration that somebody announced.
    * @param method the recovery method for which it was announced
    * @param announced its generation and digest, from `events`
-   * @param by what `recover` returned for any recovery method of the account; or the backup key or owner key, and a
-   *   registration in force that names it
-   * @returns `cancelled` when a quorum of nodes has the objection; `late` if the change is in force already
+   * @param by what `recover` returned for any recovery method of the account; or the backup key or owner key,
+   * and an active registration that names it
+   * @returns `cancelled` when a quorum of nodes has the cancellation; `late` if the change has already taken
+   * effect
    * @throws `no-quorum`
    * @example
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
@@ -294,8 +295,8 @@ export class VaultClient {
   /**
    * Tells whether there is anything to delete in this recovery method.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
-   * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes`
-   *   if somebody may hold votes for one that is not in force; otherwise `nothing`
+   * @returns `registration` if one is active; `lost` if nodes count one and none shows its record; `votes` if
+   * somebody may hold votes for one that is not active; otherwise `nothing`
    * @throws `no-quorum`
    * @example
    * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';

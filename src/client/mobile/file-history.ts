@@ -56,10 +56,10 @@ export interface FileHistory extends Omit<History, 'backup'> {
   backup(items: readonly BackupItem[], options?: BackupOptions): Promise<BackedUp>;
 
   /**
-   * Restores a snapshot as files. It overwrites nothing, and resumes a restore that was cut.
+   * Restores a snapshot as files. It overwrites nothing, and resumes an interrupted restore.
    * @param folder created if it is missing
    * @param options which snapshot and items; a signal, and progress
-   * @returns what could not be restored, and the rivals
+   * @returns what could not be restored, and the conflicting snapshots
    * @throws as `History.open`
    */
   restore(folder: string, options?: FileRestoreOptions): Promise<RestoredFiles>;

@@ -11,7 +11,7 @@ function writeNew(files: DeviceFiles, path: string, bytes: Uint8Array): void {
   files.write(path, 0, bytes);
 }
 
-/** After a crash or a power cut, there is the old text or the new one. */
+/** Writes atomically: after a crash or a power cut, there is the old value or the new one. */
 export function textsIn(files: DeviceFiles, folder: string): TextStorage {
   async function makeFolder(): Promise<void> {
     for (const changed of makeFolders(files, folder)) await syncFolder(files, changed);

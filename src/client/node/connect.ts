@@ -15,7 +15,7 @@ import { defaultFolder, fileStorage } from './files.ts';
 /**
  * Connects as `connect` of `@holdfast/client` does, which is this function on Node. It uses Node's Argon2id,
  * and keeps its state in `holdfast-client` in the user's folder for the state of applications. It also takes
- * the profile of the command, or the path of its file, and reads the files that it names.
+ * the profile of the CLI, or the path of its file, and reads the files that it names.
  * @param options the profile and the login
  * @returns the vault; keep it while this person is logged in
  * @throws as `connect` of `@holdfast/client`

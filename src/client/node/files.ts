@@ -65,7 +65,7 @@ export async function syncFolder(path: string): Promise<void> {
 const writes = new Map<string, Promise<void>>();
 
 /**
- * Keeps texts as files that survive a power cut.
+ * Keeps strings as files that survive a power cut.
  * @param directory a folder that only the user can read; created if it is missing
  * @returns a storage for `connect`
  * @throws nothing: it touches no file before it is used

@@ -57,7 +57,7 @@ export interface Passkey
 
 /** A recovery method that opens the account. */
 export interface ActiveMethod extends AboutMethod<RecoveryMethodId> {
-  /** Its registration in force. */
+  /** The passkey's active registration. */
   readonly registration: Registration;
   /** Only if it is a passkey. */
   readonly passkey?: Passkey;
@@ -130,7 +130,7 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Lists the passkeys that open this account.
-   * @returns the passkeys in force; empty if there is none
+   * @returns the active passkeys; empty if there is none
    * @throws `no-quorum`
    * @example
    * const names = (await client.passkeys()).map(({ name }) => name);
@@ -140,7 +140,7 @@ export class PasskeyClient extends VaultClient {
   }
 
   /**
-   * Lists all recovery methods that have a registration in force. A locked passcode is among them.
+   * Lists all recovery methods that have an active registration. A locked passcode is among them.
    * @returns the passcode first, then the recovery code, then the passkeys
    * @throws `no-quorum`
    * @example

@@ -104,7 +104,7 @@ export class FleetHttp {
    * Sends a request and returns the first good answer.
    *
    * Refusals are not signed, so the client does not stop at the refusal of one node and asks the others.
-   * (Attack: the first node refuses every access token, and so cuts everybody off from the fleet.) If a node
+   * (Attack: the first node refuses every access token, and so locks everybody out of the fleet.) If a node
    * is silent, the client also sends the same bytes through the next one. That costs no guess, because
    * members count the same bytes once.
    * @param limitMs the time limit for all nodes together

@@ -66,7 +66,7 @@ export function afterShowing(call: string, steps: CodeSteps, signal?: AbortSigna
     showing.add(own);
     await abortable(() => steps.show(code), signal).finally(() => showing.delete(own));
     if (running.get(call) !== own)
-      fail('superseded', 'a later call shows another code, so this one is not in force');
+      fail('superseded', 'a later call shows another code, so this one is not active');
     await steps.store(code);
     return code;
   };

@@ -128,7 +128,10 @@ export async function markIfReplaced<T extends Recovered | RecoveredByPasskey | 
     : { ...got, replaced: true };
 }
 
-/** Normalises a passcode as `recover` would. @returns undefined if it cannot be the registered one */
+/**
+ * Normalises a passcode as `recover` would.
+ * @returns undefined if it cannot be the registered one
+ */
 export async function inputFor(registration: Registration, passcode: string): Promise<Input | undefined> {
   const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
     if (error instanceof HoldfastError) return undefined;

@@ -56,7 +56,7 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
     await pendingStore.save(slot, { ...rest, deposit });
     const done = await client.finish(method);
     if (done?.kind === 'unfinished')
-      failWithCause(done, 'an interrupted change is in force at some nodes only');
+      failWithCause(done, 'an interrupted change is active at some nodes only');
     return 'took-effect';
   }
   if (open?.announced && open.votes === undefined && !hasChanged) return 'waiting';
@@ -162,7 +162,7 @@ export async function change(
   }
 }
 
-const ASK_AGAIN = 'The change may be in force: call again, or ask for the status';
+const ASK_AGAIN = 'The change may be active: call again, or ask for the status';
 
 /** Settles an interrupted change of a slot, and then makes this one. Only the passcode and the recovery code have notes. */
 export async function changeMethod(

@@ -178,7 +178,7 @@ async function handOver(
     await handOverSecrets(account, old, [key]);
     if (keepContacts) await handOverContacts(account, old, key);
   } catch (error) {
-    failInDoubt(error, 'The new key is in force: call again with the same keys, to retire the old one');
+    failInDoubt(error, 'The new key is active: call again with the same keys, to retire the old one');
   }
 }
 

@@ -149,13 +149,13 @@ function openTerminal(path: string, option: string): ReadStream {
   try {
     fd = openSync(path, 'r');
   } catch {
-    return fail('configuration', `there is no terminal to ask at: give ${option}`);
+    return fail('configuration', `there is no terminal to ask at: pass ${option}`);
   }
   try {
     return new ReadStream(fd);
   } catch {
     closeSync(fd);
-    return fail('configuration', `the terminal cannot be used: give ${option}`);
+    return fail('configuration', `the terminal cannot be used: pass ${option}`);
   }
 }
 

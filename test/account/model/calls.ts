@@ -42,15 +42,17 @@ export function complete(account: Account, device: string, call: Call): Outcome[
     passcode !== undefined && 'item' in call && passcode.key !== call.item.key;
   const mayWait = partsIn(account.items).length === 0 && account.unfinished.some(isTaken);
   const outcomes = outcomesOf(account, device, call);
-  const refusals = outcomes.flatMap(([, next]) => refusalsAfterCut(account, device, call, next.items));
-  const holds = outcomes.flatMap(([, next]) => holdAfterCut(account, next.items));
+  const refusals = outcomes.flatMap(([, next]) =>
+    refusalsAfterInterruption(account, device, call, next.items),
+  );
+  const holds = outcomes.flatMap(([, next]) => holdAfterInterruption(account, next.items));
   return [...outcomes, ...refusals, ...holds, ...(mayWait ? [['waiting', account] as const] : [])];
 }
 
 /**
  * Returns the outcome "on hold" if an interrupted key replacement may block the old key, which lasts an hour.
  */
-function holdAfterCut(account: Account, next: Items): Outcome[] {
+function holdAfterInterruption(account: Account, next: Items): Outcome[] {
   const { items, unfinished } = account;
   const isBeingReplaced = unfinished.some(
     ({ day, items: { passcode } }) =>
@@ -63,12 +65,14 @@ function holdAfterCut(account: Account, next: Items): Outcome[] {
  * Returns the refusals that an interrupted change allows: a replaced key's last method cannot be removed
  * meanwhile.
  */
-function refusalsAfterCut(account: Account, device: string, { name }: Call, next: Items): Outcome[] {
+function refusalsAfterInterruption(account: Account, device: string, { name }: Call, next: Items): Outcome[] {
   const { items, unfinished } = account;
   const parts = differences(next, items);
   const endsKey = keysIn(items).length > 1 && keysIn(items).some((key) => !keysIn(next).includes(key));
-  const isCut = unfinished.some((change) => Object.keys(change.items).some((part) => part !== parts[0]));
-  if (!endsKey || !isCut || name === 'delete' || name === 'rotate') return [];
+  const isInterrupted = unfinished.some((change) =>
+    Object.keys(change.items).some((part) => part !== parts[0]),
+  );
+  if (!endsKey || !isInterrupted || name === 'delete' || name === 'rotate') return [];
   const left = { device, items: only(next, (part) => parts.includes(part)), before: items };
   return [
     ['not-allowed', account],
@@ -245,7 +249,7 @@ function afterWait(
  * Returns the allowed states after a call has lost its connection. Each part is as before, or as the call
  * would have left it.
  */
-export function cutShort(account: Account, device: string, call: Call): Account[] {
+export function interruptedChange(account: Account, device: string, call: Call): Account[] {
   const finished = complete(account, device, call).map(([, next]) => next);
   return [account, ...finished].flatMap((next) => {
     const items = Object.fromEntries(

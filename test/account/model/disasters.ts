@@ -17,7 +17,10 @@ import {
 
 const GUESSES_AFTER_DISASTER = 3;
 
-const cut = ({ left, wrong }: Guesses): Guesses => ({ left: Math.min(left, GUESSES_AFTER_DISASTER), wrong });
+const capped = ({ left, wrong }: Guesses): Guesses => ({
+  left: Math.min(left, GUESSES_AFTER_DISASTER),
+  wrong,
+});
 
 export const passDays = (account: Account, days: number): Account => ({
   ...account,
@@ -40,7 +43,7 @@ export const takeOver = (account: Account): Account =>
 /** Models a takeover after which the tokens that took part in the last restore are a minority. */
 export const takeOverMajority = (account: Account): Account => takeOver({ ...account, holdMayEnd: true });
 
-export const readmit = (account: Account): Account => ({ ...account, guesses: cut(account.guesses) });
+export const readmit = (account: Account): Account => ({ ...account, guesses: capped(account.guesses) });
 
 export function takeSnapshot(account: Account): Account {
   const { items, guesses, unfinished } = account;
@@ -80,11 +83,11 @@ export function bringBack(account: Account, device: string): Account[] {
   let all = [items];
   for (const part of PARTS) {
     const isSame = (state: Items, other: Items): boolean => !differences(state, other).includes(part);
-    const inForce = undone.findIndex((state) => isSame(state.items, items));
+    const active = undone.findIndex((state) => isSame(state.items, items));
     const own = undone.findLastIndex(
       (state, i) => state.device === device && !isSame(state.items, undone[i - 1]!.items),
     );
-    const states = undone.slice(Math.max(inForce, mayBeRefused ? 0 : own));
+    const states = undone.slice(Math.max(active, mayBeRefused ? 0 : own));
     const values = new Set(states.map((state) => state.items[part]));
     all = all.flatMap((next) => [...values].map((value) => ({ ...next, [part]: value })));
   }
@@ -121,7 +124,7 @@ export function returnNode(account: Account): Account[] {
 
 function withLate(account: Account, items: Items): Account {
   const isOther = differences(items, account.items).includes('passcode');
-  return withItems({ ...account, guesses: isOther ? cut(ALL_GUESSES) : account.guesses }, items);
+  return withItems({ ...account, guesses: isOther ? capped(ALL_GUESSES) : account.guesses }, items);
 }
 
 /** Models the start of a new fleet, to which each account has to move. */

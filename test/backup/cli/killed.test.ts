@@ -1,7 +1,7 @@
 /**
- * `backup` and `restore` are killed at many moments, and ended with Ctrl-C. The previous backup stays whole,
- * and the folder is whole or does not exist. The same command then succeeds, and leftovers do not add up. In
- * a folder, and in a real S3-compatible store.
+ * `backup` and `restore` are killed at many moments, and ended with Ctrl-C. The previous backup stays intact,
+ * and the folder is complete or does not exist. The same command then succeeds, and leftovers do not add up.
+ * In a folder, and in a real S3-compatible store.
  */
 import { createHash } from 'node:crypto';
 import {

@@ -154,7 +154,7 @@ describe(
       3 * BUSY_MS,
     );
 
-    it('is told how many guesses are left after a wrong PIN, the command exits with 3, and status shows it', async () => {
+    it('is told how many guesses are left after a wrong PIN, the CLI exits with 3, and status shows it', async () => {
       const { code: exit, err } = await phone.run(restoreTo('alice'), { passcode: WRONG_PIN });
       expect({ exit, err }).toEqual({ exit: 3, err: expect.stringContaining('9 guesses are left') });
       const status = await statusOf(laptop);
@@ -268,8 +268,8 @@ describe(
       );
       expect(await laptop.json(['cancel'])).toMatchObject([{ way: 'passcode', outcome: 'cancelled' }]);
       expect(await statusOf(laptop)).toMatchObject({ waiting: [] });
-      // The stranger's device reports the objection, whatever he does next.
-      expect((await stranger.run(['status'])).err).toContain('objected');
+      // The stranger's device reports the cancellation, whatever he does next.
+      expect((await stranger.run(['status'])).err).toContain('cancelled the change');
       expect(await laptop.json(['cancel'])).toEqual([]);
     });
 
@@ -296,7 +296,7 @@ describe(
       expect(await statusOf(phone)).toMatchObject({ registered: true, guessesLeft: 10 });
     });
 
-    it('is told that a new key leaves the old recovery code in force, until she replaces it', async () => {
+    it('is told that a new key leaves the old recovery code active, until she replaces it', async () => {
       await phone.json(['recovery-code', 'generate'], { passcode: PIN });
       const warning = 'there is a recovery code from before your new key';
       expect((await phone.run(['passcode', 'set', '--new-key'], { passcode: NEW_PIN })).err).toContain(
@@ -350,7 +350,7 @@ describe(
       ]);
     });
 
-    it('ten wrong guesses lock the account, and the command exits with 4', async () => {
+    it('ten wrong guesses lock the account, and the CLI exits with 4', async () => {
       const bob = await device('locked', 'laptop');
       await bob.json(backup('locked'), { passcode: PIN });
       keeper = await device('locked', 'keeper');
@@ -476,7 +476,8 @@ describe(
       await carol.json(backup('carol'), { passcode: PIN });
       await fleet.stop(3);
       expect(await statusOf(carol)).toMatchObject({ silent: ['node-3'], guessesLeft: 10 });
-      // Two of three nodes are a quorum. So a change counts while one is away, and another one after it.
+      // Two of three nodes are a quorum. So a change counts while one is unavailable, and another one after
+      // it.
       await carol.json(['passcode', 'change'], { passcode: PIN, 'new-passcode': NEW_PIN });
       await carol.json(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': '759384' });
       await fleet.stop(2);

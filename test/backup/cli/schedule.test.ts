@@ -48,7 +48,7 @@ test('scheduled backups run the currently installed release, and stop when the p
   const keyless = spawnSync(command, ['schedule', ...where.slice(0, -1)], options);
   expect(keyless).toMatchObject({
     status: 1,
-    stderr: expect.stringMatching(/nothing was scheduled.*give --key64/s),
+    stderr: expect.stringMatching(/nothing was scheduled.*pass --key64/s),
   });
   expect(existsSync(join(place, 'config'))).toBe(false);
 

@@ -1,4 +1,4 @@
-/** Secrets on file descriptors, and what the command prints of people's text. */
+/** Tests secrets on file descriptors, and what the CLI prints of people's text. */
 import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

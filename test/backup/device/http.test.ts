@@ -46,7 +46,7 @@ it.each(['/silent', '/stalls'])(
   },
 );
 
-it('an answer that is cut short is an error', async () => {
+it('an HTTP answer that is truncated is an error', async () => {
   expect(await read(`${origin}/cut`)).toBe('aborted');
 });
 

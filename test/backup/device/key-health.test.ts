@@ -41,7 +41,7 @@ test('after a restore that lacks a change, a device is not told that its own key
     );
 });
 
-test("during a conflict, the command does not take the fleet's key in place of its own", async () => {
+test("during a conflict, the CLI does not take the fleet's key in place of its own", async () => {
   const { vault } = await plainAccount();
   const session = { ...vault, vault, profile: { backup: { recipient: 'own' } } as Profile };
   const found = {

@@ -82,7 +82,7 @@ test("after sign-in, commands get passes for this device's key, and concurrent c
   expect(new Set(entered.map(({ accessToken }) => accessToken.reveal())).size).toBe(2);
 });
 
-test('a device whose clock is ten minutes off is told so, and not that the provider is away', async () => {
+test('a device whose clock is ten minutes off is told so, and not that the provider is unavailable', async () => {
   const env = { ...process.env, ...ownClock(join(folder, 'clock'), -600).environment };
   const args = [MAIN, 'setup', '--profile', join(folder, 'profile.json'), '--home', join(folder, 'slow')];
   await expect(promisify(execFile)(process.execPath, args, { env })).rejects.toThrow(

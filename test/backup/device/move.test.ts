@@ -125,7 +125,7 @@ describe(
         ],
         backups: [],
       });
-      // The command waits for most nodes, and the others follow.
+      // The CLI waits for most nodes, and the others follow.
       await expect
         .poll(() => sharesOf(fleets.old))
         .toMatchObject({ slots: [0, 0, 0, old.slots[3]! - 1], moved: old.moved + 1 });
@@ -170,7 +170,7 @@ describe(
       expect(await restoresElsewhere('dora', fleets.profiles.after, code)).toBe('Dear Bob,');
     });
 
-    it('a passkey moves along without being asked for, and the command lists and removes it', async () => {
+    it('a passkey moves along without being asked for, and the CLI lists and removes it', async () => {
       const before = await fleets.home('iris', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'iris');
       const authenticators = new SoftwareAuthenticator('https://vault.example');
@@ -372,6 +372,6 @@ it('a move that is killed after any save loses nothing, and the next one finishe
     expect(await restoresElsewhere(user, fleets.profiles.after), `step ${step}`).toBe('Dear Bob,');
     expect(step).toBeLessThan(60);
   }
-  // A move saves little. test/client/rotation/move.test.ts cuts it after each write to a fleet.
+  // A move saves little. test/client/rotation/move.test.ts interrupts it after each write to a fleet.
   expect(step).toBeGreaterThan(4);
 }, 1_500_000);

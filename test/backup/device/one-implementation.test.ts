@@ -1,4 +1,6 @@
-/** The command and the web client leave the account to `Vault`, so that a fix there reaches all three. */
+/**
+ * Tests that the CLI and the web client leave the account to `Vault`, so that a fix there reaches all three.
+ */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';

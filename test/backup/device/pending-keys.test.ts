@@ -12,15 +12,15 @@ import {
   openSavedKey,
   type PendingKeyStore,
   rotateWithSavedKey,
-  savedKeysInForce,
+  savedActiveKeys,
 } from '../../../src/backup/device/rotation/pending-keys.ts';
 import { generateBackupKey } from '../../../src/backup/format/key.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../../client/device.ts';
 import {
   attempt,
   connectThrough,
-  cutAfter,
   fullAccount,
+  interruptAfter,
   offline,
   plainAccount,
   secret,
@@ -33,7 +33,7 @@ function newStore(): PendingKeyStore {
   return new DeviceHome(folder).pendingKeys;
 }
 
-test('a refusal saves nothing, and a cut saves the key until the account has two methods again', async () => {
+test('a refused rotation saves no key, and an interrupted one saves it until the account has two methods again', async () => {
   const store = newStore();
   const { fleet, vault, key } = await fullAccount();
   const call = { old: secret(key), newKey: generateBackupKey(), passcode: NEW_PIN };
@@ -44,8 +44,8 @@ test('a refusal saves nothing, and a cut saves the key until the account has two
   await attempt(rotateWithSavedKey(store, vault, { ...call, passcode: PIN }));
   expect(await countKept()).toBe(0);
 
-  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(2)), call));
-  const saved = await savedKeysInForce(store, vault);
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, interruptAfter(2)), call));
+  const saved = await savedActiveKeys(store, vault);
   expect(await openSavedKey(saved, PIN)).toBeUndefined();
   expect((await openSavedKey(saved, '5519 0273'))?.reveal()).toEqual(call.newKey.reveal());
   expect(await countKept()).toBe(1);
@@ -62,10 +62,10 @@ test('a key that has only votes is kept, and not offered', async () => {
   const { key } = await vault.rotate(first, NEW_PIN);
   await vault.addRecoveryCode(key);
   const call = { old: secret(key), newKey: generateBackupKey(), passcode: '60937152' };
-  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(1)), call));
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, interruptAfter(1)), call));
   await forgetObsoleteKeys(store, vault);
   expect(await store.load()).toHaveLength(1);
-  expect(await savedKeysInForce(store, vault)).toEqual([]);
+  expect(await savedActiveKeys(store, vault)).toEqual([]);
 });
 
 test('the recovery code of an earlier key in a retiring fleet is no second method', async () => {
@@ -77,16 +77,16 @@ test('the recovery code of an earlier key in a retiring fleet is no second metho
   await (await device({ fleet: 'active' })).store(NEW_PIN, second);
   const { key } = await (await connectThrough(fleet, silencing(old))).rotate(second, '60937152');
   const call = { old: secret(key), newKey: generateBackupKey(), passcode: '74019283' };
-  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(2)), call));
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, interruptAfter(2)), call));
   await forgetObsoleteKeys(store, await device({ fleet: old.client.fleet }));
-  expect(await savedKeysInForce(store, await device())).toHaveLength(1);
+  expect(await savedActiveKeys(store, await device())).toHaveLength(1);
 });
 
 test('a second passcode is no second method, because a login can lock both', async () => {
   const store = newStore();
   const { fleet, vault: old, key: first, device } = await plainAccount();
   const call = { old: secret(first), newKey: generateBackupKey(), passcode: NEW_PIN };
-  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(2)), call));
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, interruptAfter(2)), call));
   const { key } = await old.rotate(first, NEW_PIN);
   fleet.replace();
   const vault = await device({ fleet: 'active' });
@@ -96,10 +96,10 @@ test('a second passcode is no second method, because a login can lock both', asy
   expect(await store.load()).toHaveLength(1);
 });
 
-async function cutRotation(writes: number) {
+async function interruptRotation(writes: number) {
   const [store, account] = [newStore(), await plainAccount()];
   const call = { old: secret(account.key), newKey: generateBackupKey(), passcode: NEW_PIN };
-  await attempt(rotateWithSavedKey(store, await connectThrough(account.fleet, cutAfter(writes)), call));
+  await attempt(rotateWithSavedKey(store, await connectThrough(account.fleet, interruptAfter(writes)), call));
   const countNextDay = async (on = account.vault): Promise<number> => {
     await forgetObsoleteKeys(store, on, Date.now() + DAY_MS);
     return (await store.load()).length;
@@ -108,21 +108,21 @@ async function cutRotation(writes: number) {
 }
 
 test('a key that never took effect goes after a day, if all fleets answer', async () => {
-  const { fleet, vault, device, countNextDay } = await cutRotation(1);
+  const { fleet, vault, device, countNextDay } = await interruptRotation(1);
   fleet.replace();
   expect(await countNextDay(await connectThrough(fleet, silencing(vault), { fleet: 'active' }))).toBe(1);
   expect(await countNextDay(await device())).toBe(0);
 });
 
 test('a key that took effect stays until the account is deleted', async () => {
-  const { vault, newKey, countNextDay } = await cutRotation(2);
+  const { vault, newKey, countNextDay } = await interruptRotation(2);
   expect(await countNextDay()).toBe(1);
   await vault.delete(newKey);
   expect(await countNextDay()).toBe(0);
 });
 
 test('neither damage nor a lack of memory is taken for a wrong passcode', async () => {
-  const { store, newKey } = await cutRotation(2);
+  const { store, newKey } = await interruptRotation(2);
   const saved = (await store.load())[0]!;
   const { encrypted } = saved;
   await fc.assert(

@@ -36,7 +36,7 @@ export interface ObjectStore extends AsyncDisposable {
     readonly accessKeyId: string;
     readonly secretAccessKey: Secret<string>;
   };
-  /** For the command. It names no region. */
+  /** The settings for the CLI. They name no region. */
   readonly environment: Readonly<Record<string, string>>;
   /** Sends a request that is signed without the product's code. */
   request(

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 const WEB = join(import.meta.dirname, '../../../src/backup/web');
 /** Two words, or one with a capital letter. */
 const ENGLISH = /[A-Za-z]{2} [A-Za-z]{2}|^\s*[A-Z][a-z]+[.:!?]?\s*$/;
-/** The modules with the command's sentences. */
+/** The modules with the CLI's sentences. */
 const WORDING = /\/device\/format(-history)?\.ts$/;
 /** A backup's record stores this in place of a folder's name. */
 const STORED = ['(chosen files)'];
@@ -40,7 +40,7 @@ function wordsIn(node: Node): string[] {
 const wordsOf = (code: string, tsx = true): string[] =>
   wordsIn(parseSync(code, { syntax: 'typescript', tsx }));
 
-test('no file but the texts has English, or imports the sentences of the command', () => {
+test("only the web client's text files have English, and no file imports the CLI's sentences", () => {
   const files = globSync('**/*.{ts,tsx}', { cwd: WEB }).filter((file) => !file.startsWith('texts'));
   expect(files).toContain('app.tsx');
   const found = files.flatMap((file) =>

@@ -300,7 +300,7 @@ test('a pending change cannot be dismissed, and unlock says so if it could not c
   const [alert] = (await phone.account.refresh()).alerts;
   expect((await phone.account.dismiss(String(alert?.id))).kind).toBe('state-changed');
   expect(phone.account.state.alerts[0]).toEqual(alert);
-  fresh.isCutOffFrom = (url) => url.endsWith('/cancel');
+  fresh.cannotReach = (url) => url.endsWith('/cancel');
   expect(await fresh.account.unlock({ key })).toMatchObject({
     kind: 'done',
     cancelled: 0,
@@ -318,10 +318,10 @@ test('removeMethod does not report success while a retiring fleet may still have
   const isMoved = () =>
     world.fleet.activeSlots().some(({ fleet, kind }) => fleet === 1 && kind === 'passcode');
   phone.restart();
-  phone.isCutOffFrom = (url) => isMoved() && oldEntry.includes(new URL(url).host);
+  phone.cannotReach = (url) => isMoved() && oldEntry.includes(new URL(url).host);
   await phone.account.refresh();
   expect((await phone.account.removeMethod(id)).kind).toBe('unavailable');
-  phone.isCutOffFrom = () => false;
+  phone.cannotReach = () => false;
   expect((await phone.account.removeMethod(id)).kind).toBe('done');
   expect((await (await world.stranger()).recoverWithCode(world.codes[0] as string)).kind).toBe('nothing');
 });

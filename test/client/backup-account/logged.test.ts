@@ -60,7 +60,6 @@ class LoggedFleet {
   /**
    * Creates a device.
    * @returns a function that starts the app on it
-   * @returns a function that starts the app on one device
    */
   device(): () => BackupAccount {
     const { fetch: send } = this.memory.optionsFor(USER);

@@ -38,7 +38,7 @@ export class Phone {
   /** Each state that the app was told. */
   readonly states: AccountState[] = [];
   requests = 0;
-  isCutOffFrom: (url: string) => boolean = () => false;
+  cannotReach: (url: string) => boolean = () => false;
   account!: BackupAccount;
   /** A distinct id for each phone. In one process, calls for the same id would wait for each other. */
   readonly userId = randomUUID();
@@ -103,7 +103,7 @@ export class Phone {
       const isWrite = !/\/(status|events|owners|wait)$/.test(url);
       if (isWrite) await pass(process);
       requireOnline();
-      if (this.isCutOffFrom(url)) throw new TypeError('fetch failed');
+      if (this.cannotReach(url)) throw new TypeError('fetch failed');
       this.requests += 1;
       const isStuck = isWrite && process.fault?.kind === 'stuck' && process.fault.at === process.moments;
       const response = await (isStuck ? this.#fleet.isolate(url, () => send(url, init)) : send(url, init));

@@ -23,7 +23,6 @@ export class Bucket {
   /**
    * Returns the storage of one device.
    * @param before runs before each of its calls
-   * @param before runs before each call of this one device
    */
   storage(before?: Hook): HistoryStorage {
     const enter = async (verb: keyof HistoryStorage, name: string) => {

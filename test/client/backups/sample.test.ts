@@ -73,7 +73,7 @@ it('the example program reports an emptied database, and restores it once the pe
     vi.unstubAllGlobals();
     vi.unstubAllEnvs();
   });
-  await run('', 'say', 'a long story '.repeat(9000));
+  await run('', 'say', 'a long scenario '.repeat(9000));
   await run('830947\n', 'backup');
   const inDatabase = (sql: string) => {
     using database = new DatabaseSync(`${device}/data/messages.db`);

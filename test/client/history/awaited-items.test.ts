@@ -16,8 +16,10 @@ const RESEMBLES = { isDefault: true, rivals: 1 };
 const DIFFERS = { isDefault: false, rivals: 1 };
 
 const named = (wanted: string) => (item: ItemInfo) => item.name === wanted;
-const cut = (snapshot: Snapshot, only: (item: ItemInfo) => boolean = () => true) =>
-  expect(snapshot.restore(() => Promise.reject(new Error('cut')), { only })).rejects.toThrow('cut');
+const interrupt = (snapshot: Snapshot, only: (item: ItemInfo) => boolean = () => true) =>
+  expect(snapshot.restore(() => Promise.reject(new Error('interrupted')), { only })).rejects.toThrow(
+    'interrupted',
+  );
 
 async function backUp(history: History, items: readonly Item[]) {
   const { isDefault, rivals = [] } = await history.backup(items);
@@ -60,7 +62,7 @@ describe('after a failed open()', () => {
 
   it('a second backup does not descend from a snapshot that the first one conflicted with', async () => {
     const { history, snapshot, beforeManifest, failToOpen } = await phoneWith();
-    await cut(snapshot);
+    await interrupt(snapshot);
     beforeManifest.push(failToOpen);
     for (const _ of [1, 2]) expect(await backUp(history, REST)).toEqual(DIFFERS);
   });
@@ -88,18 +90,18 @@ describe('after a finished restore', () => {
   it('backup awaits missing photos again once a repeated restore is interrupted', async () => {
     const { history, snapshot } = await phoneWith();
     await restored(snapshot);
-    await cut(snapshot);
+    await interrupt(snapshot);
     expect(await backUp(history, REST)).toEqual(DIFFERS);
   });
 });
 
 it('a running backup keeps an item that was pending when it started, even if it arrives meanwhile', async () => {
   const { history, snapshot } = await phoneWith();
-  await cut(snapshot, named(LOST));
+  await interrupt(snapshot, named(LOST));
   const { data, ...slow } = photo(99, 100);
   const restoreMeanwhile = async () => {
     await restored(snapshot, named(LOST));
-    await cut(snapshot, named('media/1'));
+    await interrupt(snapshot, named('media/1'));
     return data;
   };
   expect(await backUp(history, [...REST, { ...slow, data: restoreMeanwhile }])).toEqual(RESEMBLES);
@@ -107,7 +109,7 @@ it('a running backup keeps an item that was pending when it started, even if it 
 
 it('backup keeps the previous snapshot if an interrupted restore left only the start of a large database', async () => {
   const { history, snapshot } = await phoneWith();
-  await cut(snapshot);
+  await interrupt(snapshot);
   expect(await backUp(history, [database(30), ...ITEMS.slice(1)])).toEqual(RESEMBLES);
 });
 
@@ -119,7 +121,7 @@ it.each([
   'backup compares the totals if the manifest of its last snapshot is damaged: %s',
   async (_, items, expected) => {
     const { site, history, snapshot } = await phoneWith();
-    await cut(snapshot);
+    await interrupt(snapshot);
     site.flip(`manifests/${snapshot.info.id}`);
     expect(await backUp(history, items)).toEqual(expected);
   },
@@ -147,7 +149,8 @@ describe("the device's saved state", () => {
   it('lists at most ten snapshots after many interrupted restores', async () => {
     const { site, history, activity } = await phoneWith();
     const other = site.device();
-    for (let day = 0; day < 15; day++) await cut(await history.open(await other.backup([photo(day, 10)])));
+    for (let day = 0; day < 15; day++)
+      await interrupt(await history.open(await other.backup([photo(day, 10)])));
     // Expect the device's own snapshot, the last eight, and one entry that stands for all earlier ones.
     expect((await activity()).match(/"id"/g)).toHaveLength(10);
   });
@@ -157,7 +160,7 @@ describe("the device's saved state", () => {
     const { snapshot, activity } = await phoneWith(
       Array.from({ length: 4100 }, (_, at) => ({ name: `${at}`, version: '1', data })),
     );
-    await cut(snapshot, ({ name }) => Number(name) % 2 === 0);
+    await interrupt(snapshot, ({ name }) => Number(name) % 2 === 0);
     expect(/"pending":\s*\[([^\]]*)/.exec(await activity())?.[1]?.split(',')).toHaveLength(2 * 2000);
   });
 });

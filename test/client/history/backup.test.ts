@@ -111,10 +111,10 @@ it('a repeatedly interrupted backup finishes and uploads little twice, even with
   for (const _ of [1, 2, 3]) {
     const controller = new AbortController();
     const onProgress = ({ uploadedBytes }: HistoryProgress) => uploadedBytes > 18 * MIB && controller.abort();
-    const cut = site
+    const interrupted = site
       .device({ storage: { ...site.storage, put } })
       .backup(counted, { signal: controller.signal, onProgress });
-    await expect(cut).rejects.toMatchObject({ code: 'aborted' });
+    await expect(interrupted).rejects.toMatchObject({ code: 'aborted' });
     await site.device().prune({ keep: 1 });
   }
   uploaded += (await site.device().backup(counted)).uploadedBytes;

@@ -19,7 +19,7 @@ async function threeDays() {
 
 it('restore reports any damage and delivers the rest, and the backup after a check repairs it', () => {
   const harm = fc.record({
-    kind: fc.constantFrom('flip', 'cut', 'swap', 'lose'),
+    kind: fc.constantFrom('flip', 'truncate', 'swap', 'lose'),
     object: fc.nat(8),
     at: fc.nat(),
   });
@@ -32,7 +32,7 @@ it('restore reports any damage and delivers the rest, and the backup after a che
       const [name, bytes] = objects[object]!;
       const inData = at % Math.min(bytes.length, 50_000);
       if (kind === 'flip') site.flip(name, inData);
-      if (kind === 'cut') site.objects.set(name, bytes.slice(0, inData));
+      if (kind === 'truncate') site.objects.set(name, bytes.slice(0, inData));
       if (kind === 'swap') site.objects.set(name, objects[(object + 3) % 9]![1].slice());
       if (kind === 'lose') site.objects.delete(name);
       return name;
@@ -101,8 +101,10 @@ it('the backup after a check reuses no damaged pack of an interrupted backup', (
   const property = fc.asyncProperty(fc.noBias(fc.nat()), fc.subarray(ITEMS), async (at, between) => {
     const site = new Site();
     const put: HistoryStorage['put'] = (name, ...rest) =>
-      name.startsWith('packs/') ? site.storage.put(name, ...rest) : Promise.reject(new Error('cut'));
-    await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toThrow('cut');
+      name.startsWith('packs/') ? site.storage.put(name, ...rest) : Promise.reject(new Error('interrupted'));
+    await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toThrow(
+      'interrupted',
+    );
     for (const items of [between, []]) await site.device().backup(items);
     site.flip(site.names('packs/')[0]!, at);
     await site.device().check();

@@ -21,7 +21,7 @@ it("prune keeps what restic's --keep-last and --keep-daily would, even if the cl
     minLength: 8,
     maxLength: 12,
   });
-  const law = fc.asyncProperty(steps, fc.nat(4), fc.boolean(), async (given, keepDays, hasMarks) => {
+  const invariant = fc.asyncProperty(steps, fc.nat(4), fc.boolean(), async (given, keepDays, hasMarks) => {
     const phone = Object.assign(new Phone(), { day: 100 });
     const made: { id: string; day: number }[] = [];
     for (const [jump, prunes] of given) {
@@ -35,7 +35,7 @@ it("prune keeps what restic's --keep-last and --keep-daily would, even if the cl
     );
     expect(await phone.prune()).toHaveLength(1);
   });
-  return fc.assert(law, { numRuns: runs(10, 500) });
+  return fc.assert(invariant, { numRuns: runs(10, 500) });
 });
 
 it.each([true, false])(
@@ -107,7 +107,7 @@ it('a backup downloads a large manifest only while it has no descendant, and nev
   const downloads = (folder: string) =>
     get.mock.calls.map(([name]) => name).filter((name) => name.startsWith(folder));
   const options = { storage: { ...site.storage, get }, cache: memoryStorage() };
-  const night = async (phone: Phone, items: readonly Item[]) => {
+  const scheduledBackup = async (phone: Phone, items: readonly Item[]) => {
     get.mockClear();
     phone.day += 1;
     const { id } = await phone.backUp(items);
@@ -116,13 +116,13 @@ it('a backup downloads a large manifest only while it has no descendant, and nev
   };
   const phone = new Phone(site, options);
   const made: string[] = [];
-  for (const _ of [1, 2, 3, 4]) made.unshift(await night(phone, photos(200, 1)));
+  for (const _ of [1, 2, 3, 4]) made.unshift(await scheduledBackup(phone, photos(200, 1)));
   expect(new Set(downloads('manifests/'))).toEqual(new Set(made.slice(0, 2)));
   site.flip(made[2]!);
   expect((await phone.history.check()).damage).toHaveLength(1);
 
   const withParts = new Phone(site, { ...options, format: 2 });
-  for (const count of [1, 2, 3]) await night(withParts, photos(count, 60_000));
+  for (const count of [1, 2, 3]) await scheduledBackup(withParts, photos(count, 60_000));
   expect(downloads('packs/')).toEqual([]);
 });
 

@@ -4,8 +4,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sequenceOf } from '../../../src/client/history/format/epoch.ts';
 import { ALL, Phone } from './marked.ts';
 import { importOldPage, newFolder } from './samples.ts';
+import { interruptibleDevice } from './scenarios.ts';
 import { absent, contentOf, KEY, noise, Site } from './site.ts';
-import { deviceWithCuts } from './stories.ts';
 
 async function afterDeletion() {
   const app = {
@@ -36,13 +36,13 @@ async function afterDeletion() {
 
 it('erase leaves no deleted row and no earlier object, not even of an interrupted backup', async () => {
   const { site, erase } = await afterDeletion();
-  await deviceWithCuts(site, false).cutBackup([{ name: 'b', data: noise('b', 500) }, ...ALL]);
+  await interruptibleDevice(site, false).interruptBackup([{ name: 'b', data: noise('b', 500) }, ...ALL]);
   const before = site.names('');
   expect(await erase()).toBe(true);
   // Only the progress of the scheduled checks may remain, which holds none of the data.
   expect(before.filter((name) => site.objects.has(name))).toEqual([expect.stringMatching(/^checks\//)]);
   const snapshot = await site.device().open();
-  expect(sequenceOf(snapshot.info.id), "above the cut backup's manifest").toBe(3);
+  expect(sequenceOf(snapshot.info.id), "above the interrupted backup's manifest").toBe(3);
   expect(Object.keys(await site.restored())).toEqual(['messages.db', 'media/a']);
   expect(Buffer.from(await snapshot.read('messages.db')).includes('regretted')).toBe(false);
 });

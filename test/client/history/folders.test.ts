@@ -60,14 +60,14 @@ async function snapshotOf(items: readonly Given[]) {
 
 it.each([
   ['keeps what it has', false, 3 * MIB],
-  ['replaces what a power cut has spoiled', true, 9 * MIB],
+  ['replaces what a power interrupt has spoiled', true, 9 * MIB],
 ])('restoreToFolder after an interruption %s', async (_, isSpoiled, bytesMax) => {
   const items = [photo(0, 0), photo(1, MIB), photo(2, 8 * MIB)];
   const [snapshot, folder] = [await snapshotOf(items), newFolder()];
   const controller = new AbortController();
-  const cut = ({ bytes }: HistoryProgress) => bytes >= 7 * MIB && controller.abort();
+  const interrupt = ({ bytes }: HistoryProgress) => bytes >= 7 * MIB && controller.abort();
   await expect(
-    restoreToFolder(snapshot, folder, { signal: controller.signal, onProgress: cut }),
+    restoreToFolder(snapshot, folder, { signal: controller.signal, onProgress: interrupt }),
   ).rejects.toThrow('aborted');
   expect([hasUnfinishedRestore(folder), existsSync(join(folder, 'media/2'))]).toEqual([true, false]);
   if (isSpoiled)

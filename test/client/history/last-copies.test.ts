@@ -5,11 +5,11 @@
 import { expect, it } from 'vitest';
 import type { Item } from '../../../src/client/history/index.ts';
 import { Dice } from './network.ts';
-import { twoNights } from './nights.ts';
+import { interruptibleDevice, killed, pages } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { digestOf, type Given, noise, photo, photos, restored, Site } from './site.ts';
-import { deviceWithCuts, killed, pages } from './stories.ts';
 
-const STORIES = process.env['HOLDFAST_LONG'] === '1' ? 600 : 12;
+const SCENARIOS = process.env['HOLDFAST_LONG'] === '1' ? 600 : 12;
 const COMMON = photos(10, 100);
 const SKIP = { skipUnreadable: true };
 
@@ -34,16 +34,15 @@ interface Data {
   media: Given[];
 }
 
-type Phone = Data & ReturnType<typeof deviceWithCuts>;
+type Phone = Data & ReturnType<typeof interruptibleDevice>;
 
 const itemsOf = ({ changing, media }: Data): Given[] => [...changing, ...media];
 
 /**
  * Runs one generated scenario.
  * @returns its steps, and the backed-up items that any snapshot still has at the end
- * @returns the story, and which items of its backups any snapshot has at its end
  */
-async function play(seed: number, hasUnreadableNights: boolean) {
+async function play(seed: number, hasUnreadableBackups: boolean) {
   const dice = new Dice(seed);
   const pick = <T>(all: readonly T[]): T => all[dice.below(all.length)]!;
   const kinds = CHANGING.filter(() => dice.oneIn(2));
@@ -51,13 +50,13 @@ async function play(seed: number, hasUnreadableNights: boolean) {
   const site = new Site();
   const recordsArrive = dice.oneIn(2);
   const newPhone = (): Phone => ({
-    ...deviceWithCuts(site, recordsArrive),
+    ...interruptibleDevice(site, recordsArrive),
     changing: changing('first'),
     media: COMMON,
   });
   const phones = [newPhone(), newPhone()];
   const made: (Data & { id: string })[] = [];
-  const story = [`with ${changing('').map(({ name }) => name)}`];
+  const scenario = [`with ${changing('').map(({ name }) => name)}`];
 
   async function backUp(phone: Phone): Promise<void> {
     const day = made.length;
@@ -65,7 +64,7 @@ async function play(seed: number, hasUnreadableNights: boolean) {
     if (dice.oneIn(2)) phone.media = [...phone.media, photo(20 + day, 100)];
     const { id } = await phone.history.backup(itemsOf(phone));
     made.push({ id, changing: phone.changing, media: phone.media });
-    story.push(`${phones.indexOf(phone)} backs up ${day}`);
+    scenario.push(`${phones.indexOf(phone)} backs up ${day}`);
   }
 
   async function fetch(phone: Phone, isWhole: boolean): Promise<void> {
@@ -74,7 +73,7 @@ async function play(seed: number, hasUnreadableNights: boolean) {
     const { name } = pick([...wanted.changing, ...wanted.media.slice(-2)]);
     await (isWhole ? restored(snapshot) : snapshot.read(name));
     if (isWhole) Object.assign(phone, { changing: wanted.changing, media: wanted.media });
-    story.push(
+    scenario.push(
       `${phones.indexOf(phone)} ${isWhole ? 'restores' : `reads ${name} from`} ${made.indexOf(wanted)}`,
     );
   }
@@ -87,7 +86,7 @@ async function play(seed: number, hasUnreadableNights: boolean) {
 
   if (dice.oneIn(4)) {
     await pick(phones).history.prune({ keep: 1 });
-    story.push('prune');
+    scenario.push('prune');
   }
 
   const way = pick(UNREADABLE);
@@ -96,16 +95,18 @@ async function play(seed: number, hasUnreadableNights: boolean) {
     ...mine.changing.map((item) => (dice.oneIn(5) ? item : way(item))),
     ...(lacksMedia ? [folder('media')] : mine.media),
   ];
-  const nights = Array.from({ length: 1 + dice.below(2) }, () => (dice.oneIn(3) ? 'cut' : 'whole'));
-  const unreadable = given.filter(({ data }) => data === killed).map(({ name }) => name);
-  story.push(
-    `${unreadable} unreadable in way ${UNREADABLE.indexOf(way)} in nights ${nights} (records arrive: ${recordsArrive})`,
+  const endings = Array.from({ length: 1 + dice.below(2) }, () =>
+    dice.oneIn(3) ? 'interrupted' : 'complete',
   );
-  for (const night of hasUnreadableNights ? nights : [])
-    await (night === 'cut' ? mine.cutBackup(given, SKIP) : mine.history.backup(given, SKIP));
+  const unreadable = given.filter(({ data }) => data === killed).map(({ name }) => name);
+  scenario.push(
+    `${unreadable} unreadable in way ${UNREADABLE.indexOf(way)} in backups ${endings} (records arrive: ${recordsArrive})`,
+  );
+  for (const ending of hasUnreadableBackups ? endings : [])
+    await (ending === 'interrupted' ? mine.interruptBackup(given, SKIP) : mine.history.backup(given, SKIP));
   const own = new Set(mine.changing.map(({ data }) => digestOf(data)));
   mine.changing = changing('last');
-  await twoNights(mine.history, itemsOf(mine));
+  await backUpTwiceAndPrune(mine.history, itemsOf(mine));
 
   const digests = new Set<string>();
   for (const { id } of await site.device().list())
@@ -116,17 +117,17 @@ async function play(seed: number, hasUnreadableNights: boolean) {
       .filter(({ data }) => digests.has(digestOf(data)) && !own.has(digestOf(data)))
       .map(({ name }) => `${name} of ${day}`),
   );
-  return { story: story.join(', '), kept };
+  return { scenario: scenario.join(', '), kept };
 }
 
 it('prune keeps the same data whether or not some backups had unreadable items', {
   timeout: 900_000,
 }, async () => {
   const losses: string[] = [];
-  for (let seed = 1; seed <= STORIES; seed += 1) {
-    const [without, { story, kept }] = [await play(seed, false), await play(seed, true)];
+  for (let seed = 1; seed <= SCENARIOS; seed += 1) {
+    const [without, { scenario, kept }] = [await play(seed, false), await play(seed, true)];
     const lost = without.kept.filter((item) => !kept.includes(item));
-    if (lost.length > 0) losses.push(`seed ${seed}: ${story}: lost ${lost}`);
+    if (lost.length > 0) losses.push(`seed ${seed}: ${scenario}: lost ${lost}`);
   }
   expect(losses).toEqual([]);
 });

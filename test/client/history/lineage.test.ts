@@ -19,7 +19,7 @@ import {
 const PHOTOS = photos(10, 9000);
 const FULL = [database(8), ...PHOTOS];
 
-async function night(history: History, items: readonly Given[], replaces: string[] = []) {
+async function scheduledBackup(history: History, items: readonly Given[], replaces: string[] = []) {
   const result = await history.backup(items, { replaces });
   await history.prune({ keep: 1 });
   return result;
@@ -43,13 +43,13 @@ describe.each(['the same', 'a new', 'a stateless'])('on %s device', (which) => {
     const device = () => (which === 'a stateless' ? stateless() : kept);
     await device().open();
     for (const _ of [1, 2])
-      expect(await night(device(), items)).toMatchObject({
+      expect(await scheduledBackup(device(), items)).toMatchObject({
         isDefault: false,
         rivals: [{ id, device: 'first' }],
       });
     expect(await site.restored()).toEqual(contentOf(FULL));
     expect((await site.device().open()).rivals).toHaveLength(1);
-    await night(device(), items, [id]);
+    await scheduledBackup(device(), items, [id]);
     expect(await phone.list()).toMatchObject([{ isDefault: true, items: items.length }]);
   });
 });
@@ -61,9 +61,9 @@ it.each([true, false])(
     const successor = site.device();
     await restored(await successor.open());
     const later = [database(12), ...PHOTOS.slice(1)];
-    await night(hasState ? successor : stateless(), later);
+    await scheduledBackup(hasState ? successor : stateless(), later);
     expect(await phone.list()).toMatchObject([{ parent: id }]);
-    expect((await night(hasState ? phone : stateless(), FULL)).isDefault).toBe(false);
+    expect((await scheduledBackup(hasState ? phone : stateless(), FULL)).isDefault).toBe(false);
     expect(await site.restored()).toEqual(contentOf(later));
   },
 );
@@ -74,26 +74,35 @@ it.each([true, false])(
     const { site, phone } = await begin();
     const device = isOlder ? phone : site.device();
     await restored(await device.open(), ({ name }) => name !== 'media/9');
-    expect((await night(device, [database(9), ...PHOTOS.slice(0, 9)])).isDefault).toBe(false);
+    expect((await scheduledBackup(device, [database(9), ...PHOTOS.slice(0, 9)])).isDefault).toBe(false);
     await restored(await device.open(), ({ name }) => name === 'media/9');
-    expect(await night(device, [database(10), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [] });
+    expect(await scheduledBackup(device, [database(10), ...PHOTOS])).toMatchObject({
+      isDefault: true,
+      rivals: [],
+    });
   },
 );
 
 it('a backup descends from the default again if its photos come back, but not if a new database grows', async () => {
   const { phone } = await begin();
-  await night(phone, [database(9)]);
-  expect(await night(phone, [database(10), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [] });
+  await scheduledBackup(phone, [database(9)]);
+  expect(await scheduledBackup(phone, [database(10), ...PHOTOS])).toMatchObject({
+    isDefault: true,
+    rivals: [],
+  });
   for (const pages of [1, 20])
-    expect((await night(phone, [database(pages, 'new'), ...PHOTOS])).isDefault).toBe(false);
+    expect((await scheduledBackup(phone, [database(pages, 'new'), ...PHOTOS])).isDefault).toBe(false);
 });
 
 it('a late restore keeps the snapshot with the messages that it overwrites', async () => {
   const { site } = await begin();
   const phone = site.device();
-  const { id } = await night(phone, [database(3, 'new')]);
+  const { id } = await scheduledBackup(phone, [database(3, 'new')]);
   await restored(await phone.open());
-  expect(await night(phone, [database(9), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [{ id }] });
+  expect(await scheduledBackup(phone, [database(9), ...PHOTOS])).toMatchObject({
+    isDefault: true,
+    rivals: [{ id }],
+  });
 });
 
 it('prune keeps the largest conflicting snapshots up to keepRivals, and open notices a hidden one', async () => {
@@ -143,7 +152,7 @@ it('delete and deleteHistory work only if a fleet confirms the key, and backups 
   await phone.prune({ keep: 1 });
   await phone.deleteHistory(await phone.usage());
   expect([site.bytes(), await phone.list()]).toEqual([0, []]);
-  expect(await night(phone, [photo(1)])).toMatchObject({ isDefault: true, missing: [] });
+  expect(await scheduledBackup(phone, [photo(1)])).toMatchObject({ isDefault: true, missing: [] });
 });
 
 it("a stale tablet that stores its old key again harms none of the later key's photos", async () => {
@@ -153,7 +162,7 @@ it("a stale tablet that stores its old key again harms none of the later key's p
   const [later] = (await tablet.usage()).others;
   await expect(tablet.deleteHistory(later!)).rejects.toMatchObject({ code: 'superseded' });
   site.keys.shift();
-  for (let day = 0; day < 10; day += 1) await night(tablet, [database(1, `day ${day}`)], [id]);
+  for (let day = 0; day < 10; day += 1) await scheduledBackup(tablet, [database(1, `day ${day}`)], [id]);
   expect(site.names('packs/')).toHaveLength(3);
   await tablet.deleteHistory(await tablet.usage());
   expect(await restored(await site.device({ key: NEW_KEY, vault: undefined }).open())).toEqual(
@@ -197,7 +206,7 @@ it('a backup that has lost the messages keeps its parent, despite another databa
   const index = { ...database(20, 'index'), name: 'index' };
   const { id } = await phone.backup([...FULL, index]);
   site.flip(`manifests/${(await phone.backup([...FULL, index])).id}`);
-  await night(phone, [database(1, 'new'), ...PHOTOS, index]);
+  await scheduledBackup(phone, [database(1, 'new'), ...PHOTOS, index]);
   expect(await site.restored(id)).toEqual(contentOf([...FULL, index]));
 });
 
@@ -207,13 +216,13 @@ it.each([
   ['a day of messages, in a large database', true, 80, 0],
 ])(
   'backup keeps the earlier snapshot of a small database only if open() was interrupted: %s',
-  async (_, isCut, pages, rivals) => {
+  async (_, isInterrupted, pages, rivals) => {
     const phone = new Site().device();
-    await night(phone, [database(pages)]);
-    if (isCut) await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+    await scheduledBackup(phone, [database(pages)]);
+    if (isInterrupted) await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
     await phone.open();
     for (const added of [1, 2]) {
-      const result = await night(phone, [database(pages + added)]);
+      const result = await scheduledBackup(phone, [database(pages + added)]);
       expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
     }
   },
@@ -240,10 +249,12 @@ it.each([
   ['a large one that shares under a tenth', 40, { ...database(40), data: database(40).data.fill(0, 8192) }],
 ])('after an interrupted restore, backup keeps the earlier snapshot of %s', async (_, pages, next) => {
   const phone = new Site().device();
-  const { id } = await night(phone, [database(pages)]);
+  const { id } = await scheduledBackup(phone, [database(pages)]);
   const snapshot = await phone.open();
-  await expect(snapshot.restore(() => Promise.reject(new Error('cut')))).rejects.toThrow('cut');
-  expect(await night(phone, [next])).toMatchObject({ isDefault: true, rivals: [{ id }] });
+  await expect(snapshot.restore(() => Promise.reject(new Error('interrupted')))).rejects.toThrow(
+    'interrupted',
+  );
+  expect(await scheduledBackup(phone, [next])).toMatchObject({ isDefault: true, rivals: [{ id }] });
 });
 
 it.each(['voice/1', 'voice'])(
@@ -265,8 +276,8 @@ it.each([
   'a backup of a database of %i pages that has shrunk a little leaves %i conflicting snapshots',
   async (pages, rivals) => {
     const phone = new Site().device();
-    await night(phone, [database(pages)]);
-    const result = await night(phone, [database(pages - 1)]);
+    await scheduledBackup(phone, [database(pages)]);
+    const result = await scheduledBackup(phone, [database(pages - 1)]);
     expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
   },
 );

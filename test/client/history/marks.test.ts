@@ -3,12 +3,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runs } from '../../sweep.ts';
 import { ALL, ALONE, databaseAfter, FEWER, idsOf, PHOTOS, Phone, usedPhone } from './marked.ts';
+import { interruptAfter, interruptibleDevice } from './scenarios.ts';
 import { absent, contentOf, database, KEY, NEW_KEY, photo, restored } from './site.ts';
-import { cutAfter, deviceWithCuts } from './stories.ts';
 
 it('prune keeps exactly the snapshots that have no descendant, whatever their contents', () => {
   const step = fc.tuple(fc.constantFrom('stay', 'move', 'go back', 'log out'), fc.nat(), fc.boolean());
-  const law = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 10 }), async (steps) => {
+  const invariant = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 10 }), async (steps) => {
     const phones = [new Phone()];
     const made: { id: string; marks: string[] }[] = [];
     for (const [act, pick, prunes] of steps) {
@@ -25,7 +25,7 @@ it('prune keeps exactly the snapshots that have no descendant, whatever their co
       idsOf(made.filter(({ marks }) => !grownFrom.has(marks.at(-1)!))),
     );
   });
-  return fc.assert(law, { numRuns: runs(10, 500) });
+  return fc.assert(invariant, { numRuns: runs(10, 500) });
 });
 
 it('prune limits conflicting snapshots with marks only if keepRivals is passed', async () => {
@@ -106,7 +106,7 @@ describe('a loss of data', () => {
 
   it('is reported until a backup has returned, wherever earlier backups were interrupted', () => {
     const step = fc.record({ loses: fc.boolean(), requests: fc.nat(45), isRepeat: fc.boolean() });
-    const law = fc.asyncProperty(fc.array(step, { maxLength: 3 }), async (steps) => {
+    const invariant = fc.asyncProperty(fc.array(step, { maxLength: 3 }), async (steps) => {
       const { phone, site } = await usedPhone();
       const items = [...ALL];
       const lost: string[] = [];
@@ -117,13 +117,13 @@ describe('a loss of data', () => {
       ]) {
         if (loses) lost.push(items.pop()!.name);
         if (!isRepeat) phone.marks.push(crypto.randomUUID());
-        const history = site.device({ ...phone.options, storage: cutAfter(site.storage, requests) });
+        const history = site.device({ ...phone.options, storage: interruptAfter(site.storage, requests) });
         const result = await history.backup(items, { marks: phone.marks }).catch(() => undefined);
         reported.push(...(result?.gone ?? []).map(({ name }) => name));
       }
       expect(reported.sort()).toEqual(lost.sort());
     });
-    return fc.assert(law, { numRuns: runs(25, 500) });
+    return fc.assert(invariant, { numRuns: runs(25, 500) });
   });
 
   it('is also reported if the parent has no marks', async () => {
@@ -222,9 +222,9 @@ describe('overlapping or repeated backups', () => {
 
   it('report the items that vanished before interrupted tries, and since', async () => {
     const { phone, site } = await usedPhone();
-    const { cutBackup } = deviceWithCuts(site, true, phone.options.state);
-    await cutBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });
-    await cutBackup([...FEWER, photo(77)], { marks: phone.marks });
+    const { interruptBackup } = interruptibleDevice(site, true, phone.options.state);
+    await interruptBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });
+    await interruptBackup([...FEWER, photo(77)], { marks: phone.marks });
     const { gone = [] } = await phone.backUp(FEWER);
     expect(gone.map(({ name }) => name)).toEqual([photo(77), ALL.at(-1)!, photo(76)].map(({ name }) => name));
     expect((await phone.backUp(FEWER)).gone).toEqual([]);

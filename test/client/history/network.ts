@@ -53,17 +53,17 @@ export class Network {
 
   /** Returns the storage for one call of a device. After an interruption, it sends nothing more. */
   connect(): HistoryStorage {
-    let isCut = false;
+    let isInterrupted = false;
     const send = async <T>(
       isWrite: boolean,
       effect: () => Promise<T>,
       failsOneIn = isWrite ? 20 : 300,
     ): Promise<T> => {
-      if (isCut) throw new Error('cut');
+      if (isInterrupted) throw new Error('interrupted');
       // A stall lasts for several whole calls of the other device.
       const stalls = this.#dice.oneIn(isWrite ? 4 : 40);
       if (!this.#dice.oneIn(failsOneIn)) return this.#delay(stalls ? 400 : 4).then(effect);
-      isCut = this.#dice.oneIn(2);
+      isInterrupted = this.#dice.oneIn(2);
       if (!this.#dice.oneIn(3)) void this.#delay(1000).then(effect);
       throw new Error('no answer');
     };
@@ -71,7 +71,7 @@ export class Network {
       put: (...given) => send(true, () => this.#storage.put(...given)),
       delete: (name, call) => {
         const isPack = name.startsWith('packs/');
-        if (isPack && !isCut) this.doomed.add(name);
+        if (isPack && !isInterrupted) this.doomed.add(name);
         return send(true, () => this.#storage.delete(name, call), isPack ? 3 : undefined);
       },
       get: (...given) => send(false, () => this.#storage.get(...given)),

@@ -92,7 +92,7 @@ it('backup retries any stalled request within 30 seconds, and puts no object twi
  * @returns the sizes of the uploads that were aborted
  */
 function limitUplink(bucket: MemoryBucket, kbitPerSecond: number): number[] {
-  const cut: number[] = [];
+  const aborted: number[] = [];
   let underWay = 0;
   async function upload(bytes: number, signal: RequestInit['signal']): Promise<undefined> {
     underWay += 1;
@@ -100,12 +100,12 @@ function limitUplink(bucket: MemoryBucket, kbitPerSecond: number): number[] {
       await new Promise((resolve) => setTimeout(resolve, 1000));
     underWay -= 1;
     if (!signal?.aborted) return undefined;
-    cut.push(bytes);
+    aborted.push(bytes);
     throw new TypeError('fetch failed');
   }
   bucket.fault = (_, { method, body, signal }) =>
     method === 'PUT' ? upload((body as Uint8Array).length, signal) : undefined;
-  return cut;
+  return aborted;
 }
 
 const backUpWithClock = (bucket: MemoryBucket, items: typeof ITEMS) =>
@@ -113,19 +113,19 @@ const backUpWithClock = (bucket: MemoryBucket, items: typeof ITEMS) =>
 
 it('backup keeps its packs so small that none times out at 80 kbit/s', async () => {
   const bucket = new MemoryBucket();
-  const cut = limitUplink(bucket, 80);
+  const aborted = limitUplink(bucket, 80);
   await backUpWithClock(bucket, photos(40, 280_000));
-  expect(cut).toEqual([]);
+  expect(aborted).toEqual([]);
 });
 
 it('backup succeeds at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
   const bucket = new MemoryBucket();
-  const cut = limitUplink(bucket, 32);
+  const aborted = limitUplink(bucket, 32);
   const items = photos(3, 1 << 20);
   const requests = vi.fn(bucket.fault);
   bucket.fault = requests;
   await backUpWithClock(bucket, items);
-  expect(cut).toHaveLength(1);
+  expect(aborted).toHaveLength(1);
   // If the chunks still named the aborted pack, a second try would search the other packs for them.
   expect(requests.mock.calls.filter(([url, { method }]) => method === 'GET' && /packs\/./.test(url))).toEqual(
     [],

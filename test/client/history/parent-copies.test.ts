@@ -46,7 +46,7 @@ describe("the parent's copy of an item", () => {
       brought: fc.subarray(PHOTOS),
       event: fc.constantFrom('transfer', 'rotation', 'backup of other data', 'none'),
     });
-    const law = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 4 }), async (steps) => {
+    const invariant = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 4 }), async (steps) => {
       let { phone, site } = await usedPhone();
       for (const { brought, event } of steps) {
         if (event === 'transfer') phone = phone.successor();
@@ -58,7 +58,7 @@ describe("the parent's copy of an item", () => {
         expect(await site.restored()).toEqual(contentOf(ALL));
       }
     });
-    return fc.assert(law, { numRuns: runs(10, 300) });
+    return fc.assert(invariant, { numRuns: runs(10, 300) });
   });
 
   it('comes from the nearest intact ancestor if the parent is damaged', async () => {

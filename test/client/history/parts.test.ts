@@ -7,17 +7,17 @@ import { absent, contentOf, database, photos, restored, Site } from './site.ts';
 const PHOTOS = photos(600, 10);
 
 it('every backup restores, whatever changes and even if the cache is lost or damaged', () => {
-  const night = fc.record({
+  const backup = fc.record({
     format: fc.constantFrom(2, 2, 1),
     pages: fc.constantFrom(0, 256, 257),
     from: fc.nat(600),
     harm: fc.constantFrom('none', 'lost', 'damaged'),
   });
-  const property = fc.asyncProperty(fc.array(night, { minLength: 3, maxLength: 3 }), async (nights) => {
+  const property = fc.asyncProperty(fc.array(backup, { minLength: 3, maxLength: 3 }), async (backups) => {
     const site = new Site();
     const cache = new Site();
     const replaces: string[] = [];
-    for (const { format, pages, from, harm } of nights) {
+    for (const { format, pages, from, harm } of backups) {
       if (harm === 'lost') cache.objects.clear();
       if (harm === 'damaged') for (const name of cache.names('')) cache.flip(name);
       const phone = site.device({ format, cache: cache.storage });

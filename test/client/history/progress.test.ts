@@ -125,9 +125,9 @@ it("backup reports checkDue until checks with a budget have found all of a thief
   expect((await site.device().backup(items)).checkDue).toBe(false);
   for (const name of site.names('packs/').slice(1)) site.flip(name);
   site.keys.unshift(NEW_KEY);
-  let nights = 0;
+  let rounds = 0;
   while ((await site.device().backup(items)).checkDue) {
-    expect(++nights).toBeLessThan(9);
+    expect(++rounds).toBeLessThan(9);
     await site.device().check({
       budgetBytes: 500_000,
       onProgress: ({ downloadedBytes }) => expect(downloadedBytes).toBeLessThan(600_000),

@@ -105,8 +105,8 @@ it("a thief's manifest cannot pass off a chunk of the new key as another", async
   site.keys.unshift(NEW_KEY);
   const phone = site.device();
   // The first backup under the new key is interrupted before its record.
-  const cut = await site.device().backup([photo(2)]);
-  site.objects.delete(`snapshots/${cut.id}`);
+  const interrupted = await site.device().backup([photo(2)]);
+  site.objects.delete(`snapshots/${interrupted.id}`);
   const [oldPack = '', , newPack = ''] = site.names('packs/').map((name) => name.slice('packs/'.length));
   const digestOf = (bytes: Uint8Array) =>
     createHmac('sha256', OLD.hashKey.reveal()).update(bytes).digest('hex');

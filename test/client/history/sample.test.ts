@@ -6,8 +6,8 @@ import type { BackedUp, HistoryStorage } from '../../../src/client/history/index
 import { memoryTexts } from '../../../src/client/index.ts';
 import { DAY_MS, idsOf, Phone } from './marked.ts';
 import { importOldPage, importPage, importSample, newFolder } from './samples.ts';
+import { interruptAfter } from './scenarios.ts';
 import { KEY, noise, Site } from './site.ts';
-import { cutAfter } from './stories.ts';
 
 afterEach(() => void vi.useRealTimers());
 
@@ -36,10 +36,12 @@ async function phoneOf(site: Site, ...photos: string[]) {
     erase: () =>
       copy().then(() => app.erase(historyIn(site.storage), home, readdirSync(media), () => true, person)),
     /** Restores, and ends the app once the database is in place. */
-    cutRestore(id?: string) {
+    interruptRestore(id?: string) {
       const get: HistoryStorage['get'] = (...given) =>
-        (existsSync(`${home}/data/messages.db`) ? cutAfter(site.storage, -1) : site.storage).get(...given);
-      return expect(this.restore(id, { ...site.storage, get })).rejects.toThrow('cut');
+        (existsSync(`${home}/data/messages.db`) ? interruptAfter(site.storage, -1) : site.storage).get(
+          ...given,
+        );
+      return expect(this.restore(id, { ...site.storage, get })).rejects.toThrow('interrupted');
     },
   };
 }
@@ -51,7 +53,7 @@ it.each([0, 1, 8])(
     await (await phoneOf(site, 'default')).backUp();
     const { id } = await (await phoneOf(site, 'a', 'b')).backUp();
     const phone = await phoneOf(site);
-    await phone.cutRestore(id);
+    await phone.interruptRestore(id);
     for (let count = 0; count < backups; count += 1) expect((await phone.backUp()).gone).toEqual([]);
     await phone.restore();
     expect(readdirSync(phone.media)).toEqual(['a', 'b']);
@@ -65,7 +67,7 @@ it('the sample begins no other restore until the unfinished one is moved aside',
   const other = await (await phoneOf(site, 'other')).backUp();
   const { id } = await (await phoneOf(site, 'a')).backUp();
   const phone = await phoneOf(site);
-  await phone.cutRestore(id);
+  await phone.interruptRestore(id);
   await expect(phone.restore(other.id)).rejects.toThrow('Another restore is unfinished');
   expect(await phone.backUp()).toMatchObject({ gone: [], skipped: [{ name: 'media/a', kept: true }] });
   renameSync(`${phone.home}/data`, `${phone.home}/aside`);
@@ -77,7 +79,7 @@ it('the sample prunes nothing during a restore, even if the quota is full', asyn
   const site = new Site();
   const { id } = await (await phoneOf(site, 'a')).backUp();
   const phone = await phoneOf(site);
-  await phone.cutRestore();
+  await phone.interruptRestore();
   for (let count = 0; count < 8; count += 1) await phone.backUp();
   phone.person.mayDropDays.mockResolvedValue(true);
   await expect(phone.backUp(site.withQuota(site.bytes()))).rejects.toThrow('Finish the restore');
@@ -89,7 +91,7 @@ it('the sample does not switch to another snapshot if the one being restored has
   await (await phoneOf(site, 'other')).backUp();
   const { id } = await (await phoneOf(site, 'a')).backUp();
   const phone = await phoneOf(site);
-  await phone.cutRestore(id);
+  await phone.interruptRestore(id);
   const during = await phone.backUp();
   await site.device().delete({ id });
   await expect(phone.restore()).rejects.toMatchObject({ code: 'missing' });
@@ -168,7 +170,7 @@ it.each([true, false])(
     const former = await phoneOf(site, 'a', 'b');
     const { id } = await former.backUp();
     const phone = await phoneOf(site);
-    await phone.cutRestore();
+    await phone.interruptRestore();
     if (backsUp) await phone.backUp();
     rmSync(`${former.media}/b`);
     const { id: others } = await former.backUp();
@@ -230,9 +232,11 @@ it.each(['prune', 'erasure'])('the sample reports vanished items even if the %s 
   await (await phoneOf(site)).backUp();
   rmSync(`${phone.media}/a`);
   const list: HistoryStorage['list'] = (...given) =>
-    (phone.person.tell.mock.calls.length > 1 ? cutAfter(site.storage, -1) : site.storage).list(...given);
+    (phone.person.tell.mock.calls.length > 1 ? interruptAfter(site.storage, -1) : site.storage).list(
+      ...given,
+    );
   await expect(step === 'prune' ? phone.backUp({ ...site.storage, list }) : phone.erase()).rejects.toThrow(
-    /cut|rivals/,
+    /interrupted|rivals/,
   );
   expect(phone.person.tell.mock.lastCall).toMatchObject([{ gone: [{ name: 'media/a' }] }]);
 });

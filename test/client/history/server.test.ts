@@ -128,9 +128,9 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
   });
 
   it('is called at most ten times per scheduled backup, even with 30 days kept', async () => {
-    const nights = kind === 'minio' ? 33 : 9;
+    const days = kind === 'minio' ? 33 : 9;
     const phone = new Phone(undefined, { cache: memoryStorage(), format: 2 });
-    for (phone.day = 1; phone.day <= nights; phone.day += 1) {
+    for (phone.day = 1; phone.day <= days; phone.day += 1) {
       const { storage, traffic } = meteredStorage(handler, 'hana');
       const history = phone.site.device({ ...phone.options, storage });
       const items = [database(phone.day), ...photos(phone.day, 100)];
@@ -138,7 +138,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
       await history.backup(items, { marks: phone.marks });
       await history.prune({ keep: 7, keepDays: kind === 'minio' ? 30 : 0 });
       expect(traffic.serverCalls).toBeLessThanOrEqual(10);
-      if (phone.day === nights) expect(await restored(await history.open())).toEqual(contentOf(items));
+      if (phone.day === days) expect(await restored(await history.open())).toEqual(contentOf(items));
     }
   });
 

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
+import { day, interruptibleDevice, isKept, killed, NO_RIVAL, pages } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { database, type Given, noise, photo, photos, restored, Site } from './site.ts';
-import { day, deviceWithCuts, isKept, killed, NO_RIVAL, pages } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
@@ -48,40 +48,40 @@ describe('after a backup that was interrupted once its record had arrived', () =
   it("a new phone's next backup descends from it, even without a photo taken since the restore", async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
-    const { history, cutBackup } = deviceWithCuts(site);
+    const { history, interruptBackup } = interruptibleDevice(site);
     await restored(await history.open());
-    await cutBackup([day(2), ...COMMON, photo(20, 100)]);
+    await interruptBackup([day(2), ...COMMON, photo(20, 100)]);
     expect(await history.list()).toHaveLength(2);
-    expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it('a phone can restore it and descend from it, even if the snapshot before is pruned', async () => {
-    const { history, cutBackup } = deviceWithCuts(new Site());
+    const { history, interruptBackup } = interruptibleDevice(new Site());
     await history.backup([database(50)]);
-    await cutBackup([database(51)]);
+    await interruptBackup([database(51)]);
     await history.prune({ keep: 1 });
     await restored(await history.open());
-    expect(await twoNights(history, [database(52)])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [database(52)])).toMatchObject(NO_RIVAL);
   });
 });
 
 describe('a backup after a rollback to an ancestor becomes the default, and the later snapshot is kept', () => {
   const later = day(2);
 
-  it.each(['before', 'during', 'cut'])(
+  it.each(['before', 'during', 'interrupted'])(
     'if the same pages change again (the later backup: %s)',
     async (when) => {
       const site = new Site();
-      const { history, cutBackup } = deviceWithCuts(site);
+      const { history, interruptBackup } = interruptibleDevice(site);
       const { id } = await history.backup([day(1)]);
       const goBack = async () => restored(await history.open({ id }));
       const data = async () => {
         if (when === 'during') await goBack();
         return later.data;
       };
-      await (when === 'cut' ? cutBackup([later]) : history.backup([{ ...later, data }]));
+      await (when === 'interrupted' ? interruptBackup([later]) : history.backup([{ ...later, data }]));
       if (when !== 'during') await goBack();
-      expect(await twoNights(history, [day(3)])).toMatchObject({ isDefault: true });
+      expect(await backUpTwiceAndPrune(history, [day(3)])).toMatchObject({ isDefault: true });
       expect(await isKept(site, later)).toBe(true);
     },
   );
@@ -91,8 +91,8 @@ describe('a backup after a rollback to an ancestor becomes the default, and the 
     const { id } = await history.backup([day(1)]);
     await history.backup([later]);
     await restored(await history.open({ id }));
-    const night = await twoNights(history, [pages('header 3', 'leaf 1')]);
-    expect(night).toMatchObject({ isDefault: true, rivals: 1 });
+    const outcome = await backUpTwiceAndPrune(history, [pages('header 3', 'leaf 1')]);
+    expect(outcome).toMatchObject({ isDefault: true, rivals: 1 });
   });
 });
 
@@ -114,7 +114,7 @@ describe("exporting another phone's snapshot keeps that phone's item", () => {
     await restored(await theirs.open());
     await theirs.backup([...COMMON, item]);
     await restored(await mine.open());
-    await twoNights(mine, [...COMMON, ...after]);
+    await backUpTwiceAndPrune(mine, [...COMMON, ...after]);
     expect(await isKept(site, item)).toBe(true);
   });
 });
@@ -125,7 +125,7 @@ it('backup creates no conflict if the person deletes just half of the newly rest
   const history = site.device();
   await history.backup(COMMON);
   await restored(await history.open({ id }));
-  expect(await twoNights(history, [...COMMON, photo(20, 100)])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [...COMMON, photo(20, 100)])).toMatchObject(NO_RIVAL);
 });
 
 it('a device stops awaiting the items of a restore once a backup has judged it', async () => {
@@ -144,7 +144,7 @@ it('a device does not mistake its own snapshot for a restored one whose record i
   const own = await history.backup(COMMON);
   const other = await site.device().backup([photo(20, 100), photo(21, 100)]);
   const only = ({ name }: { name: string }) => name === 'media/0';
-  await expect((await history.open({ id: own.id })).restore(killed, { only })).rejects.toThrow('cut');
+  await expect((await history.open({ id: own.id })).restore(killed, { only })).rejects.toThrow('interrupted');
   await (await history.open({ id: other.id })).read('media/20');
   const items = [...COMMON.slice(1), photo(20, 100)];
   await history.backup(items);
@@ -162,7 +162,7 @@ it.each([false, true])(
     const last = await history.backup(COMMON, { replaces: [replaced.id] });
     expect(last.rivals.map(({ id }) => id)).toEqual([kept.id]);
     if (isDamaged) site.flip(`snapshots/${last.id}`);
-    await twoNights(history, COMMON);
+    await backUpTwiceAndPrune(history, COMMON);
     expect(await isKept(site, X)).toBe(true);
   },
 );
@@ -174,7 +174,7 @@ it('the later snapshot is kept if a prune removes the restored ancestor before t
   await history.backup([day(2), ...COMMON, X]);
   await restored(await history.open({ id }));
   await history.prune({ keep: 1 });
-  await twoNights(history, [day(3), ...COMMON]);
+  await backUpTwiceAndPrune(history, [day(3), ...COMMON]);
   expect([await isKept(site, day(2)), await isKept(site, X)]).toEqual([true, true]);
 });
 
@@ -186,7 +186,7 @@ it('the later snapshot is kept if a new phone restores it, and then an ancestor 
   await restored(await history.open());
   await restored(await history.open({ id }));
   await former.prune({ keep: 1 });
-  await twoNights(history, COMMON);
+  await backUpTwiceAndPrune(history, COMMON);
   expect(await isKept(site, X)).toBe(true);
 });
 
@@ -213,7 +213,7 @@ it.each(['delete', 'wal'])(
     const { id } = await history.backup([first]);
     await history.backup([later]);
     await restored(await history.open({ id }));
-    await twoNights(history, [after(first, "insert into m values('another')")]);
+    await backUpTwiceAndPrune(history, [after(first, "insert into m values('another')")]);
     expect(await isKept(site, later)).toBe(true);
   },
 );
@@ -221,12 +221,12 @@ it.each(['delete', 'wal'])(
 it('backup creates no conflict if a new phone displays a photo after an interrupted backup', async () => {
   const site = new Site();
   await site.device().backup([day(1), ...COMMON]);
-  const { history, cutBackup } = deviceWithCuts(site);
+  const { history, interruptBackup } = interruptibleDevice(site);
   const snapshot = await history.open();
   await restored(snapshot, ({ name }) => name === 'db');
-  await cutBackup([day(2), ...COMMON]);
+  await interruptBackup([day(2), ...COMMON]);
   await (await history.open()).read('media/3');
-  expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
 });
 
 it('backup creates no conflict if a new phone displays a photo during its first backup', async () => {
@@ -237,17 +237,17 @@ it('backup creates no conflict if a new phone displays a photo during its first 
   await restored(snapshot, ({ name }) => name === 'db');
   const data = () => snapshot.read('media/3').then(() => day(2).data);
   expect((await history.backup([{ ...day(2), data }, ...COMMON])).rivals).toEqual([]);
-  expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
 });
 
 it("the device's state stops growing if backups keep failing before their record", async () => {
   const state = memoryTexts();
-  const { history, cutBackup } = deviceWithCuts(new Site(), false, state);
-  for (let night = 0; night < 8; night++) await history.backup(COMMON);
+  const { history, interruptBackup } = interruptibleDevice(new Site(), false, state);
+  for (let round = 0; round < 8; round++) await history.backup(COMMON);
   const sizes: number[] = [];
-  for (let night = 1; night <= 40; night++) {
-    await cutBackup(COMMON);
-    if (night % 20 === 0) sizes.push((await state.getItem('holdfast.history.main.activity'))!.length);
+  for (let round = 1; round <= 40; round++) {
+    await interruptBackup(COMMON);
+    if (round % 20 === 0) sizes.push((await state.getItem('holdfast.history.main.activity'))!.length);
   }
   expect(sizes[1]).toBe(sizes[0]);
 });
@@ -259,40 +259,40 @@ it('backup falls back to the newest ancestor of a damaged record, even after a r
   await history.backup([...COMMON, day(1), X]);
   await (await history.open({ id: old.id })).read('media/3');
   site.flip(`snapshots/${(await history.backup([...COMMON, day(2), X])).id}`);
-  expect(await twoNights(history, [...COMMON, day(3)])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [...COMMON, day(3)])).toMatchObject(NO_RIVAL);
 });
 
 it('backup does not fall back to an ancestor of a last snapshot that the person has deleted', async () => {
   const history = new Site().device();
   await history.backup([...COMMON, X]);
   await history.delete({ id: (await history.backup(COMMON)).id });
-  expect((await twoNights(history, COMMON)).kept).toContain(X.name);
+  expect((await backUpTwiceAndPrune(history, COMMON)).kept).toContain(X.name);
 });
 
 it('a device still knows its last snapshot after a backup whose record never arrived', async () => {
-  const { history, cutBackup } = deviceWithCuts(new Site(), false);
+  const { history, interruptBackup } = interruptibleDevice(new Site(), false);
   await history.backup([database(50)]);
-  await cutBackup([database(51)]);
+  await interruptBackup([database(51)]);
   await restored(await history.open());
-  expect(await twoNights(history, [database(52)])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [database(52)])).toMatchObject(NO_RIVAL);
 });
 
 it('a backup ends the wait for restored items even while another history is being restored', async () => {
   const [history, other] = [new Site().device(), new Site().device()];
   await other.backup([X]);
   await history.backup([...COMMON, X]);
-  await expect((await history.open()).restore(killed, { plan: killed })).rejects.toThrow('cut');
+  await expect((await history.open()).restore(killed, { plan: killed })).rejects.toThrow('interrupted');
   const plan = () => history.backup([...COMMON, X]).then(() => new Map());
   await (await other.open()).restore(killed, { plan });
-  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
 it('backup creates no conflict if the person deletes a note that an interrupted backup had edited', async () => {
   const note = (seed: string): Given => ({ name: 'note', data: noise(seed, 100) });
-  const { history, cutBackup } = deviceWithCuts(new Site(), true);
+  const { history, interruptBackup } = interruptibleDevice(new Site(), true);
   await history.backup([...COMMON, note('old')]);
-  await cutBackup([...COMMON, note('edited')]);
-  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+  await interruptBackup([...COMMON, note('edited')]);
+  expect(await backUpTwiceAndPrune(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
 it('backup descends from a snapshot restored in two steps, even if a shared photo is deleted in between', async () => {
@@ -304,5 +304,5 @@ it('backup descends from a snapshot restored in two steps, even if a shared phot
   await restored(await history.open({ id }), ({ name }) => name === X.name);
   await history.backup(COMMON);
   await restored(await history.open({ id }), ({ name }) => name === late.name);
-  expect(await twoNights(history, [...COMMON, late])).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, [...COMMON, late])).toMatchObject(NO_RIVAL);
 });

@@ -45,7 +45,6 @@ class EpochWriter {
    * Encrypts and stores an object.
    * @param padded the index of the part that gets the padding
    * @returns the hash of the object
-   * @param padded the part that is filled up @returns the hash of the object
    */
   put(name: string, parts: Buffer[], size: number, padded = 0, filler = 0): string {
     const padding = Buffer.alloc(size - join(...parts).length - 16 * parts.length, filler);

@@ -5,9 +5,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { History, Item } from '../../../src/client/history/index.ts';
-import { twoNights } from './nights.ts';
+import { day, interruptibleDevice, isKept, killed, NO_RIVAL } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { absent, photo, photos, restored, Site } from './site.ts';
-import { day, deviceWithCuts, isKept, killed, NO_RIVAL } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
@@ -42,13 +42,13 @@ describe('backup with "replaces" and an unreadable item', () => {
 
 it.each([0, 1])(
   'prune keeps an item that is gone after a failed open() and %i backups with its last copy',
-  async (nights) => {
+  async (rounds) => {
     const site = new Site();
     const history = site.device();
     await history.backup([...COMMON, X]);
     await expect(history.open({ signal: AbortSignal.abort() })).rejects.toThrow();
-    if (nights) await history.backup([...COMMON, absent({ ...X, version: '2' })], SKIP);
-    await twoNights(history, COMMON);
+    if (rounds) await history.backup([...COMMON, absent({ ...X, version: '2' })], SKIP);
+    await backUpTwiceAndPrune(history, COMMON);
     expect(await isKept(site, X)).toBe(true);
   },
 );
@@ -57,7 +57,7 @@ it('an item that was once unreadable can be deleted without a conflict', async (
   const history = new Site().device();
   await history.backup([...COMMON, X]);
   await history.backup([...COMMON, absent({ ...X, version: '2' })], { skipUnreadable: true });
-  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+  expect(await backUpTwiceAndPrune(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
 describe('a photo that a new phone has never had stays awaited', () => {
@@ -69,11 +69,11 @@ describe('a photo that a new phone has never had stays awaited', () => {
 
   it('if an interrupted backup reuses it by its version, and a prune follows', async () => {
     const site = new Site();
-    const { history, cutBackup } = deviceWithCuts(site);
+    const { history, interruptBackup } = interruptibleDevice(site);
     await awaitPhoto(site, history);
-    await cutBackup([day(2), ...COMMON, absent(X)]);
+    await interruptBackup([day(2), ...COMMON, absent(X)]);
     await history.prune({ keep: 1 });
-    await twoNights(history, [day(3), ...COMMON]);
+    await backUpTwiceAndPrune(history, [day(3), ...COMMON]);
     expect(await isKept(site, X)).toBe(true);
   });
 

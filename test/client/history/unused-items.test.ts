@@ -9,10 +9,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
-import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
+import { killed } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { database, noise, photo, photos, restored, Site } from './site.ts';
-import { killed } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const ONLY_THEIRS = [20, 21, 22].map((seed) => photo(seed, 100));
@@ -30,27 +30,36 @@ async function phoneWithRival(hasBackedUp: boolean) {
 it('prune keeps the items of a conflicting snapshot that was restored into another folder', async () => {
   const { history, theirs } = await phoneWithRival(true);
   expect((await restoreToFolder(theirs, newFolder())).failed).toEqual([]);
-  expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
+  expect((await backUpTwiceAndPrune(history, COMMON)).kept).toEqual(
+    expect.arrayContaining(namesOf(ONLY_THEIRS)),
+  );
 });
 
 it('backup descends from a snapshot whose items the app has adopted, and keeps one that it only fetched', async () => {
   const fetches = fc.array(fc.constantFrom('read', 'restore'), { minLength: 3, maxLength: 3 });
-  const law = fc.asyncProperty(fetches, fc.subarray(ONLY_THEIRS), fc.boolean(), async (how, taken, isAll) => {
-    const { history, theirs } = await phoneWithRival(true);
-    if (isAll) await restored(theirs);
-    for (const [at, { name }] of ONLY_THEIRS.entries())
-      await (how[at] === 'read' ? theirs.read(name) : restored(theirs, (item) => item.name === name));
-    const { rivals, kept } = await twoNights(history, [...COMMON, ...taken]);
-    if (taken.length > 1) expect(rivals).toBe(0);
-    else expect(kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
-  });
-  await fc.assert(law, { seed: 81, numRuns: 40, examples: [[['read', 'read', 'read'], [], false]] });
+  const invariant = fc.asyncProperty(
+    fetches,
+    fc.subarray(ONLY_THEIRS),
+    fc.boolean(),
+    async (how, taken, isAll) => {
+      const { history, theirs } = await phoneWithRival(true);
+      if (isAll) await restored(theirs);
+      for (const [at, { name }] of ONLY_THEIRS.entries())
+        await (how[at] === 'read' ? theirs.read(name) : restored(theirs, (item) => item.name === name));
+      const { rivals, kept } = await backUpTwiceAndPrune(history, [...COMMON, ...taken]);
+      if (taken.length > 1) expect(rivals).toBe(0);
+      else expect(kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
+    },
+  );
+  await fc.assert(invariant, { seed: 81, numRuns: 40, examples: [[['read', 'read', 'read'], [], false]] });
 });
 
 it('prune keeps fetched but unused items on a phone that got its other items from the former phone', async () => {
   const { history, theirs } = await phoneWithRival(false);
   for (const { name } of ONLY_THEIRS) await theirs.read(name);
-  expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
+  expect((await backUpTwiceAndPrune(history, COMMON)).kept).toEqual(
+    expect.arrayContaining(namesOf(ONLY_THEIRS)),
+  );
 });
 
 it('backup creates no conflict if a restored database has grown', async () => {
@@ -59,7 +68,7 @@ it('backup creates no conflict if a restored database has grown', async () => {
   const history = site.device();
   await history.backup(COMMON);
   await restored(await history.open({ id }));
-  expect((await twoNights(history, [...COMMON, database(41)])).rivals).toBe(0);
+  expect((await backUpTwiceAndPrune(history, [...COMMON, database(41)])).rivals).toBe(0);
 });
 
 it('backup creates no conflict on a new phone whose only item has changed completely', async () => {
@@ -67,7 +76,7 @@ it('backup creates no conflict on a new phone whose only item has changed comple
   await site.device().backup([{ name: 'notes', data: noise(1, 100) }]);
   const history = site.device();
   await restored(await history.open());
-  expect((await twoNights(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
+  expect((await backUpTwiceAndPrune(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
 });
 
 describe("if the phone's own last snapshot is unavailable", () => {
@@ -89,16 +98,20 @@ describe("if the phone's own last snapshot is unavailable", () => {
     it.each([55, 61])(
       'a backup with a database of %i chunks becomes the default, and the other database is kept',
       async (chunks) => {
-        const night = await twoNights(await oldPhone(how), [database(chunks), ...COMMON]);
-        expect(night.isDefault).toBe(true);
-        expect(night.items).toContainEqual(expect.objectContaining({ name: 'db', bytes: 60 * 8192 }));
+        const outcome = await backUpTwiceAndPrune(await oldPhone(how), [database(chunks), ...COMMON]);
+        expect(outcome.isDefault).toBe(true);
+        expect(outcome.items).toContainEqual(expect.objectContaining({ name: 'db', bytes: 60 * 8192 }));
       },
     );
   });
 
   it('backup creates no conflict if the restored items are unchanged', async () => {
-    const night = await twoNights(await oldPhone('pruned'), [database(60), ...COMMON, ...ONLY_THEIRS]);
-    expect(night).toMatchObject({ isDefault: true, rivals: 0 });
+    const outcome = await backUpTwiceAndPrune(await oldPhone('pruned'), [
+      database(60),
+      ...COMMON,
+      ...ONLY_THEIRS,
+    ]);
+    expect(outcome).toMatchObject({ isDefault: true, rivals: 0 });
   });
 });
 
@@ -109,7 +122,7 @@ it('backup creates no conflict on a phone that restores a newer snapshot while i
   await restored(await next.open());
   await next.backup([database(60)]);
   await restored(await old.open());
-  expect(await twoNights(old, [database(61)])).toMatchObject({ isDefault: true, rivals: 0 });
+  expect(await backUpTwiceAndPrune(old, [database(61)])).toMatchObject({ isDefault: true, rivals: 0 });
 });
 
 it('a merge by the guide keeps the conflicting snapshot until the app passes replaces', async () => {
@@ -118,9 +131,9 @@ it('a merge by the guide keeps the conflicting snapshot until the app passes rep
   const history = site.device({ state });
   await restoreToFolder(await site.device({ state, stateName: 'export' }).open({ id }), newFolder());
   const merged = [...COMMON, ...ONLY_THEIRS.slice(1)];
-  expect((await twoNights(history, merged)).kept).toContain(ONLY_THEIRS[0]!.name);
+  expect((await backUpTwiceAndPrune(history, merged)).kept).toContain(ONLY_THEIRS[0]!.name);
   expect(await history.backup(merged, { replaces: [id] })).toMatchObject({ isDefault: true });
-  expect((await twoNights(history, merged)).kept).toEqual(namesOf(merged));
+  expect((await backUpTwiceAndPrune(history, merged)).kept).toEqual(namesOf(merged));
 });
 
 it('prune keeps a file that the app moves aside by the guide, if the app is killed before the second restore', async () => {
@@ -131,7 +144,7 @@ it('prune keeps a file that the app moves aside by the guide, if the app is kill
   const snapshot = await history.open();
   expect(namesOf((await restoreToFolder(snapshot, folder)).failed)).toEqual(['media-0']);
   renameSync(join(folder, 'media-0'), join(newFolder(), 'media-0'));
-  expect((await twoNights(history, items.slice(1))).kept).toContain('media-0');
+  expect((await backUpTwiceAndPrune(history, items.slice(1))).kept).toContain('media-0');
   expect((await restoreToFolder(await history.open(), folder)).failed).toEqual([]);
   expect(readFileSync(join(folder, 'media-0'))).toEqual(Buffer.from(items[0]!.data));
 });
@@ -145,23 +158,23 @@ it.each([1, 4, 9])(
     for (const key of ['holdfast.history.main', 'holdfast.history.main.activity'])
       await state.setItem(key, '');
     await history.open();
-    const { kept } = await twoNights(history, COMMON.slice(count));
+    const { kept } = await backUpTwiceAndPrune(history, COMMON.slice(count));
     expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
   },
 );
 
 it('prune keeps the selected files that the app deletes in "plan", whatever backups run meanwhile', async () => {
-  const story = fc.record({
+  const scenario = fc.record({
     deleted: fc.subarray(namesOf(COMMON), { minLength: 1, maxLength: 4 }),
     isWhole: fc.boolean(),
     backupsInPlan: fc.nat(2),
     // The number of backups in which the app still lists the deleted files.
-    nightsUnreadable: fc.nat(2),
+    unreadableBackups: fc.nat(2),
     format: fc.constantFrom(1, 2),
   });
-  const law = fc.asyncProperty(
-    story,
-    async ({ deleted, isWhole, backupsInPlan, nightsUnreadable, format }) => {
+  const invariant = fc.asyncProperty(
+    scenario,
+    async ({ deleted, isWhole, backupsInPlan, unreadableBackups, format }) => {
       const history = new Site().device({ format });
       const isDeleted = ({ name }: { name: string }) => deleted.includes(name);
       await history.backup(COMMON);
@@ -170,15 +183,15 @@ it('prune keeps the selected files that the app deletes in "plan", whatever back
         return killed();
       };
       const only = isWhole ? () => true : isDeleted;
-      await expect((await history.open()).restore(killed, { only, plan })).rejects.toThrow('cut');
+      await expect((await history.open()).restore(killed, { only, plan })).rejects.toThrow('interrupted');
       const listed = COMMON.map((item) => (isDeleted(item) ? { ...item, version: '2', data: killed } : item));
-      for (let count = 0; count < nightsUnreadable; count++) {
+      for (let count = 0; count < unreadableBackups; count++) {
         await history.backup([...listed].reverse(), { skipUnreadable: true });
         await history.prune({ keep: 1 });
       }
       const rest = COMMON.filter((item) => !isDeleted(item));
-      expect((await twoNights(history, rest)).kept).toEqual(expect.arrayContaining(deleted));
+      expect((await backUpTwiceAndPrune(history, rest)).kept).toEqual(expect.arrayContaining(deleted));
     },
   );
-  await fc.assert(law, { seed: 81, numRuns: 40 });
+  await fc.assert(invariant, { seed: 81, numRuns: 40 });
 });

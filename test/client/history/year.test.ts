@@ -8,8 +8,8 @@ import { runs } from '../../sweep.ts';
 import { DAY_MS, idsOf } from './marked.ts';
 import { Dice } from './network.ts';
 import { importOldPage, newFolder } from './samples.ts';
+import { interruptAfter } from './scenarios.ts';
 import { digestOf, noise, restored, Site } from './site.ts';
-import { cutAfter } from './stories.ts';
 
 const SEEDS = process.env['HOLDFAST_LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];
 /** The short run has each mishap once, and lasts longer than the retention. */
@@ -34,7 +34,7 @@ class Phone {
   readonly listsFolder: boolean;
   /** Messages and photos that no backup has yet, with their digests. */
   readonly unsaved = new Map<string, string>();
-  restoreStage: 'put off' | 'cut' | 'done' = 'put off';
+  restoreStage: 'put off' | 'interrupted' | 'done' = 'put off';
 
   constructor(listsFolder: boolean) {
     this.listsFolder = listsFolder;
@@ -106,8 +106,9 @@ class Year {
       if (dice.oneIn(3)) this.#leftOn.add('message', `late ${day}`);
       await this.#backUp(this.#leftOn);
     }
-    if (dice.oneIn(8)) await this.#unlessCut('backup cut', this.#backUp(this.#phone, dice.below(70)));
-    else await this.#night();
+    if (dice.oneIn(8))
+      await this.#unlessInterrupted('backup interrupted', this.#backUp(this.#phone, dice.below(70)));
+    else await this.#scheduledBackup();
     if (day % 12 === 0 || day === DAYS) await this.#expectNothingLost(day);
   }
 
@@ -129,7 +130,7 @@ class Year {
     await this.#mishaps.splice(this.#dice.below(this.#mishaps.length), 1)[0]!();
   }
 
-  async #night(): Promise<BackedUp> {
+  async #scheduledBackup(): Promise<BackedUp> {
     const result = await this.#backUp(this.#phone);
     expect(result.isDefault || !this.#isOrdinary, `the default of day ${this.#day}`).toBe(true);
     if (result.rivals.length > 0) this.events.add('rival');
@@ -143,7 +144,7 @@ class Year {
     for (const part of how === 'with state' ? ['data', 'state'] : ['data'])
       cpSync(join(former.home, part), join(this.#phone.home, part), { recursive: true });
     this.#leftOn = how === 'with state' ? undefined : former;
-    await this.#night();
+    await this.#scheduledBackup();
   }
 
   /**
@@ -153,18 +154,18 @@ class Year {
   async #transferDuringRestore(): Promise<void> {
     this.#phone.add('photo', `${this.#day}c.jpg`);
     this.#phone.write(`${this.#day}c.jpg`, noise(this.#day, 3000));
-    await this.#night();
+    await this.#scheduledBackup();
     const phone = new Phone(true);
     const { storage, vault, keys } = this.#site;
     const get: typeof storage.get = (...given) =>
-      existsSync(phone.database) ? cutAfter(storage, -1).get(...given) : storage.get(...given);
+      existsSync(phone.database) ? interruptAfter(storage, -1).get(...given) : storage.get(...given);
     const history = this.#app.historyOf(vault, keys[0], { ...storage, get }, phone.home);
     await expect(this.#app.restore(history, phone.home)).rejects.toMatchObject({ code: 'aborted' });
     this.#phone = phone;
     await this.#transfer('without state');
     this.#leftOn = undefined;
-    this.#phone.restoreStage = 'cut';
-    expect(await this.#night()).toMatchObject({ gone: [] });
+    this.#phone.restoreStage = 'interrupted';
+    expect(await this.#scheduledBackup()).toMatchObject({ gone: [] });
     expect(await this.#site.restored()).toHaveProperty([`media/${this.#day}c.jpg`]);
   }
 
@@ -178,7 +179,7 @@ class Year {
     for (const name of lost) this.#forget(name);
     for (let hour = 1; hour <= 8; hour += 1) {
       vi.setSystemTime(this.#day * DAY_MS + hour * HOUR_MS);
-      await this.#night();
+      await this.#scheduledBackup();
     }
     const found = await this.#contentsOf(await this.#site.device().list());
     expect(owed.filter((name) => !found.has(`${name},`))).toEqual([]);
@@ -194,12 +195,12 @@ class Year {
   }
 
   async #rollBack(): Promise<void> {
-    await this.#night();
+    await this.#scheduledBackup();
     const earlier = readFileSync(this.#phone.database);
     this.#phone.add('message', `rolled back ${this.#day}`);
-    const { id } = await this.#night();
+    const { id } = await this.#scheduledBackup();
     writeFileSync(this.#phone.database, earlier);
-    expect(await this.#night()).toMatchObject({
+    expect(await this.#scheduledBackup()).toMatchObject({
       isDefault: true,
       rivals: expect.arrayContaining([expect.objectContaining({ id })]),
     });
@@ -211,10 +212,10 @@ class Year {
       phone.add('photo', name);
       phone.write(name, noise(name, 3000));
     }
-    await this.#night();
+    await this.#scheduledBackup();
     const names = phone.photos();
     for (const name of names) rmSync(phone.pathOf(name), { force: true });
-    const { gone = [], skipped } = await this.#night();
+    const { gone = [], skipped } = await this.#scheduledBackup();
     expect((phone.listsFolder ? gone : skipped).map(({ name }) => name).sort()).toEqual(
       names.map((name) => `media/${name}`).sort(),
     );
@@ -259,36 +260,36 @@ class Year {
     if (former === 'lost') this.#site.keys.unshift(digestOf(this.#site.keys[0]!));
     this.#phone = new Phone(this.#dice.oneIn(2));
     this.#isOrdinary = false;
-    if (this.#dice.oneIn(2)) await this.#night();
+    if (this.#dice.oneIn(2)) await this.#scheduledBackup();
     await this.#restore(true);
   }
 
-  async #restore(isCut: boolean): Promise<void> {
+  async #restore(isInterrupted: boolean): Promise<void> {
     const phone = this.#phone;
     const isFirst = phone.restoreStage === 'put off';
     const snapshots = this.#site.names('snapshots/').length;
     if (isFirst) phone.wipe();
-    const history = this.#historyOf(phone, isCut ? snapshots + 8 + this.#dice.below(12) : undefined);
+    const history = this.#historyOf(phone, isInterrupted ? snapshots + 8 + this.#dice.below(12) : undefined);
     const finish = ({ failed }: { failed: unknown[] }): void => {
       phone.restoreStage = 'done';
       if (isFirst) expect(failed).toEqual([]);
     };
-    await this.#unlessCut('restore cut', this.#app.restore(history, phone.home).then(finish));
+    await this.#unlessInterrupted('restore interrupted', this.#app.restore(history, phone.home).then(finish));
     if (!existsSync(phone.database)) return;
     this.#isOrdinary = true;
-    if (phone.restoreStage === 'put off') phone.restoreStage = 'cut';
-    await this.#night();
+    if (phone.restoreStage === 'put off') phone.restoreStage = 'interrupted';
+    await this.#scheduledBackup();
   }
 
   async #fillQuota(day: number): Promise<void> {
-    await this.#night();
+    await this.#scheduledBackup();
     this.#quotaBytes = this.#site.bytes() + 2_400_000;
     this.#phone.add('photo', 'video');
     this.#phone.write('video', noise(day, 4_500_000));
     await expect(this.#backUp(this.#phone)).rejects.toMatchObject({ code: 'disk-full' });
     this.#quotaBytes = this.#site.bytes();
     this.#delete('video');
-    await this.#night();
+    await this.#scheduledBackup();
     this.#quotaBytes = Number.POSITIVE_INFINITY;
   }
 
@@ -310,11 +311,11 @@ class Year {
    */
   #historyOf({ home }: Phone, requestsMax = Number.POSITIVE_INFINITY): History {
     const site = this.#site;
-    const storage = cutAfter(site.withQuota(this.#quotaBytes), requestsMax);
+    const storage = interruptAfter(site.withQuota(this.#quotaBytes), requestsMax);
     return this.#app.historyOf(site.vault, site.keys[0], storage, home);
   }
 
-  async #unlessCut(event: string, call: Promise<unknown>): Promise<void> {
+  async #unlessInterrupted(event: string, call: Promise<unknown>): Promise<void> {
     await call.catch((error) => (error.code === 'aborted' ? this.events.add(event) : Promise.reject(error)));
   }
 
@@ -359,6 +360,8 @@ it.each(SEEDS)(
       ...(await importOldPage('history-databases')),
     });
     for (let day = 1; day <= DAYS; day += 1) await year.live(day);
-    expect([...year.events]).toEqual(expect.arrayContaining(['backup cut', 'restore cut', 'rival']));
+    expect([...year.events]).toEqual(
+      expect.arrayContaining(['backup interrupted', 'restore interrupted', 'rival']),
+    );
   },
 );

@@ -14,13 +14,13 @@ function outcomeOf(work: () => Uint8Array): string {
 }
 
 it("deflate and inflate agree with Node's functions on intact, truncated, corrupted and oversized input", () => {
-  const harms = fc.constantFrom('none', 'cut', 'flip', 'limit');
+  const harms = fc.constantFrom('none', 'truncate', 'flip', 'limit');
   const property = fc.property(fc.nat(70_000), fc.boolean(), harms, fc.nat(), (bytes, isText, harm, at) => {
     const data = isText ? Buffer.alloc(bytes, `text ${at}`) : noise(at, bytes);
     expect(digestOf(inflateRawSync(deflate(data)))).toBe(digestOf(data));
     const whole = deflateRawSync(data);
     if (harm === 'flip') whole[at % whole.length]! ^= 4;
-    const input = harm === 'cut' ? whole.subarray(0, at % whole.length) : whole;
+    const input = harm === 'truncate' ? whole.subarray(0, at % whole.length) : whole;
     const maxOutputLength = Math.max(1, harm === 'limit' ? bytes - 1 : bytes);
     expect(outcomeOf(() => inflate(input, maxOutputLength))).toBe(
       outcomeOf(() => inflateRawSync(input, { maxOutputLength })),

@@ -69,7 +69,7 @@ const isWrite = ({ op }: Request) => ['register', 'activate', 'cancel'].includes
  * Returns a hook that drops all requests after this many writes. An interruption between reads would leave
  * the same state.
  */
-export function cutAfter(writes: number): (request: Request) => void {
+export function interruptAfter(writes: number): (request: Request) => void {
   let left = writes;
   return (request) => {
     if (left <= 0 && (writes > 0 || isWrite(request))) offline();
@@ -119,7 +119,7 @@ export async function fullAccount() {
 }
 
 /** Returns the active registrations in all fleets, read by the low-level client. */
-export async function inForce(fleet: MemoryFleet) {
+export async function activeRegistrations(fleet: MemoryFleet) {
   const all: (Registration | undefined)[] = [];
   for (const one of (await fleet.connect('alice')).entry.fleets) {
     const { client } = await fleet.connect('alice', { fleet: one.fleet.id });
@@ -128,5 +128,5 @@ export async function inForce(fleet: MemoryFleet) {
   return all.filter((registration) => registration !== undefined);
 }
 
-export const kindsInForce = async (fleet: MemoryFleet) =>
-  (await inForce(fleet)).map(({ core }) => core.place.method.kind);
+export const activeKinds = async (fleet: MemoryFleet) =>
+  (await activeRegistrations(fleet)).map(({ core }) => core.place.method.kind);

@@ -19,7 +19,7 @@ import { Coordinator } from '../../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { isSettled } from '../../../src/protocol/quorum/client/settled.ts';
 import { NEW_PIN, PIN } from '../device.ts';
-import { connectThrough, kindsInForce, offline, plainAccount, refused, SEED, secret } from './account.ts';
+import { activeKinds, connectThrough, offline, plainAccount, refused, SEED, secret } from './account.ts';
 
 const approvedBy = (key: string) => ({ owner: ownerOf(secret(key)) });
 
@@ -100,7 +100,7 @@ test('rotate finds a thief who always moves to a slot that was already read', as
     if (kind === 'passcode' && hideout === RECOVERY_CODE) await moveTo(CONTACTS);
   });
   await vault.rotate(key, NEW_PIN);
-  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+  expect(await activeKinds(fleet)).toEqual(['passcode', 'key-history']);
 });
 
 test("rotate deletes a thief's registration that merely names the new owner key", async () => {
@@ -114,7 +114,7 @@ test("rotate deletes a thief's registration that merely names the new owner key"
     expect(await client.depositPlaceholder(forged, approvedBy(key))).toMatchObject({ kind: 'deposited' });
   });
   await vault.rotate(key, NEW_PIN);
-  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+  expect(await activeKinds(fleet)).toEqual(['passcode', 'key-history']);
 });
 
 test('rotate needs consent for a slot of an unknown key, even if it appears between two readings', async () => {
@@ -124,7 +124,7 @@ test('rotate needs consent for a slot of an unknown key, even if it appears betw
   await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
     refused('not-allowed', { unopened: 'recovery-code', mayBeInForce: true }),
   );
-  expect(await kindsInForce(fleet)).toContain('recovery-code');
+  expect(await activeKinds(fleet)).toContain('recovery-code');
 });
 
 test('rotate keeps secrets that the thief deletes between two readings', async () => {

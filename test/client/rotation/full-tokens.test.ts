@@ -13,12 +13,12 @@ import { runs } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
 import { fillToken, fillToReserve, watchNodes } from '../watch-nodes.ts';
 import {
+  activeKinds,
+  activeRegistrations,
   attempt,
   connectThrough,
-  cutAfter,
   fullAccount,
-  inForce,
-  kindsInForce,
+  interruptAfter,
   offline,
   plainAccount,
   refused,
@@ -31,7 +31,6 @@ const THIRD_PIN = '60937152';
 /**
  * Starts to watch the nodes.
  * @returns a function that lists the nodes of the active fleet
- * @returns a function that gives the nodes of a fleet's active part
  */
 function watchActiveNodes(): (fleet: MemoryFleet) => Promise<readonly MemoryNode[]> {
   const seen = watchNodes();
@@ -43,7 +42,7 @@ function watchActiveNodes(): (fleet: MemoryFleet) => Promise<readonly MemoryNode
 }
 
 async function expectNoPower(fleet: MemoryFleet, old: string): Promise<void> {
-  const owners = (await inForce(fleet)).map(({ core }) => core.ownerKey);
+  const owners = (await activeRegistrations(fleet)).map(({ core }) => core.ownerKey);
   expect(owners).not.toContainEqual(ownerOf(secret(old)).publicKey);
 }
 
@@ -56,9 +55,9 @@ test('rotate revokes the old key and loses nothing, whichever HSMs are full and 
       async (full, writes) => {
         const { fleet, vault, key, device } = await fullAccount();
         for (const [i, node] of (await nodesOf(fleet)).entries()) if (full.includes(i)) fillToken(node);
-        await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
+        await attempt((await connectThrough(fleet, interruptAfter(writes))).rotate(key, NEW_PIN));
         const second = await (await device()).rotate(key, NEW_PIN);
-        expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets']);
+        expect(await activeKinds(fleet)).toEqual(['passcode', 'secrets']);
         await expectNoPower(fleet, key);
         await attempt((await device()).account.delete({ owners: [ownerOf(secret(key))] }));
         expect(await vault.account.lastRotation()).toBe('rotated');
@@ -84,7 +83,7 @@ test('with one HSM full and another node down, rotate revokes the old key, and f
   // The third node has voted for a history, so the call cannot confirm that nothing is left.
   const abort = new AbortController();
   const rotating = attempt(vault.rotate(key, NEW_PIN, { signal: abort.signal }));
-  await expect.poll(() => kindsInForce(fleet), { timeout: 60_000 }).toEqual(['passcode', 'secrets']);
+  await expect.poll(() => activeKinds(fleet), { timeout: 60_000 }).toEqual(['passcode', 'secrets']);
   await expect.poll(() => expectNoPower(fleet, key).then(() => true, String), { timeout: 60_000 }).toBe(true);
   abort.abort();
   await rotating;
@@ -115,7 +114,7 @@ test.each([1, 2, 3, 4])(
   async (writes) => {
     const { fleet, key, earlier, undo, device } = await withFiftyKeys();
     for (const makeRoom of undo) makeRoom();
-    await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, THIRD_PIN));
+    await attempt((await connectThrough(fleet, interruptAfter(writes))).rotate(key, THIRD_PIN));
     const other = await device();
     const done = await other.rotate(key, THIRD_PIN);
     expect(await other.earlierKeys(done.key)).toEqual([key, ...earlier]);
@@ -126,7 +125,7 @@ test('a repeated rotate reports token-full if there is no room for a key that it
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key } = await fullAccount();
   for (const node of await nodesOf(fleet)) fillToken(node);
-  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN));
+  await attempt((await connectThrough(fleet, interruptAfter(2))).rotate(key, NEW_PIN));
   const repeated = vault.rotate(key, NEW_PIN, { earlierKeys: [generateKey()] });
   await expect(repeated).rejects.toMatchObject({ code: 'token-full' });
   await expectNoPower(fleet, key);
@@ -142,7 +141,7 @@ test('HSMs that are down to their reserve refuse a sign-up, but serve existing a
   await vault.addRecoveryCode(key);
   await vault.setSecret(key, 'seed', SEED);
   const done = await vault.rotate(key, NEW_PIN);
-  expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+  expect(await activeKinds(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
   await vault.delete(done.key);
   await vault.store(PIN, generateKey());
 });
@@ -223,9 +222,9 @@ test('without a key history, lastRotation reports interrupted while the thief ho
 test('a key history written under the old key reveals no key that the old key could not open before', async () => {
   const { fleet, vault, key, earlier, undo } = await withFiftyKeys();
   for (const makeRoom of undo) makeRoom();
-  const interrupted = await connectThrough(fleet, cutAfter(2));
+  const interrupted = await connectThrough(fleet, interruptAfter(2));
   await attempt(interrupted.rotate(key, THIRD_PIN, { earlierKeys: [generateKey()] }));
-  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+  expect(await activeKinds(fleet)).toEqual(['passcode', 'key-history']);
   expect(await vault.earlierKeys(key)).toEqual(earlier);
 });
 

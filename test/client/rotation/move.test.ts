@@ -10,8 +10,8 @@ import {
   addPasskey,
   attempt,
   connectThrough,
-  cutAfter,
   fullAccount,
+  interruptAfter,
   invite,
   plainAccount,
   refused,
@@ -24,7 +24,7 @@ test('if move is interrupted after any write, all methods and cancel still work,
     const { fleet, vault: old, key, code, contact, authenticators, device } = await fullAccount();
     fleet.replace();
     const connectedBefore = await device();
-    const first = await attempt((await connectThrough(fleet, cutAfter(writes))).move(key));
+    const first = await attempt((await connectThrough(fleet, interruptAfter(writes))).move(key));
     const expectAllToWork = async () => {
       for (const vault of [connectedBefore, await device()]) {
         expect(await vault.recover(PIN)).toMatchObject({ key });
@@ -90,7 +90,7 @@ test('with one passkey in each fleet, both work before and after move', async ()
 test('a method that is removed or replaced during an unfinished move stops working in the old fleet too', async () => {
   const { fleet, vault: old, key, code, device } = await fullAccount();
   fleet.replace();
-  await attempt((await connectThrough(fleet, cutAfter(10))).move(key));
+  await attempt((await connectThrough(fleet, interruptAfter(10))).move(key));
   const vault = await device();
   await vault.removeContact(key, 'Bob');
   await vault.setSecret(key, 'seed', null);
@@ -105,7 +105,7 @@ test('a secret with different values in two fleets stays in both, until the pers
   const { fleet, vault: old, key, device } = await plainAccount();
   await old.setSecret(key, 'seed', SEED);
   fleet.replace();
-  await attempt((await connectThrough(fleet, cutAfter(4))).move(key));
+  await attempt((await connectThrough(fleet, interruptAfter(4))).move(key));
   await old.setSecret(key, 'seed', Uint8Array.of(9), { replace: true });
   await old.setSecret(key, 'wallet', SEED);
   const vault = await device();

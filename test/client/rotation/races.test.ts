@@ -25,7 +25,15 @@ import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { isMadeWith } from '../../../src/client/vault/account/slots.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
-import { attempt, connectThrough, inForce, offline, type Request, SEED, secret } from './account.ts';
+import {
+  activeRegistrations,
+  attempt,
+  connectThrough,
+  offline,
+  type Request,
+  SEED,
+  secret,
+} from './account.ts';
 
 // Skip all pauses, so that no node can catch up during one.
 vi.mock('../../../src/client/transport/abort.ts', async (original) => ({
@@ -136,7 +144,7 @@ async function race(
   if (refusal && hasWorked)
     return void expect(done).toMatchObject({ code: isLagging ? expect.any(String) : refusal });
   if (done instanceof HoldfastError) {
-    expect(isLagging, `law 4: ${done.message}`).toBe(true);
+    expect(isLagging, `invariant 4: ${done.message}`).toBe(true);
     fleet.start(1, 2, 3);
     await (await fleet.connect('alice')).rotate(OLD, NEW_PIN, { newKey: NEW });
   }
@@ -155,15 +163,15 @@ async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<voi
     const latest = Math.max(...reports.map(({ generation }) => generation));
     for (const one of reports) if (one.generation < latest || one.voted > latest) behind.add(one.signer);
   }
-  expect(behind.size, 'law 1: one quorum has all slots, and no open vote').toBeLessThan(2);
+  expect(behind.size, 'invariant 1: one quorum has all slots, and no open vote').toBeLessThan(2);
   fleet.start(1, 2, 3);
-  const slots = (await inForce(fleet)).map(
+  const slots = (await activeRegistrations(fleet)).map(
     (one) => isMadeWith(one, secret(NEW)) && one.core.place.method.kind,
   );
   expect(slots, 'laws 1 and 3').toEqual(['passcode', 'secrets', 'key-history']);
-  expect((await vault.client.registration(PASSCODE))?.core.policy, 'law 1').toEqual(DEFAULT_POLICY);
-  expect((await vault.secrets(NEW)).get('seed'), 'law 3').toEqual(SEED);
-  if (wasEarly) expect(await vault.announced(), 'law 1').toEqual([]);
+  expect((await vault.client.registration(PASSCODE))?.core.policy, 'invariant 1').toEqual(DEFAULT_POLICY);
+  expect((await vault.secrets(NEW)).get('seed'), 'invariant 3').toEqual(SEED);
+  if (wasEarly) expect(await vault.announced(), 'invariant 1').toEqual([]);
 }
 
 /**

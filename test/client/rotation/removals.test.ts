@@ -7,10 +7,10 @@ import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import {
+  activeKinds,
   attempt,
   connectThrough,
   fullAccount,
-  kindsInForce,
   offline,
   plainAccount,
   type Request,
@@ -37,7 +37,7 @@ test.each([
   ['contacts', 'rotate'],
 ] as const)('a move interrupted at the %s loses nothing to a later interrupted %s', async (slot, call) => {
   const { fleet, key, device } = await fullAccount();
-  const before = await kindsInForce(fleet);
+  const before = await activeKinds(fleet);
   fleet.replace();
   await attempt((await connectThrough(fleet, neverActivating(slot))).move(key));
   let isClosed = false;
@@ -50,7 +50,7 @@ test.each([
   const vault = await device();
   expect(await vault.contacts(key)).toMatchObject({ names: ['Bob'] });
   expect(await vault.move(key)).toMatchObject({ ended: [], left: [] });
-  expect(await kindsInForce(fleet)).toEqual(before);
+  expect(await activeKinds(fleet)).toEqual(before);
 });
 
 test('a removed method stays removed after votes are closed, and after its own fleet retires', async () => {

@@ -16,10 +16,10 @@ import { isoSeconds } from '../../../src/protocol/exports/base.ts';
 import { stride } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
 import {
+  activeKinds,
   attempt,
   connectThrough,
-  cutAfter,
-  kindsInForce,
+  interruptAfter,
   offline,
   plainAccount,
   SEED,
@@ -60,11 +60,11 @@ test.each(Object.entries(CALLS))(
     // After six writes, the third fleet has the passcode.
     for (let writes = 0; writes <= 6; writes += stride(3)) {
       const { fleet, old, key, device } = await inTwoRetiringFleets();
-      await attempt(call(await connectThrough(fleet, cutAfter(writes)), old, key));
+      await attempt(call(await connectThrough(fleet, interruptAfter(writes)), old, key));
       const vault = await device();
       expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
       const now = await call(vault, old, key);
-      expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+      expect(await activeKinds(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
       expect((await vault.secrets(now)).get('seed')).toEqual(SEED);
       expect(await vault.earlierKeys(now)).toContain(old);
     }

@@ -19,14 +19,14 @@ import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { sample } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
 import {
+  activeKinds,
+  activeRegistrations,
   addPasskey,
   attempt,
   connectThrough,
-  cutAfter,
   fullAccount,
-  inForce,
+  interruptAfter,
   invite,
-  kindsInForce,
   offline,
   plainAccount,
   refused,
@@ -45,7 +45,7 @@ test("rotate ends and lists all recovery methods, and a repeated call ends none 
     { kind: 'contacts', name: 'Bob' },
   ];
   expect(done).toMatchObject({ ended, resumed: false, unfinished: [] });
-  expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+  expect(await activeKinds(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
   expect(await vault.checkPasscode(NEW_PIN, done.key)).toBe(true);
   const code = await vault.addRecoveryCode(done.key);
   expect(await (await device()).rotate(key, NEW_PIN)).toMatchObject({
@@ -55,7 +55,7 @@ test("rotate ends and lists all recovery methods, and a repeated call ends none 
   });
   expect(await vault.recoverWithCode(code)).toMatchObject({ key: done.key });
   await vault.delete(done.key);
-  expect(await kindsInForce(fleet)).toEqual([]);
+  expect(await activeKinds(fleet)).toEqual([]);
   expect(await vault.checkKey(done.key)).toBe('nothing');
 });
 
@@ -69,15 +69,15 @@ test.each([
   async (_, make, isRetiring) => {
     for (let writes = 1; ; writes += 1) {
       const { fleet, key, device } = await make();
-      const kinds = (await kindsInForce(fleet)).filter((kind) => kind === 'passcode' || kind === 'secrets');
+      const kinds = (await activeKinds(fleet)).filter((kind) => kind === 'passcode' || kind === 'secrets');
       if (isRetiring) fleet.replace();
-      const first = await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
+      const first = await attempt((await connectThrough(fleet, interruptAfter(writes))).rotate(key, NEW_PIN));
       const other = await device();
       const got = await other.recover((await other.checkKey(key)) === 'current' ? PIN : NEW_PIN);
       expect([Object(got).key, ...(await other.earlierKeys(Object(got).key))]).toContain(key);
       const done = await other.rotate(key, NEW_PIN);
       expect(done.unfinished).toEqual([]);
-      expect(await kindsInForce(fleet)).toEqual([...kinds, 'key-history']);
+      expect(await activeKinds(fleet)).toEqual([...kinds, 'key-history']);
       expect(await other.earlierKeys(done.key)).toEqual([key]);
       if (Object(first).unfinished?.length === 0) break;
     }
@@ -86,12 +86,12 @@ test.each([
 
 test('rotate refuses the old passcode in any spelling, even one that the thief has replaced since', async () => {
   const { fleet, vault, key, device } = await plainAccount();
-  const before = await inForce(fleet);
+  const before = await activeRegistrations(fleet);
   for (const typed of [PIN, ` ${PIN}\u200b`, '８３１２０４６５'])
     await expect((await device()).rotate(key, typed)).rejects.toMatchObject(
       refused('weak-passcode', { isOld: true }),
     );
-  expect(await inForce(fleet)).toEqual(before);
+  expect(await activeRegistrations(fleet)).toEqual(before);
   await (await device()).store(THIRD_PIN, key);
   for (const typed of [PIN, PIN, THIRD_PIN, PIN])
     await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode'));
@@ -127,7 +127,7 @@ test('during an unfinished rotation, an old passkey recovers only the old key, a
   const { fleet, vault, key, authenticators: old } = await fullAccount();
   const [newKey, authenticators] = [generateKey(), new SoftwareAuthenticator()];
   expect(await vault.account.lastRotation()).toBe('none');
-  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN, { newKey }));
+  await attempt((await connectThrough(fleet, interruptAfter(2))).rotate(key, NEW_PIN, { newKey }));
   expect(await vault.account.lastRotation()).toBe('interrupted');
   expect(await vault.recoverWithPasskey({ authenticators: old })).toMatchObject({ key });
   await addPasskey(vault, newKey, 'laptop', authenticators);
@@ -167,11 +167,11 @@ test.each(['its key', 'consent'])(
     const { fleet, vault, key: first } = await plainAccount();
     const [code, key] = [await vault.addRecoveryCode(first), generateKey()];
     await vault.store(THIRD_PIN, key, { replace: first });
-    const before = await inForce(fleet);
+    const before = await activeRegistrations(fleet);
     await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
       refused('not-allowed', { unopened: 'recovery-code' }),
     );
-    expect(await inForce(fleet)).toEqual(before);
+    expect(await activeRegistrations(fleet)).toEqual(before);
     const earlierKeys = given === 'consent' ? [] : [Object(await vault.recoverWithCode(code)).key];
     const done = await vault.rotate(key, NEW_PIN, { earlierKeys, deleteUnopened: given === 'consent' });
     expect(await vault.earlierKeys(done.key)).toEqual([key, ...earlierKeys]);
@@ -265,7 +265,7 @@ test('rotate with a saved newKey finishes even if the new passcode was locked me
   const { fleet, vault, key } = await fullAccount();
   await expect(vault.rotate(key, NEW_PIN, { newKey: key })).rejects.toMatchObject(refused('malformed'));
   const newKey = generateKey();
-  await attempt((await connectThrough(fleet, cutAfter(6))).rotate(key, NEW_PIN, { newKey }));
+  await attempt((await connectThrough(fleet, interruptAfter(6))).rotate(key, NEW_PIN, { newKey }));
   expect(await vault.residualAccess(newKey)).toMatchObject([
     { kind: 'passkey' },
     { kind: 'contacts' },
@@ -328,7 +328,7 @@ test("during an unfinished rotation, no call takes over a thief's contacts or th
   const { fleet, vault, key } = await plainAccount();
   await invite(vault, key, 'Mallory', 0);
   const newKey = generateKey();
-  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN, { newKey }));
+  await attempt((await connectThrough(fleet, interruptAfter(2))).rotate(key, NEW_PIN, { newKey }));
   await vault.store(NEW_PIN, newKey, { replace: key });
   await invite(vault, newKey, 'Bob');
   await vault.rotate(key, NEW_PIN);

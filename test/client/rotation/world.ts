@@ -7,11 +7,11 @@ import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { DAY_MS, PIN } from '../device.ts';
 import {
+  activeRegistrations,
   addPasskey,
   attempt,
   connectThrough,
-  cutAfter,
-  inForce,
+  interruptAfter,
   invite,
   type Request,
   SEED,
@@ -43,7 +43,7 @@ export const OWNER_CALLS = [
 interface OnDevice {
   readonly device: number;
   /** The number of writes after which the call is interrupted. */
-  readonly cut?: number | undefined;
+  readonly writesMax?: number | undefined;
 }
 
 export type Step =
@@ -122,11 +122,11 @@ export class World {
     }
   }
 
-  #connect({ device, cut }: OnDevice, also?: () => unknown): Promise<Vault> {
-    const cutting = cutAfter(cut ?? Number.POSITIVE_INFINITY);
+  #connect({ device, writesMax }: OnDevice, also?: () => unknown): Promise<Vault> {
+    const interrupting = interruptAfter(writesMax ?? Number.POSITIVE_INFINITY);
     const before = async (request: Request) => {
       await also?.();
-      cutting(request);
+      interrupting(request);
     };
     return connectThrough(this.#fleet, before, { storage: this.#devices[device]!.storage });
   }
@@ -188,7 +188,7 @@ export class World {
 
   async #attack(attack: Attack): Promise<void> {
     const contents = async () =>
-      (await inForce(this.#fleet))
+      (await activeRegistrations(this.#fleet))
         .filter(({ core }) => ['passcode', 'secrets', 'key-history'].includes(core.place.method.kind))
         .map(({ core }) => Buffer.from(core.unlockKey).toString('hex'));
     const before = new Set(await contents());
@@ -216,14 +216,14 @@ export class World {
       done = await attempt(this.#rotate(vault, old, passcode));
     }
     if (done instanceof HoldfastError || done.unfinished.length > 0) {
-      const isExcused = this.#isTaken || step.cut !== undefined || meanwhile !== undefined;
+      const isExcused = this.#isTaken || step.writesMax !== undefined || meanwhile !== undefined;
       // Nothing deletes at once what only the thief's own key holds in a fleet that the account has left.
       const isReported =
         !(done instanceof HoldfastError) &&
         done.unfinished.every(({ message }) => /only another key/.test(message));
       if (!isExcused && !isReported)
         expect.fail(
-          `law 4: the call does not finish: ${done instanceof Error ? done.message : JSON.stringify(done)}`,
+          `invariant 4: the call does not finish: ${done instanceof Error ? done.message : JSON.stringify(done)}`,
         );
       return;
     }
@@ -239,14 +239,16 @@ export class World {
   }
 
   async #checkPowerless(attacks: readonly Attack[]): Promise<void> {
-    const before = await inForce(this.#fleet);
+    const before = await activeRegistrations(this.#fleet);
     const stolen = [this.#thief.key, this.#thief.ownKey].map((key) => ownerOf(secret(key)).publicKey);
     for (const { core } of before.filter(({ core }) => core.place.method.kind !== 'key-history'))
-      expect(stolen, 'law 1: no slot names a key of the thief').not.toContainEqual(core.ownerKey);
+      expect(stolen, 'invariant 1: no slot names a key of the thief').not.toContainEqual(core.ownerKey);
     for (const attack of attacks)
-      expect(await this.#thief.act(attack), `law 2: ${attack.action} gives no key`).toBeUndefined();
+      expect(await this.#thief.act(attack), `invariant 2: ${attack.action} gives no key`).toBeUndefined();
     const digests = (all: typeof before) => all.map(({ digest }) => digest);
-    expect(digests(await inForce(this.#fleet)), 'law 1: the thief changes nothing').toEqual(digests(before));
+    expect(digests(await activeRegistrations(this.#fleet)), 'invariant 1: the thief changes nothing').toEqual(
+      digests(before),
+    );
   }
 
   /** Checks on a new device that the owner still has all that was promised. */
@@ -257,19 +259,19 @@ export class World {
       this.#passcodes.shift();
       got = await vault.recover(this.#passcodes[0]!);
     }
-    if (got.kind !== 'opened') return expect.fail(`law 4: no passcode opens: ${got.kind}`);
+    if (got.kind !== 'opened') return expect.fail(`invariant 4: no passcode opens: ${got.kind}`);
     const { key } = got;
     this.#key = key;
     this.#passcodes.length = 1;
     const keys = [key, ...(await vault.earlierKeys(key))];
-    expect(keys, 'law 3: earlier keys').toEqual(expect.arrayContaining([...this.#usedKeys.add(key)]));
-    expect([...(await vault.secrets(key))], 'law 3: secrets').toEqual(
+    expect(keys, 'invariant 3: earlier keys').toEqual(expect.arrayContaining([...this.#usedKeys.add(key)]));
+    expect([...(await vault.secrets(key))], 'invariant 3: secrets').toEqual(
       expect.arrayContaining([...this.#secrets]),
     );
     for (const one of new Set([...this.#devices.map((device) => device.key), this.#thief.key])) {
       const state = one === key ? 'current' : 'replaced';
-      expect(await vault.checkKey(one), 'law 5').toBe(state);
-      expect(await vault.account.checkOwner(ownerOf(secret(one))), 'law 5').toBe(state);
+      expect(await vault.checkKey(one), 'invariant 5').toBe(state);
+      expect(await vault.account.checkOwner(ownerOf(secret(one))), 'invariant 5').toBe(state);
     }
     const { code, authenticators } = this.#methods;
     if (code) expect(await vault.recoverWithCode(code), 'the code works').toMatchObject({ key });

@@ -64,8 +64,8 @@ it('restores on a new phone what the old one has backed up', async () => {
   const history = await unlock();
   const { id } = (await history.list())[0]!;
   const setRestoring = (noted: string) =>
-    host.setRestoring(noted).then(() => Promise.reject(new Error('cut')));
-  await expect(app.restore(history, after.data, { ...host, setRestoring })).rejects.toThrow('cut');
+    host.setRestoring(noted).then(() => Promise.reject(new Error('interrupted')));
+  await expect(app.restore(history, after.data, { ...host, setRestoring })).rejects.toThrow('interrupted');
   expect([await host.restoring(), readdirSync(after.data)]).toEqual([id, []]);
   for (let count = 0; count < 8; count += 1) await backUp(history, newFolder());
   expect(host.tell).toHaveBeenLastCalledWith(expect.objectContaining({ isDefault: true, gone: [] }));
@@ -205,25 +205,28 @@ it("turns on, sees and cancels a thief's reset, unlocks a second device and sign
   expect(await openBackupAccount(phone.options).unlock({ key })).toMatchObject({ kind: 'done' });
 });
 
-it('tells the app why a night was skipped', async () => {
+it('the sample tells the app why a scheduled backup was skipped', async () => {
   const { bucket, newDevice } = accountsInMemory();
   const { account, host, data, options } = newDevice();
   writeData({ data }, 0);
   const { runNight } = await importOldSample();
-  async function night({ signal } = new AbortController()) {
+  async function scheduledBackup({ signal } = new AbortController()) {
     return [await runNight(account, host, signal), host.noteSkippedNight.mock.calls.splice(0)[0]?.[0]];
   }
-  expect(await night()).toMatchObject([false, { message: expect.stringMatching('screen off') }]);
+  expect(await scheduledBackup()).toMatchObject([false, { message: expect.stringMatching('screen off') }]);
   await account.turnOn({ passcode: '830947' });
   const locked = vi
     .spyOn(options.libraries.secureStore, 'getItemAsync')
     .mockRejectedValue(new Error('locked'));
-  expect(await night()).toMatchObject([false, { message: expect.stringMatching('screen unavailable') }]);
+  expect(await scheduledBackup()).toMatchObject([
+    false,
+    { message: expect.stringMatching('screen unavailable') },
+  ]);
   locked.mockRestore();
   const expiring = new AbortController();
   bucket.fault = () => void expiring.abort();
-  expect(await night(expiring)).toMatchObject([false, { code: 'aborted' }]);
-  expect(await night()).toEqual([true, undefined]);
+  expect(await scheduledBackup(expiring)).toMatchObject([false, { code: 'aborted' }]);
+  expect(await scheduledBackup()).toEqual([true, undefined]);
 });
 
 it('aborts the requests of an aborted connect, and names a missing library', async () => {

@@ -26,7 +26,8 @@ public struct KeychainStore: BackupKeyStore {
     self.items = items
   }
 
-  /// - Throws: `deviceStorage`, as before the first unlock. `deviceStorageDamaged` if the item is no text.
+  /// - Throws: `deviceStorage`, as before the first unlock. `deviceStorageDamaged` if the item is not a
+  ///   string.
   public func getItem(name: String) throws -> String? {
     let (status, data) = items.copy(name)
     if status == Self.itemNotFound { return nil }

@@ -1,6 +1,6 @@
 /**
- * Reports an account's state as the nodes sign it, its announced changes, and its history. The command and
- * the web client use it: it uses no Node API.
+ * Reports an account's state as the nodes sign it, its announced changes, and its history. The CLI and the
+ * web client use it: it uses no Node API.
  */
 
 import {
@@ -170,7 +170,7 @@ export function warnOfEarlierKey(kinds: readonly RecoveryMethodId['kind'][], log
   if (has('secrets'))
     log('warning: the secrets that an app keeps in this account open only with the earlier key');
   if (kinds.length > 0)
-    log('if somebody else may have the earlier key, or a rotation was cut short: holdfast rotate');
+    log('if somebody else may have the earlier key, or a rotation was interrupted: holdfast rotate');
 }
 
 /** Returns the part of a backup's header that says where its key is. */

@@ -1,12 +1,12 @@
 /**
  * What a command asks of the web client. A terminal has no authenticator, and a passkey belongs to the domain
- * of the web client. So the command opens the web client in a browser on the same computer, and waits for one
+ * of the web client. So the CLI opens the web client in a browser on the same computer, and waits for one
  * answer:
  *
  *   WEB_CLIENT#terminal/DOES/PORT/RECIPIENT     the address that the command opens
  *   POST http://127.0.0.1:PORT/  sealed=TEXT    the answer: an age file for RECIPIENT, in base64url
  *
- * The identity of RECIPIENT is a secret for one answer, and never leaves the command. So nothing in the
+ * The identity of RECIPIENT is a secret for one answer, and never leaves the CLI. So nothing in the
  * address, in the browser's history or in the list of processes opens anything. Whoever does not know
  * RECIPIENT cannot answer.
  */

@@ -1,7 +1,6 @@
 /**
- * The owner objects to everything that is announced for the account. With the owner key of this device it
- * needs no input. Otherwise the person opens any recovery method, which costs one guess, and the success
- * restores it.
+ * Cancels all announced changes of the account. With the owner key of this device it needs no input.
+ * Otherwise the person opens any recovery method, which costs one guess, and the success restores it.
  */
 import { type CancelResult, type Owner, ownerOf, type PendingChange, type Vault } from '#client';
 import { isTolerable } from '../fleet/candidate-fleets.ts';

@@ -1,4 +1,4 @@
-/** Gives the errors of a change the command's own messages and next steps. */
+/** Rewords the errors of a change with the CLI's own messages and next steps. */
 import { fail, HoldfastError } from '#protocol/base';
 import { describeSeconds } from '../format.ts';
 
@@ -18,12 +18,12 @@ export function explainChange(error: unknown): never {
       if (evidence['onHold']) fail(code, describeHold(Number(evidence['secondsLeft'])), evidence);
       return fail(
         code,
-        `the change is announced: it takes effect in ${wait} unless the owner objects`,
+        `the change is announced: it takes effect in ${wait} unless the owner cancels it`,
         evidence,
       );
     }
     case 'cancelled':
-      return fail(code, 'the owner of the account objected');
+      return fail(code, 'the owner of the account cancelled this change');
     case 'held-elsewhere':
       return fail(code, HELD_ELSEWHERE);
     case 'no-quorum':

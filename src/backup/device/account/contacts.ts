@@ -1,4 +1,4 @@
-/** Recovery contacts for the command. The SDK does the work. */
+/** Manages recovery contacts for the CLI. The SDK does the work. */
 
 import {
   type ContactRules,
@@ -55,7 +55,7 @@ function describeLoss(before: Contacts, { show, needed = before.needed }: Contac
   if (left > 0 && needed > left)
     fail(
       'not-allowed',
-      `${needed} contacts must help, and you would have ${left}: add another first, or give --needed ${left}`,
+      `${needed} contacts must help, and you would have ${left}: add another first, or pass --needed ${left}`,
     );
   const reused = show ? 'You have a contact of this name already. ' : '';
   return `${reused}The code that this contact has now stops working. ${describeThreshold(before.needed, needed, left)}`;
@@ -121,7 +121,7 @@ function expectOpened<T extends RecoveredByContacts>(got: T): Extract<T, { kind:
         `these codes are from ${got.accepted} of your contacts, and at least ${got.needed} must help`,
       );
     case 'cancelled':
-      return fail('cancelled', 'the owner of the account objected to this recovery');
+      return fail('cancelled', 'the owner of the account cancelled this recovery');
     case 'nothing':
       return fail('not-found', 'this account has no recovery contacts');
     default:

@@ -26,8 +26,8 @@ export interface Deletion {
  * time. It deletes in every fleet that may hold a key, because a key left in an older fleet would keep the
  * account from starting again.
  * @param ask how to ask for each recovery method that the person has
- * @param resetOrder the tenant's reset order, if a stranger registered the account. It takes
- *   effect after its waiting time, even against an objection.
+ * @param resetOrder the tenant's reset order, if a stranger registered the account. It takes effect after its
+ * waiting time, even if the key's holder cancels.
  * @param allowReplacedKey whether an earlier key deletes at once too
  * @throws errors of recovering, before anything is deleted
  */

@@ -63,7 +63,7 @@ export function parseKey64(typed: string): BackupKey {
 
 /** @throws `not-allowed` */
 export const refuseReplacement: ConfirmLoss = async (loss) =>
-  fail('not-allowed', `${loss} If you mean to replace it, give --replace`);
+  fail('not-allowed', `${loss} If you mean to replace it, pass --replace`);
 
 interface NewKey64 {
   readonly digits: Secret<string>;

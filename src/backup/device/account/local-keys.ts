@@ -1,7 +1,7 @@
 /**
  * The owner key on this device. It is kept after the first backup or restore, so that the person can control
- * the account without typing a passcode, which somebody else may have locked. It approves and objects, and
- * opens no backup.
+ * the account without typing a passcode, which somebody else may have locked. It approves and cancels
+ * changes, and opens no backup.
  */
 
 import { claimOf, type Owner, ownerFrom, ownerScalar, type Registration, type Vault } from '#client';

@@ -30,10 +30,7 @@ export interface ReplaceOptions extends ReplacedKeyOptions {
    * waiting time.
    */
   readonly replace?: boolean;
-  /**
-   * The tenant's reset order. It takes effect after its waiting time, even against an
-   * objection.
-   */
+  /** The tenant's reset order. It takes effect after its waiting time, even if the key's holder cancels. */
   readonly resetOrder?: ResetOrder;
   /** A backup key that the person has. If it is the account's, the passcode is active at once. */
   readonly given?: BackupKey;

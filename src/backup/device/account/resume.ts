@@ -50,7 +50,7 @@ export async function resumePending(
   return now;
 }
 
-const PASSCODE_ACTIVE = 'the passcode that you chose then is in force';
+const PASSCODE_ACTIVE = 'the passcode that you chose then is active';
 
 /**
  * Takes over the backup key that this device began to deposit, if it is active. The command may have been
@@ -106,7 +106,7 @@ function describe({ method, outcome }: Resumed): string | undefined {
     case 'refused':
     case 'unfinished':
       return outcome.refusals.some(({ refusal }) => refusal.refused === 'cancelled')
-        ? `the owner of the account objected to the change of the ${name} that was begun here: it is dropped`
+        ? `the owner of the account cancelled the change of the ${name} that was begun here: it is dropped`
         : `the change of your ${name} that was begun here is not done: ${outcome.agreed?.message ?? 'too few nodes accepted it'}`;
   }
 }

@@ -44,7 +44,7 @@ export function finishStartOver(
         'this device has nothing to finish: nothing is announced, the request was cancelled or has expired, or the account has changed. See holdfast status',
       );
     if (Date.now() < untilMs)
-      fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { untilMs });
+      fail('cooling-off', `the owner can cancel the reset until ${isoSeconds(untilMs)}`, { untilMs });
     await confirm(LOSS);
     const passcode = await askNewPasscode(askNew, profile.user);
     const key = generateBackupKey();

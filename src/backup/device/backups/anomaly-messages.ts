@@ -7,7 +7,7 @@ import type { Anomaly } from '../../retention/anomalies.ts';
 export function refuseAnomaly(anomaly: Anomaly, folder: string): never {
   return fail(
     'other-than-before',
-    `${describeAnomaly(anomaly, folder)}. If this is right, give ${OPTIONS[anomaly.kind]}`,
+    `${describeAnomaly(anomaly, folder)}. If this is right, pass ${OPTIONS[anomaly.kind]}`,
   );
 }
 

@@ -30,7 +30,7 @@ const fileOf = (home: DeviceHome): string => join(home.path, 'history.jsonl');
 
 async function addToBackupLog(home: DeviceHome, entry: BackupLogEntry): Promise<void> {
   await mkdir(home.path, { recursive: true, mode: 0o700 });
-  // The line feed comes first, so that a line that a crash cut short does not spoil this one.
+  // Write the line feed first, so that a line that a crash has truncated does not spoil this one.
   await appendFile(fileOf(home), `\n${JSON.stringify(entry)}`, { mode: 0o600 });
 }
 

@@ -59,7 +59,7 @@ export async function openBackup<T>(
     if (!isAnyDamaged && !hasLeft && !versions.some(({ header }) => header.slot === slot))
       fail(
         'not-allowed',
-        'this backup belongs to another account: set this device up for its owner (holdfast setup), or give --home',
+        'this backup belongs to another account: set this device up for its owner (holdfast setup), or pass --home',
       );
     // The new passcode would be a wrong guess in a fleet that a rotation could not empty.
     if (session.fleet.state === 'retiring' && (await wasRotated(home, log)))
@@ -75,7 +75,7 @@ export async function openBackup<T>(
     if (backup === undefined)
       fail(
         'not-allowed',
-        'the fleet keeps another key for you now, not the key of this backup. If you wrote the old one down (64 digits), give --key64',
+        'the fleet keeps another key for you now, not the key of this backup. If you wrote the old one down (64 digits), pass --key64',
       );
     const result = await work(backup);
     if (!isEarlier) await home.save(await adoptKey(session, found));

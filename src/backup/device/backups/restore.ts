@@ -98,7 +98,7 @@ function explainFullDisk(error: unknown, folder: string, record: OpenedBackup['r
   const size = record === undefined ? '' : ` for files of ${record.bytes} bytes together`;
   throw new HoldfastError(
     'disk-full',
-    `${folder}: no space left${size}. Nothing was restored. To restore some, give --only`,
+    `${folder}: no space left${size}. Nothing was restored. To restore some, pass --only`,
     {},
     error,
   );

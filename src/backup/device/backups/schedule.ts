@@ -19,7 +19,7 @@ export interface JobSpec {
 type Commands = readonly (readonly [string, ...string[]])[];
 
 export interface Job {
-  /** The texts of its files, by their paths. */
+  /** The contents of its files, by their paths. */
   readonly files: Readonly<Record<string, string>>;
   readonly begin: Commands;
   readonly end: Commands;

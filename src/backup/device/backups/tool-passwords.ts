@@ -47,7 +47,7 @@ export function passwordOf(key: ToolsKey, tool: string, repository: string): Sec
 export async function toolsKey(home: DeviceHome, unlock: Unlock, log: Log, keep: boolean): Promise<ToolsKey> {
   const profile = await home.load();
   if (earlierToolsKeys(profile).length > 0)
-    log('if this is a repository from before your new backup key, give --earlier 1');
+    log('if this is a repository from before your new backup key, pass --earlier 1');
   if (localToolsKey(profile) !== undefined) {
     if ((await checkKeyStatus(home, deduplicate(log))) !== 'own') return fail('superseded', SUPERSEDED);
     // Load the profile again, because `checkKeyStatus` may have finished an earlier change.
@@ -70,7 +70,7 @@ export async function toolsKey(home: DeviceHome, unlock: Unlock, log: Log, keep:
 }
 
 const SUPERSEDED =
-  'these passwords are derived from a backup key that was replaced or deleted. Take the new key over (holdfast key --adopt). Then give this repository its new password: see "Use restic, borg and others" in docs/use/other-tools.md. Until then, give --earlier 1';
+  'these passwords are derived from a backup key that was replaced or deleted. Take the new key over (holdfast key --adopt). Then give this repository its new password: see "Use restic, borg and others" in docs/use/other-tools.md. Until then, pass --earlier 1';
 
 /**
  * Returns the tools key of an earlier backup key. Those that this device keeps count first, and need no

@@ -1,4 +1,4 @@
-/** A login as the command and the web client store it. */
+/** A login as the CLI and the web client store it. */
 import * as v from '#protocol/schema';
 
 export const loginJson = v.renamed(

@@ -1,7 +1,7 @@
 /**
- * A device saves the new key of a rotation until that is finished, encrypted under the new passcode. (Attack: the
- * rotation is cut after the old recovery methods have ended, and the thief's login locks the new passcode. Then
- * nothing in the fleet opens the account.) The web client runs this file too.
+ * A device saves the new key of a rotation until that is finished, encrypted under the new passcode. (Attack:
+ * the rotation is interrupted after the old recovery methods have ended, and the thief's login locks the new
+ * passcode. Then nothing in the fleet opens the account.) The web client runs this file too.
  */
 import { ownerOf, PASSCODE, type Rotated, type RotateOptions, SECRETS, type Vault } from '#client';
 import { fail, fromBase64url, HoldfastError, Secret, systemClock, toBase64url, utf8 } from '#protocol/base';
@@ -22,7 +22,7 @@ export interface PendingKey {
   readonly savedAtMs: number;
 }
 
-/** It has a key for each try that was cut short, because any of them may be the one in force. */
+/** The saved record has a key for each interrupted try, because any of them may be the active one. */
 export interface PendingKeyStore {
   load(): Promise<readonly PendingKey[]>;
   update(change: (keys: readonly PendingKey[]) => readonly PendingKey[]): Promise<void>;
@@ -30,7 +30,10 @@ export interface PendingKeyStore {
 
 export interface RotationCall {
   readonly old: BackupKey;
-  /** Either fresh or in force. A saved one that never took effect may have been copied with the device. */
+  /**
+   * The new key is either fresh or active. A saved one that never took effect may have been copied with the
+   * device.
+   */
   readonly newKey: BackupKey;
   /** The new passcode. */
   readonly passcode: string;
@@ -106,13 +109,13 @@ export async function rotateWithSavedKey(
 }
 
 /** Returns the saved keys that the account's passcode has. It needs no guess. */
-export async function savedKeysInForce(store: PendingKeyStore, vault: Vault): Promise<readonly PendingKey[]> {
-  const inForce: PendingKey[] = [];
+export async function savedActiveKeys(store: PendingKeyStore, vault: Vault): Promise<readonly PendingKey[]> {
+  const active: PendingKey[] = [];
   for (const pending of await loadOwn(store, vault)) {
     const state = await vault.account.checkOwner({ publicKey: fromBase64url(pending.newOwner) });
-    if (state === 'current') inForce.push(pending);
+    if (state === 'current') active.push(pending);
   }
-  return inForce;
+  return active;
 }
 
 /** @returns undefined if the passcode opens none of them @throws `malformed` if one is damaged too */

@@ -13,7 +13,7 @@ import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { isInV1Fleet } from '../v1/fleet.ts';
 import { saveCurrentKey, withAccount } from './current-key.ts';
-import { type PendingKeyStore, rotateWithSavedKey, savedKeysInForce } from './pending-keys.ts';
+import { type PendingKeyStore, rotateWithSavedKey, savedActiveKeys } from './pending-keys.ts';
 import { isKeyHistoryFull, keyOfDigits, unopenedIn } from './state.ts';
 import { type Start, unlockForRotation } from './unlock.ts';
 
@@ -48,7 +48,7 @@ export async function rotateKey(
     fail('not-allowed', 'a fleet of release 0.1 cannot rotate a key. Leave it first: holdfast move');
   const work = async (session: DeviceSession): Promise<void> => {
     const { profile, vault } = session;
-    const saved = await savedKeysInForce(home.pendingKeys, vault);
+    const saved = await savedActiveKeys(home.pendingKeys, vault);
     const start = await unlockForRotation(session, saved, dialog.unlock, dialog.askNew, dialog.log);
     const { key: digits, ...done } = await rotateWithConsent(home.pendingKeys, session, start, dialog);
     const key = keyOfDigits(digits);

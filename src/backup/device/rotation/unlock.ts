@@ -19,7 +19,7 @@ export interface Start {
   readonly passcode: string;
   /** Set if the person has typed it. */
   readonly oldPasscode?: string | undefined;
-  /** Set if an earlier rotation has put it in force. */
+  /** Set if an earlier rotation has activated the key. */
   readonly newKey?: BackupKey;
 }
 
@@ -28,7 +28,7 @@ const TO_FINISH = 'If a rotation was interrupted, finish it with its new passcod
 const ENDED: readonly string[] = ['wrong-passcode', 'not-found', 'configuration'];
 
 /**
- * @param saved the key in force, if this device saved it for a rotation
+ * @param saved the active key, if this device saved it for a rotation
  * @param unlock undefined to only finish a rotation
  */
 export async function unlockForRotation(
@@ -151,6 +151,6 @@ async function requireSpareGuess(vault: Vault): Promise<void> {
   if (status.kind === 'stored' && status.guessesLeft === 1)
     fail(
       'not-allowed',
-      'only one guess is left, and this command never uses it. First type the passcode that is in force, which gives all guesses back: holdfast key --adopt',
+      'only one guess is left, and this command never uses it. First type the current passcode, which gives all guesses back: holdfast key --adopt',
     );
 }

@@ -50,7 +50,7 @@ export function formatPaxTime(ns: bigint): string {
 }
 
 /**
- * @returns nanoseconds; further digits are cut
+ * @returns nanoseconds; further digits are dropped
  * @throws `malformed`
  */
 export function parsePaxTime(text: string): bigint {

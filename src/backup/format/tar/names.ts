@@ -1,7 +1,8 @@
 /**
- * File names as text. On Linux a name is any bytes without "/" and NUL, and old folders have names that are
- * not UTF-8. Such a byte becomes a lone surrogate, U+DC80 to U+DCFF, as in Python (PEP 383). So every name
- * has one text, and comes back byte for byte. Use `fsPath` wherever a path goes to the system.
+ * Converts file names to strings. On Linux a name is any bytes without "/" and NUL, and old folders have
+ * names that are not UTF-8. Such a byte becomes a lone surrogate, U+DC80 to U+DCFF, as in Python (PEP 383).
+ * So every name has one string, and comes back byte for byte. Use `fsPath` wherever a path goes to the
+ * system.
  */
 import { concatBytes, utf8 } from '#protocol/base';
 

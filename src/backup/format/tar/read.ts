@@ -55,7 +55,7 @@ export async function* readTar(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
       if (entry.kind === 'file') for await (const _ of content);
     }
     // tar-stream does not require the end marker.
-    if ((await fed) < end + END_BYTES) fail('malformed', 'the backup is cut short');
+    if ((await fed) < end + END_BYTES) fail('malformed', 'the backup is truncated');
   } catch (error) {
     rethrow(error);
   } finally {

@@ -90,7 +90,7 @@ export async function* expandSparse(
   const chunks = condensed[Symbol.asyncIterator]();
   const next = async (): Promise<Uint8Array> => {
     const { done, value } = await chunks.next();
-    return done ? fail('malformed', 'a sparse file is cut short') : value;
+    return done ? fail('malformed', 'a sparse file is truncated') : value;
   };
   try {
     let head: Uint8Array = new Uint8Array(0);

@@ -11,7 +11,7 @@ const BEYOND_THE_END = 416;
 
 export async function historyInBucket(bucketName: string, prefix: string): Promise<HistoryStorage> {
   const bucket = new S3Bucket(bucketName, await s3Settings());
-  const refuse = async (): Promise<never> => fail('not-allowed', 'the command only reads a history');
+  const refuse = async (): Promise<never> => fail('not-allowed', 'the CLI can only read a history');
   return {
     copies: true,
     put: refuse,

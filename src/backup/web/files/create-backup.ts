@@ -1,4 +1,4 @@
-/** Encrypts the chosen files and stores them as a new version, in the format of the command (src/backup). */
+/** Encrypts the chosen files and stores them as a new version, in the format of the CLI (src/backup). */
 import { Encrypter } from 'age-encryption';
 import { ArchiveDigest } from '../../format/digest.ts';
 import { ARCHIVE_FILE, type Deposit } from '../../format/header.ts';

@@ -1,5 +1,5 @@
 /**
- * Names a new backup as the command does (backup/storage/version-name.ts): a folder of its own, so that it
+ * Names a new backup as the CLI does (backup/storage/version-name.ts): a folder of its own, so that it
  * replaces nothing.
  */
 

@@ -6,7 +6,7 @@ import { toHex } from '#protocol/base';
 import {
   type KeySaving,
   type PendingKey,
-  savedKeysInForce,
+  savedActiveKeys,
   savePendingKey,
 } from '../../device/rotation/pending-keys.ts';
 import { keyOfDigits, unrevokedKey } from '../../device/rotation/state.ts';
@@ -87,7 +87,7 @@ export function LostDevice() {
   };
   const ready = async () => {
     await reload();
-    const saved = await savedKeysInForce(pendingKeysOf(session), await account.vault());
+    const saved = await savedActiveKeys(pendingKeysOf(session), await account.vault());
     setStage(saved.length > 0 ? { name: 'saved', saved } : { name: 'unlock' });
   };
 

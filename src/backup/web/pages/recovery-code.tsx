@@ -1,8 +1,8 @@
 /**
  * A new recovery code: shown once, and checked against what the person wrote down.
  *
- * A first code is in force before it is shown, so that no reload can void what is on paper. One that replaces
- * another is in force only after the check: the old one may be all that the person has. So is one that is the
+ * A first code is active before it is shown, so that no reload can void what is on paper. One that replaces
+ * another is active only after the check: the old one may be all that the person has. So is one that is the
  * account's only method.
  */
 
@@ -57,7 +57,7 @@ interface WriteDownCodeProps {
   readonly step?: string | undefined;
   readonly lead?: string;
   readonly notice?: string;
-  /** Puts the code in force before it is shown. Otherwise `onChecked` does that. */
+  /** Activates the code before it is shown. Otherwise `onChecked` does that. */
   readonly saveFirst?: (code: string) => Promise<void>;
   readonly onChecked: (code: string) => Promise<void>;
   readonly onSkip?: (() => Promise<void>) | undefined;

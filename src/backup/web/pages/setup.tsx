@@ -1,6 +1,6 @@
 /**
- * The first visit: a passcode, a recovery code, and perhaps a passkey. Each is in force when its step ends. A person
- * who wants no passcode begins with one of the other two.
+ * The first visit: a passcode, a recovery code, and perhaps a passkey. Each is active when its step ends. A
+ * person who wants no passcode begins with one of the other two.
  */
 
 import { useState } from 'preact/hooks';

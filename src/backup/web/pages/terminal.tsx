@@ -44,7 +44,7 @@ export function Terminal() {
 
 /**
  * Sends a form, and not a request of this page: browsers hold those to this computer up, or ask about them.
- * What the command says takes the place of this page.
+ * The CLI's response replaces this page.
  */
 async function answer(handoff: Handoff, text: string): Promise<void> {
   const form = document.createElement('form');

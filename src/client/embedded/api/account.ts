@@ -251,7 +251,7 @@ export const accountMethods: Record<
     result: list(
       record('Resumed', 'What became of a change.', {
         kind: methodKind,
-        outcome: enumOf('ChangeOutcome', 'Only a change that is `deposited` is in force.', [
+        outcome: enumOf('ChangeOutcome', 'Only a change that is `deposited` is active.', [
           'deposited',
           'superseded',
           'waiting',

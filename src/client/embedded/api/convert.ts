@@ -50,7 +50,7 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
       return undefined;
     case 'string':
     case 'key':
-      return typeof json === 'string' ? json : refuse('a text');
+      return typeof json === 'string' ? json : refuse('a string');
     case 'path':
       return typeof json === 'string' && json !== '' && !json.includes('\0') ? json : refuse('a path');
     case 'integer':

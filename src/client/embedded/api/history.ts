@@ -71,7 +71,7 @@ const pruned = record('Pruned', 'The result of a prune or a deletion.', {
 
 export const historyMethods = {
   backup: method({
-    doc: 'Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut.',
+    doc: 'Makes a snapshot, and uploads only what the storage lacks. It resumes an interrupted backup.',
     params: {
       items: [
         list(
@@ -142,7 +142,7 @@ export const historyMethods = {
     },
   }),
   restore: method({
-    doc: 'Restores a snapshot as files. It overwrites nothing, and resumes a restore that was cut.',
+    doc: 'Restores a snapshot as files. It overwrites nothing, and resumes an interrupted restore.',
     params: {
       folder: path,
       id: chosen,

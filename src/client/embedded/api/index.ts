@@ -122,7 +122,7 @@ const connect = method({
     ],
     keptKeys: [
       added(boolean),
-      "For a nightly backup: fetches no fleet keys while the device's own are fresh.",
+      "For a scheduled backup: fetches no fleet keys while the device's own are fresh.",
     ],
     login: [login, "Gives the token of your app's login. It must not call this vault."],
   },

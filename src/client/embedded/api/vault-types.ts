@@ -117,7 +117,7 @@ export const recoveredByContacts = union('RecoveredByContacts', 'The result of a
   ...outcomes,
   'too-few': ['More contacts must help.', { accepted: integer, needed: integer }],
   waiting: ['The owner is told. Call again after this time, on this device.', { waitMs: integer }],
-  cancelled: ['The owner has objected.', {}],
+  cancelled: ['The owner has cancelled it.', {}],
 });
 
 export const keyState = enumOf('KeyState', 'Whether the passcode opens this key, another one, or none.', [
@@ -161,7 +161,7 @@ export const startOver = record(
   'StartOver',
   'A new beginning of the account, which this device has announced.',
   {
-    untilMs: [integer, 'Until then the owner can object, in milliseconds since 1970.'],
+    untilMs: [integer, 'Until then the owner can cancel it, in milliseconds since 1970.'],
     handle: [
       optional(string),
       'A secret for the person to keep. With the login, it finishes this on any device.',

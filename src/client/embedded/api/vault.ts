@@ -109,7 +109,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
       key,
       about,
       replace: [optional(key), 'The other key that the vault has. After a theft, use `rotate` instead.'],
-      replaceUnknownKey: [optional(boolean), 'Announces a replacement. The owner has a week to object.'],
+      replaceUnknownKey: [optional(boolean), 'Announces a replacement. The owner has a week to cancel it.'],
       keepContacts: [optional(boolean), 'With `replace`: false leaves the contacts with the other key.'],
       resetOrder,
       policy: optional(record('PasscodePolicy', 'The limits of one passcode.', types.policyMembers)),

@@ -6,7 +6,7 @@ import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Base, Descent, LineageRules } from '../lineage/rules.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
-import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
+import { type FullManifest, ManifestReader } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
 
@@ -37,12 +37,12 @@ export interface Reusable {
 }
 
 interface BaseWithParts extends Base {
-  readonly manifest: WholeManifest;
+  readonly manifest: FullManifest;
 }
 
 type ReadBaseWithParts = (id: string) => Promise<BaseWithParts | undefined>;
 
-const tablesOf = ({ chunks, parts }: WholeManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
+const tablesOf = ({ chunks, parts }: FullManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
 
 /**
  * Reads earlier manifests and pack indexes, and indexes the chunks that this backup can reuse.
@@ -72,7 +72,7 @@ export async function findReusable(
   const loose = await readIndexes(
     session,
     catalogue,
-    bases.some(({ isWhole }) => isWhole) ? unfinishedPacks : others,
+    bases.some(({ isIntact }) => isIntact) ? unfinishedPacks : others,
     unfinished,
   );
 
@@ -103,7 +103,7 @@ export async function findReusable(
   let lastCopies: readonly Manifest[] | undefined;
   return {
     descent,
-    bases: new Map(bases.filter(({ isWhole }) => isWhole).map(({ id, manifest }) => [id, manifest])),
+    bases: new Map(bases.filter(({ isIntact }) => isIntact).map(({ id, manifest }) => [id, manifest])),
     base,
     versions: [...believed.map(({ manifest }) => manifest), unfinished],
     earlier: keys.epochs.slice(1).filter((epoch) => epochs.has(epoch)),
@@ -138,10 +138,10 @@ function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: s
     const manifest = entry && (await reader.read(entry, true).catch(unlessDamaged));
     if (entry?.record === undefined || manifest === undefined) return undefined;
     const isOwn = entry.record.digest === own;
-    const isWhole = manifest.items.size === entry.record.content.items;
+    const isIntact = manifest.items.size === entry.record.content.items;
     // Trust only this device's snapshot, or one under the current key. (Attack: just after a rotation, the
     // thief stores other content under the names and versions of real items.)
-    return { id, manifest, isWhole, isOwn, isBelieved: isOwn || keys.isCurrent(id) };
+    return { id, manifest, isIntact, isOwn, isBelieved: isOwn || keys.isCurrent(id) };
   }
   return async (id) => {
     if (!known.has(id)) known.set(id, await read(id));
@@ -178,7 +178,7 @@ async function readBases(
 async function choosePacksToCompact(
   { setup }: Session,
   { inventory }: Catalogue,
-  base: WholeManifest | undefined,
+  base: FullManifest | undefined,
 ): Promise<ReadonlySet<string>> {
   if (base === undefined || (await setup.activity.read()).isCompacting) return new Set();
   const sparse = new Set(tablesOf(base).flatMap((table) => [...sparsePacks(table, inventory.packs)]));

@@ -116,14 +116,13 @@ export function checkLabel(what: 'version' | 'fingerprint', name: string, text: 
   if (text !== undefined && (typeof text !== 'string' || text === '' || !fits(text, PART_BYTES_MAX)))
     fail(
       'malformed',
-      `the ${what} of ${JSON.stringify(name)} must be a text of 1 to ${PART_BYTES_MAX} bytes`,
+      `the ${what} of ${JSON.stringify(name)} must be a string of 1 to ${PART_BYTES_MAX} bytes`,
     );
 }
 
 /**
  * Encodes a manifest as plaintext.
  * @throws `too-large`
- * @returns the plaintext @throws `too-large`
  */
 export function encodeManifest(
   { items, chunks }: Manifest,

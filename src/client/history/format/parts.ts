@@ -130,11 +130,11 @@ export class JoinedManifest implements Manifest {
       const before = this.#large?.name === item.name ? this.#large : undefined;
       const added = this.#addRows(part, item);
       const whole = before === undefined ? added : { ...before, bytes: before.bytes + item.bytes };
-      const isWhole = version === undefined || version === String(whole.bytes);
+      const isComplete = version === undefined || version === String(whole.bytes);
       if (whole.firstRow + rowsOf(whole) !== this.chunks.length)
         fail('malformed', 'the segments of an item do not fit together');
-      this.#large = isWhole ? undefined : whole;
-      if (isWhole) this.#addEntry(whole);
+      this.#large = isComplete ? undefined : whole;
+      if (isComplete) this.#addEntry(whole);
     }
   }
 

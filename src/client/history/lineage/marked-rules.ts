@@ -54,7 +54,7 @@ async function readParents(catalogue: Catalogue, marks: readonly string[], read:
     const base = await read(id);
     ids.push(id);
     if (base !== undefined) bases.push(base);
-    if (base?.isWhole) break;
+    if (base?.isIntact) break;
   }
   return { ids, bases };
 }
@@ -69,7 +69,7 @@ async function readUnreported({ activity }: Setup, read: ReadBase): Promise<Base
  * has none, and uses its parent without marks.
  */
 function measureOf({ parents, unmarked }: Past, continued: readonly string[], { bases }: Contents) {
-  const marked = parents.bases.find(({ isWhole }) => isWhole) ?? parents.bases[0];
+  const marked = parents.bases.find(({ isIntact }) => isIntact) ?? parents.bases[0];
   if (marked !== undefined) return marked;
   const [id = ''] = [...continued, ...unmarked.sources];
   const manifest = bases.get(id);

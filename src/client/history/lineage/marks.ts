@@ -62,7 +62,7 @@ export function parseMarks(marks: readonly string[]): readonly string[] {
   )
     fail(
       'malformed',
-      `"marks" must be a list of one or more different random texts of ${min} to ${max} characters`,
+      `"marks" must be a list of one or more different random strings of ${min} to ${max} characters`,
     );
   return [...marks];
 }

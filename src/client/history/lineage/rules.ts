@@ -12,7 +12,7 @@ export interface Base {
   readonly id: string;
   readonly manifest: Manifest;
   /** False if a part of the manifest is damaged. The positions of its items are then unknown. */
-  readonly isWhole: boolean;
+  readonly isIntact: boolean;
   /** Whether this is the device's last snapshot. */
   readonly isOwn: boolean;
   /** False if a thief may have made the snapshot. */

@@ -9,7 +9,7 @@ export interface Health {
   /** Tells whether the snapshot's manifest opens. */
   opens(entry: Entry): Promise<boolean>;
   /** Tells whether the snapshot has the current key, and no known damage. */
-  isWhole(entry: Entry): Promise<boolean>;
+  isIntact(entry: Entry): Promise<boolean>;
   /**
    * Tells whether the snapshot is intact, and no other prune can be removing it. Only then may its ancestors
    * be pruned in its favour.
@@ -59,14 +59,14 @@ export async function lastOfEachDay(
     if (status !== 'ok' || record === undefined) continue;
     const { day, continued } = runOf(record.content, runs);
     if (days.size >= keepDays && !days.has(day)) continue;
-    const givesWay = continued.has(id) || continued.has(ancestry.guessedSuccessors.get(id) ?? '');
-    if (givesWay || (await health.isGood(entry)))
+    const hasDescendant = continued.has(id) || continued.has(ancestry.guessedSuccessors.get(id) ?? '');
+    if (hasDescendant || (await health.isGood(entry)))
       for (const ancestor of [id, ...ancestry.continuedBy(id)]) continued.add(ancestor);
-    if (givesWay || !(await health.opens(entry))) continue;
+    if (hasDescendant || !(await health.opens(entry))) continue;
     // Keep a partly damaged snapshot, but do not count its day. One damaged photo must not cost the messages
     // of all days.
     kept.add(id);
-    if (await health.isWhole(entry)) days.add(day);
+    if (await health.isIntact(entry)) days.add(day);
   }
   return kept;
 }

@@ -18,7 +18,7 @@ interface Policy {
 
 function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Health {
   const { keys, inventory, expectedRivals } = catalogue;
-  async function isWhole(entry: Entry): Promise<boolean> {
+  async function isIntact(entry: Entry): Promise<boolean> {
     // Only snapshots under the current key count. (Attack: just after a rotation, the thief adds snapshots
     // that push out the real ones.)
     const extents = keys.isCurrent(entry.id) ? await read.extentsOf(entry) : undefined;
@@ -29,11 +29,11 @@ function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Hea
   }
   return {
     opens: async (entry) => (await read.extentsOf(entry)) !== undefined,
-    isWhole,
+    isIntact,
     // A snapshot below the floor is not good: its record may have arrived so late that another prune is
     // deleting its manifest.
     isGood: async (entry) =>
-      (!catalogue.isBelowFloor(entry.id) || expectedRivals.includes(entry.id)) && isWhole(entry),
+      (!catalogue.isBelowFloor(entry.id) || expectedRivals.includes(entry.id)) && isIntact(entry),
   };
 }
 

@@ -90,7 +90,7 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
   let versioning = { isOn: false, atMs: Number.NEGATIVE_INFINITY };
 
   function prefixOf(user: string): string {
-    if (typeof user !== 'string' || user === '') fail('malformed', "the user's id must be a text");
+    if (typeof user !== 'string' || user === '') fail('malformed', "the user's id must be a string");
     const folder = folderOf(user);
     if (typeof folder !== 'string' || folder.split('/').some((part) => /^\.{0,2}$/.test(part)))
       fail('configuration', '"folderOf" must give a path without empty parts, "." or ".."');

@@ -8,9 +8,9 @@ import { itemsOfSource } from './sources.ts';
  * Returns the items of a source that may serve as last copies. From a snapshot that a thief may have made,
  * only what this device has restored counts: it had those very bytes.
  */
-function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {
+function itemsOnDevice(source: Source, { manifest, isIntact, isBelieved }: Base): Manifest[] {
   if (source.ranges === undefined) return isBelieved ? [manifest] : [];
-  if (!isWhole) return [];
+  if (!isIntact) return [];
   const had = itemsOfSource(source, manifest);
   return [{ chunks: manifest.chunks, items: new Map([...manifest.items].filter(([name]) => had(name))) }];
 }
@@ -31,7 +31,7 @@ export function findLastCopies(
   // Also use snapshots that a restore began from, because a new phone may not have fetched its media yet.
   // Reading one photo is no restore, unless a damaged manifest hides which item it was.
   const isRestoredFrom = (base: Base): boolean =>
-    sourcesOf(base).some(({ restores }) => restores !== undefined || !base.isWhole);
+    sourcesOf(base).some(({ restores }) => restores !== undefined || !base.isIntact);
   const others = bases.filter((base) => base.isBelieved && (base.isOwn || !hasState || isRestoredFrom(base)));
   return [...new Set([...onDevice, ...others.map(({ manifest }) => manifest)])];
 }

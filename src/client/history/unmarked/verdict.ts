@@ -173,9 +173,9 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   // Doubt a restored database that was rewritten or reset: the app may have read it only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
   // The app may have deleted its own item to make room for a restore that was then interrupted.
-  const isRestoreCut =
+  const isRestoreInterrupted =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
-  if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
+  if (isRestoreInterrupted && mayBeNew(change)) verdicts.push('resembles');
   // Doubt a small database that has shrunk, because not every interruption leaves a trace in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);

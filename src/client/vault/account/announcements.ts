@@ -33,7 +33,7 @@ export interface CancelOptions extends CallOptions {
   readonly onSkipped?: (change: SkippedChange) => void;
 }
 
-const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
+const cancellationsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
   results.filter((result) => result.outcome !== 'skipped');
 
 /** Loads the owner keys of earlier backup keys. They are needed in a fleet that a rotation did not reach. */
@@ -57,7 +57,7 @@ export async function cancelAll(
   if (errors.length === 0) return results;
   // Report first the changes that took effect before they could be cancelled: a retry would no longer list
   // them.
-  failIfLate(objectionsIn(results));
+  failIfLate(cancellationsIn(results));
   throw errors[0];
 }
 
@@ -69,7 +69,7 @@ export async function cancelWithKey(
   const earlierOwners = async () => (await readEarlierKeys(account, key)).map(ownerOf);
   const results = await cancelAll(account, ownerOf(key), earlierOwners);
   for (const result of results) if (result.outcome === 'skipped') onSkipped?.(result);
-  const done = objectionsIn(results);
+  const done = cancellationsIn(results);
   failIfLate(done);
   return done.length;
 }
@@ -121,13 +121,13 @@ async function cancelIn(
   const { results: registrations, errors } = await despiteFailures(ALL_METHODS, (method) =>
     registrationIn(at, method),
   );
-  const objectorsOf = (objector: Owner): readonly Objector[] =>
+  const cancellersOf = (canceller: Owner): readonly Objector[] =>
     registrations
-      .filter(({ core }) => equalBytes(core.ownerKey, objector.publicKey))
-      .map((registration) => ({ registration, owner: objector }));
-  const own = objectorsOf(owner);
-  const objectors = own.length > 0 || at === account ? own : (await earlierOwners()).flatMap(objectorsOf);
-  if (objectors.length > 0) return objectWithAny(at, waiting, objectors);
+      .filter(({ core }) => equalBytes(core.ownerKey, canceller.publicKey))
+      .map((registration) => ({ registration, owner: canceller }));
+  const own = cancellersOf(owner);
+  const cancellers = own.length > 0 || at === account ? own : (await earlierOwners()).flatMap(cancellersOf);
+  if (cancellers.length > 0) return cancelWithAny(at, waiting, cancellers);
   // Prefer the fleet's error to "wrong key": the key may be right, and its only record unreachable.
   if (errors.length > 0) throw errors[0];
   if (at !== account) return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
@@ -144,15 +144,15 @@ async function registrationIn({ client }: Account, method: RecoveryMethodId): Pr
  * Tries to cancel the changes with each recovery method in turn. Any method of the key may cancel, but a node
  * accepts only a method whose record it has.
  */
-async function objectWithAny(
+async function cancelWithAny(
   { client }: Account,
   waiting: readonly PendingChange[],
-  objectors: readonly Objector[],
+  cancellers: readonly Objector[],
 ): Promise<readonly Cancellation[]> {
   const errors: HoldfastError[] = [];
-  for (const objector of objectors) {
+  for (const canceller of cancellers) {
     try {
-      return await cancelChanges(client, waiting, objector);
+      return await cancelChanges(client, waiting, canceller);
     } catch (error) {
       if (!isFleetFailure(error)) throw error;
       errors.push(error);

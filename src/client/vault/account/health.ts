@@ -126,7 +126,7 @@ async function accessIn(
  */
 async function pendingReplacement(
   { client, fleet, pendingStore }: Account,
-  inForce: Registration,
+  active: Registration,
   events: readonly SeenEvent[],
   isOwn: (registration: Registration) => boolean,
 ): Promise<StartOver | undefined> {
@@ -134,7 +134,7 @@ async function pendingReplacement(
   const next = deposit && parseRegistration(deposit.registration, fleet);
   if (next === undefined || !isOwn(next)) return undefined;
   const own = events.filter(({ digest }) => digest === next.digest);
-  if (pendingAnnouncements(own, inForce.generation).length === 0) return undefined;
+  if (pendingAnnouncements(own, active.generation).length === 0) return undefined;
   const announcedMs = Math.max(...own.flatMap(({ seen }) => seen.map(({ timeMs }) => timeMs)));
-  return { untilMs: announcedMs + 1000 * inForce.core.policy.coolingOffSeconds };
+  return { untilMs: announcedMs + 1000 * active.core.policy.coolingOffSeconds };
 }

@@ -162,10 +162,7 @@ export async function finishStartOver(
 async function deleteOldKey(account: Account, options: ResetHandleOptions): Promise<void> {
   const reset =
     (await findReset(account, options)) ??
-    fail(
-      'not-allowed',
-      'this device has not announced that the account starts over, and was given no handle',
-    );
+    fail('not-allowed', 'this device has not requested a reset, and no handle was passed');
   const seen = await review(account, reset.handle);
   if (seen.kind !== 'unchanged') refuseAsCancelled();
   else if (seen.left.some(({ state }) => state === 'unknown'))
@@ -182,7 +179,10 @@ async function deleteOldKey(account: Account, options: ResetHandleOptions): Prom
     const untilMs = account.clock() + 1000 * secondsLeft;
     // Save the new due date. It can move, because nodes do not count the time while they are down.
     if (options.handle === undefined) await saveReset(account, { ...reset, untilMs });
-    return fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { secondsLeft, untilMs });
+    return fail('cooling-off', `the owner can cancel the reset until ${isoSeconds(untilMs)}`, {
+      secondsLeft,
+      untilMs,
+    });
   });
 }
 

@@ -38,7 +38,7 @@ export function requireConsent(slots: readonly Slot[], hasConsent: boolean): voi
   const unopened = [...new Set(slots.map(({ method }) => method.kind))].join(', ');
   fail(
     'not-allowed',
-    `a part of this account cannot come along (${unopened}), because it belongs to another key or differs between two fleets: give that key, or agree to lose it`,
+    `a part of this account cannot be carried over (${unopened}), because it belongs to another key or differs between two fleets: pass that key, or agree to lose it`,
     { unopened },
   );
 }

@@ -157,7 +157,7 @@ export async function rotate(
     if (error instanceof HoldfastError && error.evidence['onHold'] && !resumed) throw error;
     return failInDoubt(
       error,
-      'The old key may still have power, and the new passcode may be in force: repeat the rotation with the same passcode',
+      'The old key may still have power, and the new passcode may be active: repeat the rotation with the same passcode',
     );
   }
 }

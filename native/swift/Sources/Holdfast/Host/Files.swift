@@ -101,7 +101,7 @@ enum Files {
     }
   }
 
-  /// The system would cut the path there, and so reach another file.
+  /// The system would truncate the path there, and so reach another file.
   private static func refuseNul(in path: String) throws {
     if path.utf8.contains(0) { throw HostError(errno: EINVAL, subject: "a path with a NUL") }
   }

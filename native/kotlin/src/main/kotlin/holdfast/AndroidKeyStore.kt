@@ -24,7 +24,7 @@ private object KeystoreKeys : WrappingKeys {
 
     override fun find(alias: String): Key? = KeyStore.getInstance(PROVIDER).apply { load(null) }.getKey(alias, null)
 
-    /** The key asks for no unlocked screen, because backups run at night. */
+    /** The key does not require an unlocked screen, because scheduled backups run in the background. */
     override fun generate(alias: String): Key {
         val spec = KeyGenParameterSpec.Builder(alias, KeyProperties.PURPOSE_ENCRYPT or KeyProperties.PURPOSE_DECRYPT)
             .setKeySize(256)

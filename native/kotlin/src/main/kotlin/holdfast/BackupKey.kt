@@ -11,7 +11,7 @@ public class BackupKey private constructor(
     /** Gives a copy of the secret bytes. */
     public fun toBytes(): ByteArray = bytes.copyOf()
 
-    /** Gives the secret as 64 hex digits, as the TypeScript SDK and the command take it. */
+    /** Returns the secret as 64 hex digits, as the TypeScript SDK and the CLI take it. */
     public fun toHex(): String = bytes.toHexString()
 
     /** Compares in constant time. */

@@ -27,7 +27,7 @@ internal object Compression {
         inflater.setInput(data)
         while (!inflater.finished()) {
             val length = inflater.inflate(piece)
-            if (length == 0 && !inflater.finished()) throw HostException("the compressed data is cut short")
+            if (length == 0 && !inflater.finished()) throw HostException("the compressed data is truncated")
             if (length > bytesMax - output.size()) throw HostException("the result has more than $bytesMax bytes")
             output.write(piece, 0, length)
         }

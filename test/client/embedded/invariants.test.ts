@@ -1,4 +1,7 @@
-/** The laws of docs/spec/embedded.md, on generated sequences of all calls by two people on one phone. */
+/**
+ * Checks the invariants of docs/spec/embedded.md, on generated sequences of all calls by two people on one
+ * phone.
+ */
 import { expect, it } from 'vitest';
 import { API } from '../../../src/client/embedded/api/index.ts';
 import { generateKey } from '../../../src/client/index.ts';

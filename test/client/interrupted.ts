@@ -6,21 +6,21 @@ import type { MemoryFleet } from '../../src/client/testing/index.ts';
  * Runs a change on a device that cannot send one kind of request. By default that is the activation, so the
  * device is left holding the votes.
  */
-export async function cutShort(
+export async function interruptedChange(
   fleet: MemoryFleet,
   change: (vault: Vault) => Promise<unknown>,
   request = 'activate',
   options: Partial<ConnectOptions> = {},
 ): Promise<Vault> {
   const { fetch } = fleet.optionsFor('dana');
-  let isCut = true;
+  let isInterrupted = true;
   const vault = await fleet.connect('dana', {
     ...options,
     fetch: (url, init) =>
-      isCut && url.endsWith(request) ? Promise.reject(new TypeError('offline')) : fetch(url, init),
+      isInterrupted && url.endsWith(request) ? Promise.reject(new TypeError('offline')) : fetch(url, init),
   });
   await expect(change(vault)).rejects.toMatchObject({ code: 'no-quorum' });
-  isCut = false;
+  isInterrupted = false;
   return vault;
 }
 

@@ -8,28 +8,27 @@ import { restoreFiles } from '../../../src/client/history/files/restore-files.ts
 import { type History, openHistory, type Snapshot } from '../../../src/client/history/index.ts';
 import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
-import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
+import { killed } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { contentOf, database, type Given, MIB, noise, photo, photos, restored, Site } from './site.ts';
-import { killed } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const EXTRA = [20, 21, 22].map((seed) => photo(seed, 100));
-const cutInPlan = (snapshot: Snapshot) =>
-  expect(snapshot.restore(killed, { plan: killed })).rejects.toThrow('cut');
+const interruptInPlan = (snapshot: Snapshot) =>
+  expect(snapshot.restore(killed, { plan: killed })).rejects.toThrow('interrupted');
 
 /**
  * Backs up twice and prunes.
  * @returns the names of the wanted items whose content no snapshot has afterwards
- * @returns the names of the wanted items whose content no snapshot has after two backups and a prune
  */
-async function lostAfterNights(
+async function lostAfterPrune(
   site: Site,
   history: History,
   items: readonly Given[],
   wanted: readonly Given[],
 ) {
-  await twoNights(history, items);
+  await backUpTwiceAndPrune(history, items);
   const kept = new Set<string>();
   for (const { id } of await history.list())
     for (const digest of Object.values(await site.restored(id))) kept.add(digest);
@@ -62,7 +61,7 @@ describe('exporting a snapshot loses no data, if', () => {
     await next.backup(theirs);
     if (isPruned) await next.prune({ keep: 1 });
     await restoreToFolder(await old.open(), newFolder());
-    expect(await lostAfterNights(site, old, mine, theirs)).toEqual([]);
+    expect(await lostAfterPrune(site, old, mine, theirs)).toEqual([]);
   });
 
   it('both devices have given the same names to different new items', async () => {
@@ -74,7 +73,7 @@ describe('exporting a snapshot loses no data, if', () => {
     await phone.backup(COMMON);
     await restoreToFolder(await phone.open({ id }), newFolder());
     const mine = [...COMMON, note(1, 'mine'), note(2, 'mine')];
-    expect(await lostAfterNights(site, phone, mine, theirs)).toEqual([]);
+    expect(await lostAfterPrune(site, phone, mine, theirs)).toEqual([]);
   });
 
   it('an item was only shown, and a later restore brings it among others', async () => {
@@ -86,7 +85,7 @@ describe('exporting a snapshot loses no data, if', () => {
     await restored(await phone.open(await other.backup([...COMMON, ...EXTRA])));
     const mine = [...COMMON, ...EXTRA.slice(1)];
     expect((await phone.backup(mine)).rivals).toHaveLength(1);
-    expect(await lostAfterNights(site, phone, mine, EXTRA)).toEqual([]);
+    expect(await lostAfterPrune(site, phone, mine, EXTRA)).toEqual([]);
   });
 });
 
@@ -101,8 +100,8 @@ describe('deleting files to make room for a restore loses no data, if', () => {
         : phone.backup(COMMON));
       await phone.backup([...COMMON, ...EXTRA]);
       // The app has deleted the three newest files.
-      await cutInPlan(await phone.open({ id }));
-      expect(await lostAfterNights(site, phone, COMMON, EXTRA)).toEqual([]);
+      await interruptInPlan(await phone.open({ id }));
+      expect(await lostAfterPrune(site, phone, COMMON, EXTRA)).toEqual([]);
     },
   );
 
@@ -112,21 +111,21 @@ describe('deleting files to make room for a restore loses no data, if', () => {
     const { id } = await phone.backup(COMMON);
     await phone.backup([...COMMON, ...EXTRA]);
     await restored(await phone.open({ id }));
-    expect(await lostAfterNights(site, phone, COMMON, EXTRA)).toEqual([]);
+    expect(await lostAfterPrune(site, phone, COMMON, EXTRA)).toEqual([]);
   });
 
   it.each([
     ['for the first time', false],
-    ['after a cut try', true],
+    ['after a interrupted try', true],
   ])('a restore deletes files in "plan" while a backup uploads, and is killed (%s)', async (_, isSecond) => {
     const site = new Site();
     const phone = site.device();
     await phone.backup(COMMON);
     const snapshot = await phone.open();
-    if (isSecond) await cutInPlan(snapshot);
+    if (isSecond) await interruptInPlan(snapshot);
     const slow = photo(99, 100);
-    await phone.backup([...COMMON, { ...slow, data: () => cutInPlan(snapshot).then(() => slow.data) }]);
-    expect(await lostAfterNights(site, phone, [...COMMON.slice(3), slow], COMMON)).toEqual([]);
+    await phone.backup([...COMMON, { ...slow, data: () => interruptInPlan(snapshot).then(() => slow.data) }]);
+    expect(await lostAfterPrune(site, phone, [...COMMON.slice(3), slow], COMMON)).toEqual([]);
   });
 });
 
@@ -171,9 +170,9 @@ describe('which items count as restored', () => {
     await phone.backup(COMMON);
     const snapshot = await phone.open();
     const plan = () => snapshot.compare('media/0', COMMON[0]!.data).then(killed);
-    await expect(snapshot.restore(killed, { plan })).rejects.toThrow('cut');
+    await expect(snapshot.restore(killed, { plan })).rejects.toThrow('interrupted');
     await restored(snapshot, ({ name }) => name === 'media/1');
-    expect(await lostAfterNights(site, phone, COMMON.slice(1), COMMON)).toEqual([]);
+    expect(await lostAfterPrune(site, phone, COMMON.slice(1), COMMON)).toEqual([]);
   });
 
   it('the last files of a restore count, even on a slow disk', async () => {

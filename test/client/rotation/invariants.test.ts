@@ -26,13 +26,18 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       kind: fc.constant('call'),
       call: fc.constantFrom(...OWNER_CALLS),
       device,
-      cut: sometimes(fc.nat(5)),
+      writesMax: sometimes(fc.nat(5)),
     }),
   },
   { weight: 5, arbitrary: fc.record({ kind: fc.constant('attack'), ...attack }) },
   {
     weight: 3,
-    arbitrary: fc.record({ kind: fc.constant('rotate'), device, cut: sometimes(fc.nat(10)), meanwhile }),
+    arbitrary: fc.record({
+      kind: fc.constant('rotate'),
+      device,
+      writesMax: sometimes(fc.nat(10)),
+      meanwhile,
+    }),
   },
   { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom('steal', 'week', 'new fleet') }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('down'), node: fc.nat(3) }) },
@@ -68,5 +73,5 @@ test('the same invariants fail if store with replace is used instead of rotate',
     await vault.store(passcode, key, { replace: old });
     return { key, unfinished: [] };
   });
-  expect(String(errorInstance)).toMatch(/law [1-4]/);
+  expect(String(errorInstance)).toMatch(/invariant [1-4]/);
 });

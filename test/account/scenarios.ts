@@ -38,7 +38,7 @@ export type Action = (typeof WITH_KEY | typeof WITH_WAIT | typeof OTHERS)[number
 const REPAIRS = ['outage', 'heal', 'copy disk', 'old disk', 'takeover', 'readmission', 'return'] as const;
 const RESTORES = ['restore', 'restore without a site', 'restore beside a survivor'] as const;
 
-export interface Cut {
+export interface Interruption {
   /** How many messages arrive before the interruption, counting requests and replies. */
   readonly messages: number;
   /** Whether the messages are counted from the first votes. */
@@ -53,7 +53,7 @@ export interface UserStep {
   readonly user: string;
   readonly device: 'phone' | 'tablet' | 'next phone' | 'new';
   readonly action: Action;
-  readonly cut?: Cut | undefined;
+  readonly interruption?: Interruption | undefined;
 }
 
 export interface FleetStep {
@@ -72,7 +72,7 @@ const afterwards = {
   isStuck: fc.constantFrom(false, false, true),
   isRepeated: fc.constantFrom(false, false, true),
 };
-const cut: fc.Arbitrary<Cut> = fc.oneof(
+const interruption: fc.Arbitrary<Interruption> = fc.oneof(
   fc.record({ messages: fc.nat(40), afterVotes: fc.constant(false), ...afterwards }),
   fc.record({
     messages: fc.constantFrom(0, 0, 0, 0, 1, 1, 2, 3, 4, 5, 7),
@@ -114,7 +114,7 @@ function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
       user: fc.constant(user),
       device: fc.constantFrom('phone', 'phone', 'tablet', 'next phone', 'new'),
       action: fc.constantFrom<Action>('passcode', 'passcode', 'recover', 'recover', ...actions),
-      cut: fc.option(cut, { nil: undefined, freq: 2 }),
+      interruption: fc.option(interruption, { nil: undefined, freq: 2 }),
     });
   });
 }
@@ -129,10 +129,10 @@ function everybody(
 ): fc.Arbitrary<Step[]> {
   const stepsFor = (user: string) =>
     fc
-      .tuple(fc.constantFrom(...habits), fc.option(cut, { nil: undefined, freq: 2 }))
+      .tuple(fc.constantFrom(...habits), fc.option(interruption, { nil: undefined, freq: 2 }))
       .map(([actions, first]) =>
         actions.map(
-          (action, i): Step => ({ user, device: 'phone', action, cut: i === 0 ? first : undefined }),
+          (action, i): Step => ({ user, device: 'phone', action, interruption: i === 0 ? first : undefined }),
         ),
       );
   return fc.tuple(...names.map(stepsFor)).map((all) => all.flat());
@@ -149,7 +149,7 @@ const sometimes = (part: fc.Arbitrary<Step[]>): fc.Arbitrary<Step[]> =>
  * Generates a scenario.
  * @param users how many people take part
  */
-export function story(users: number): fc.Arbitrary<Step[]> {
+export function scenario(users: number): fc.Arbitrary<Step[]> {
   const names = Array.from({ length: users }, (_, i) => `user ${i + 1}`);
   return fc.tuple(...names.map(stepsOf)).chain((people) => {
     const step = fc.oneof(

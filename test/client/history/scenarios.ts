@@ -6,7 +6,7 @@ import { fail } from '../../../src/protocol/base/errors.ts';
 import { digestOf, type Given, noise, type Site } from './site.ts';
 
 export const NO_RIVAL = { isDefault: true, rivals: 0 };
-export const killed = () => Promise.reject(new Error('cut'));
+export const killed = () => Promise.reject(new Error('interrupted'));
 
 /** A large database that begins with these pages. */
 export function pages(...first: string[]): Given {
@@ -25,35 +25,40 @@ export async function isKept(site: Site, { data }: Given): Promise<boolean> {
 }
 
 /** Returns a device whose backup can be interrupted while it puts its record. */
-export function deviceWithCuts(site: Site, recordArrives = true, state = memoryTexts()) {
-  let cut: AbortController | undefined;
+export function interruptibleDevice(site: Site, recordArrives = true, state = memoryTexts()) {
+  let interrupted: AbortController | undefined;
   const put: typeof site.storage.put = async (name, bytes, call) => {
-    const isCut = cut !== undefined && name.startsWith('snapshots/');
-    if (recordArrives || !isCut) await site.storage.put(name, bytes, call);
-    if (!isCut) return;
-    cut?.abort();
+    const isInterrupted = interrupted !== undefined && name.startsWith('snapshots/');
+    if (recordArrives || !isInterrupted) await site.storage.put(name, bytes, call);
+    if (!isInterrupted) return;
+    interrupted?.abort();
     await killed();
   };
   const history = site.device({ state, storage: { ...site.storage, put } });
-  async function cutBackup(items: readonly Item[], options: BackupOptions = {}) {
-    cut = new AbortController();
-    await expect(history.backup(items, { ...options, signal: cut.signal })).rejects.toThrow();
-    cut = undefined;
+  async function interruptBackup(items: readonly Item[], options: BackupOptions = {}) {
+    interrupted = new AbortController();
+    await expect(history.backup(items, { ...options, signal: interrupted.signal })).rejects.toThrow();
+    interrupted = undefined;
   }
-  return { history, cutBackup };
+  return { history, interruptBackup };
 }
 
 /**
  * Returns a storage on which the app is killed after this many requests. The next request takes effect, but
  * the app never learns it.
  */
-export function cutAfter(inner: HistoryStorage, requestsMax: number): HistoryStorage {
+export function interruptAfter(inner: HistoryStorage, requestsMax: number): HistoryStorage {
   let requests = 0;
-  const cut =
+  const interrupted =
     <A extends unknown[], R>(call: (...given: A) => Promise<R>) =>
     async (...given: A) => {
       const result = requests++ <= requestsMax ? await call(...given) : undefined;
-      return requests > requestsMax ? fail('aborted', 'cut') : (result as R);
+      return requests > requestsMax ? fail('aborted', 'interrupted') : (result as R);
     };
-  return { put: cut(inner.put), get: cut(inner.get), list: cut(inner.list), delete: cut(inner.delete) };
+  return {
+    put: interrupted(inner.put),
+    get: interrupted(inner.get),
+    list: interrupted(inner.list),
+    delete: interrupted(inner.delete),
+  };
 }

@@ -6,7 +6,7 @@ import type { Given } from './site.ts';
  * Backs up twice and prunes. The second backup shows whether the first has left a way to descend from a
  * conflicting snapshot after all.
  */
-export async function twoNights(history: History, given: readonly Given[]) {
+export async function backUpTwiceAndPrune(history: History, given: readonly Given[]) {
   const { isDefault, rivals = [] } = await history.backup(given);
   await history.backup(given);
   await history.prune({ keep: 1 });

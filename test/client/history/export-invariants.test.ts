@@ -55,7 +55,7 @@ class Household {
     const id = ids[snapshot % ids.length];
     if (act === 'write') phone.data = { photos, messages: [...messages, stepNumber] };
     else if (act === 'take a photo') phone.data = { messages, photos: [...photos, stepNumber] };
-    else if (act === 'night') {
+    else if (act === 'back up') {
       const items = [databaseOf(messages), ...photos.map((seed) => photo(seed, 100))];
       phone.lastId = (await phone.history.backup(items)).id;
       this.#backedUp.set(phone.lastId, phone.data);
@@ -82,7 +82,7 @@ class Household {
   }
 }
 
-const ACTS = ['write', 'take a photo', 'night', 'restore', 'export', 'export under another name'] as const;
+const ACTS = ['write', 'take a photo', 'back up', 'restore', 'export', 'export under another name'] as const;
 interface Step {
   readonly act: (typeof ACTS)[number];
   readonly phone: number;
@@ -99,7 +99,7 @@ const turn = fc
     snapshot: fc.constantFrom(0, 0, 0, 1, 2),
     first: fc.constantFrom('restore', 'restore', 'export', 'export', ...ACTS),
     middle: fc.array(fc.constantFrom('write', 'write', ...ACTS), { maxLength: 2 }),
-    last: fc.constantFrom('night', 'night', 'night', 'write'),
+    last: fc.constantFrom('back up', 'back up', 'back up', 'write'),
   })
   .map(({ phone, snapshot, first, middle, last }) =>
     [first, ...middle, last].map((act, at): Step => ({ act, phone, snapshot: snapshot * (at + 1) })),
@@ -107,22 +107,22 @@ const turn = fc
 
 /** The person moves to a second phone, and the first stays in use. */
 const OPENING: Step[] = [
-  { act: 'night', phone: 0, snapshot: 0 },
+  { act: 'back up', phone: 0, snapshot: 0 },
   { act: 'restore', phone: 1, snapshot: 0 },
   { act: 'write', phone: 1, snapshot: 0 },
-  { act: 'night', phone: 1, snapshot: 0 },
+  { act: 'back up', phone: 1, snapshot: 0 },
 ];
 
 it('prune keeps all data that was backed up, whatever snapshots the phones export', {
   timeout: 300_000,
 }, async () => {
   let exportsAfterOwnPrune = 0;
-  const law = fc.asyncProperty(fc.array(turn, { minLength: 2, maxLength: 5 }), async (turns) => {
+  const invariant = fc.asyncProperty(fc.array(turn, { minLength: 2, maxLength: 5 }), async (turns) => {
     const household = new Household();
     for (const [at, step] of [...OPENING, ...turns.flat()].entries()) await household.perform(step, at);
     expect(await household.lost()).toEqual([]);
     exportsAfterOwnPrune += household.exportsAfterOwnPrune;
   });
-  await fc.assert(law, { seed: 81, numRuns: runs(25, 100) });
+  await fc.assert(invariant, { seed: 81, numRuns: runs(25, 100) });
   expect(exportsAfterOwnPrune).toBeGreaterThan(runs(5, 20));
 });

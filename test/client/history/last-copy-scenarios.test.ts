@@ -5,7 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { type History, type Item, openHistory } from '../../../src/client/history/index.ts';
-import { twoNights } from './nights.ts';
+import { day, interruptibleDevice, isKept, killed, NO_RIVAL, pages } from './scenarios.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import {
   absent,
   contentOf,
@@ -18,7 +19,6 @@ import {
   restored,
   Site,
 } from './site.ts';
-import { day, deviceWithCuts, isKept, killed, NO_RIVAL, pages } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
@@ -102,7 +102,9 @@ describe('the copy that backup keeps for an unreadable item', () => {
     const site = new Site();
     await site.device().backup([...COMMON, X]);
     const history = site.device();
-    await expect((await history.open()).restore(killed, { only: named(X.name) })).rejects.toThrow('cut');
+    await expect((await history.open()).restore(killed, { only: named(X.name) })).rejects.toThrow(
+      'interrupted',
+    );
     await expectCopies(site, history, [MEDIA], [...COMMON, X]);
   });
 
@@ -116,9 +118,9 @@ describe('the copy that backup keeps for an unreadable item', () => {
 
   it('never comes from an interrupted backup under an earlier key, whose record a thief may have replaced', async () => {
     const [site, state] = [new Site(), memoryTexts()];
-    const { history, cutBackup } = deviceWithCuts(site, true, state);
+    const { history, interruptBackup } = interruptibleDevice(site, true, state);
     await history.backup([day(1), ...COMMON]);
-    await cutBackup([day(2), ...COMMON]);
+    await interruptBackup([day(2), ...COMMON]);
     site.keys.unshift(NEW_KEY);
     await expectCopies(site, site.device({ state }), [DATABASE, ...COMMON], [day(1), ...COMMON]);
   });
@@ -161,10 +163,10 @@ describe('the copy that backup keeps for an unreadable item', () => {
   });
 });
 
-describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (nights) => {
-  async function afterNights(history: History, unreadable: Item[], next: Given[]) {
-    for (let night = 0; night < nights; night++) await history.backup(unreadable, SKIP);
-    return twoNights(history, next);
+describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (rounds) => {
+  async function afterBackups(history: History, unreadable: Item[], next: Given[]) {
+    for (let round = 0; round < rounds; round++) await history.backup(unreadable, SKIP);
+    return backUpTwiceAndPrune(history, next);
   }
 
   it.each(KINDS)(
@@ -175,23 +177,23 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
       const { id } = await history.backup([itemOf(1), ...COMMON]);
       await history.backup([itemOf(2), ...COMMON]);
       await restored(await history.open({ id }));
-      const night = await afterNights(history, [unreadable, ...COMMON], [itemOf(3), ...COMMON]);
-      expect(night).toMatchObject({ isDefault: true, rivals: 1 });
+      const outcome = await afterBackups(history, [unreadable, ...COMMON], [itemOf(3), ...COMMON]);
+      expect(outcome).toMatchObject({ isDefault: true, rivals: 1 });
       expect(await isKept(site, itemOf(2))).toBe(true);
     },
   );
 
   it.each([false, true])(
     'a photo that the restored ancestor lacks (the first backup is interrupted: %s)',
-    async (isCut) => {
+    async (isInterrupted) => {
       const site = new Site();
-      const { history, cutBackup } = deviceWithCuts(site);
+      const { history, interruptBackup } = interruptibleDevice(site);
       const { id } = await history.backup(COMMON);
       await history.backup([...COMMON, X]);
       await restored(await history.open({ id }));
-      if (isCut) await cutBackup([MEDIA], SKIP);
-      for (let night = Number(isCut); night < nights; night++) await history.backup([MEDIA], SKIP);
-      await twoNights(history, COMMON);
+      if (isInterrupted) await interruptBackup([MEDIA], SKIP);
+      for (let round = Number(isInterrupted); round < rounds; round++) await history.backup([MEDIA], SKIP);
+      await backUpTwiceAndPrune(history, COMMON);
       expect(await isKept(site, X)).toBe(true);
     },
   );
@@ -203,7 +205,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
     await history.backup(mine);
     const { id } = await site.device().backup([shown, ...COMMON]);
     await (await history.open({ id })).read(shown.name);
-    await afterNights(history, [DATABASE, MEDIA].slice(Number(shown === X)), mine);
+    await afterBackups(history, [DATABASE, MEDIA].slice(Number(shown === X)), mine);
     expect(await isKept(site, shown)).toBe(true);
   });
 
@@ -211,7 +213,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
     const site = new Site();
     const history = await goneBack(site.device());
     await history.prune({ keep: 1 });
-    await afterNights(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    await afterBackups(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
     expect(await isKept(site, day(2))).toBe(true);
   });
 
@@ -223,7 +225,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
     await other.backup([day(2), ...COMMON]);
     await other.prune({ keep: 1 });
     await (await history.open()).read('db');
-    await afterNights(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    await afterBackups(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
     expect(await isKept(site, day(2))).toBe(true);
   });
 
@@ -234,13 +236,13 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
       const history = await goneBack(site.device());
       // The database then has another position than in the snapshots before.
       await history.backup([...COMMON, DATABASE], SKIP);
-      for (let night = 1; night < nights; night++) await history.backup([DATABASE, ...COMMON], SKIP);
+      for (let round = 1; round < rounds; round++) await history.backup([DATABASE, ...COMMON], SKIP);
       const ids = site
         .names('snapshots/')
         .map((name) => name.slice('snapshots/'.length))
         .sort();
       site.flip(`${folder}/${ids.at(-1)}`, 50);
-      for (const night of [3, 4]) await history.backup([day(night), ...COMMON]);
+      for (const round of [3, 4]) await history.backup([day(round), ...COMMON]);
       await history.prune({ keep: 1 });
       expect(await site.restored(ids.at(-2))).toEqual(contentOf([day(2), ...COMMON]));
     },
@@ -251,14 +253,14 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ni
     const history = site.device();
     await history.backup(COMMON);
     await site.device().backup([settings(1), ...COMMON]);
-    await afterNights(history, [SETTINGS, ...COMMON], [settings(2), ...COMMON]);
+    await afterBackups(history, [SETTINGS, ...COMMON], [settings(2), ...COMMON]);
     expect(await isKept(site, settings(1))).toBe(true);
   });
 
   it("another phone's database that a process without saved state has carried over", async () => {
     const site = new Site();
     await site.device().backup([THEIRS, ...COMMON]);
-    await afterNights(withoutState(site), [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    await afterBackups(withoutState(site), [DATABASE, ...COMMON], [day(3), ...COMMON]);
     expect(await isKept(site, THEIRS)).toBe(true);
   });
 });
@@ -271,7 +273,9 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     const history = site.device();
     await restored(await history.open());
     await expectCopies(site, history, [DATABASE, SETTINGS, MEDIA], [day(1), settings(1), ...COMMON]);
-    expect(await twoNights(history, [day(2), settings(1), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(2), settings(1), ...COMMON.slice(1)])).toMatchObject(
+      NO_RIVAL,
+    );
   });
 
   it('on a new phone that has fetched a photo during its first backup', async () => {
@@ -283,7 +287,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     const data = () => snapshot.read('media/3').then(() => day(2).data);
     await history.backup([{ ...day(2), data }, ...COMMON]);
     await expectCopies(site, history, [DATABASE, ...COMMON], [day(2), ...COMMON]);
-    expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it('on a new phone that has fetched its database with read()', async () => {
@@ -292,7 +296,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     const history = site.device();
     await (await history.open()).read('db');
     await history.backup([DATABASE, ...COMMON], SKIP);
-    expect(await twoNights(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it.each([false, true])(
@@ -300,13 +304,13 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     async (arrives) => {
       const site = new Site();
       await site.device().backup([day(1), ...COMMON]);
-      const { history, cutBackup } = deviceWithCuts(site, arrives);
+      const { history, interruptBackup } = interruptibleDevice(site, arrives);
       await restored(await history.open(), named('db'));
-      for (const night of [2, 3]) {
-        for (let cut = 0; cut < 9; cut++) await cutBackup([day(night), MEDIA], SKIP);
-        await expectCopies(site, history, [day(night), MEDIA], [day(night), ...COMMON]);
+      for (const round of [2, 3]) {
+        for (let tries = 0; tries < 9; tries++) await interruptBackup([day(round), MEDIA], SKIP);
+        await expectCopies(site, history, [day(round), MEDIA], [day(round), ...COMMON]);
       }
-      expect(await twoNights(history, [day(4), ...COMMON])).toMatchObject(NO_RIVAL);
+      expect(await backUpTwiceAndPrune(history, [day(4), ...COMMON])).toMatchObject(NO_RIVAL);
     },
   );
 
@@ -317,7 +321,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     await restored(await history.open(), named('db'));
     await history.backup([day(2), MEDIA], SKIP);
     await (await history.open()).read('media/0');
-    expect(await twoNights(history, [day(2), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(2), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
   });
 
   it('if the person deletes an awaited photo after a backup has read it, while a memory card was out', async () => {
@@ -327,7 +331,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     await restored(await history.open(), ({ name }) => name !== X.name);
     await history.backup([day(1), MEDIA], SKIP);
     expect((await history.backup([day(1), X])).isDefault).toBe(false);
-    expect(await twoNights(history, [day(1), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(1), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it("if the app once read a photo from a tablet's snapshot", async () => {
@@ -347,7 +351,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     await history.backup([day(1), ...COMMON]);
     await expect(history.open({ signal: AbortSignal.abort() })).rejects.toThrow();
     await history.backup([DATABASE, ...COMMON], SKIP);
-    expect(await twoNights(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it('on a new phone without media, if it fails to fetch a photo from a pruned snapshot', async () => {
@@ -379,15 +383,15 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     await history.backup([...COMMON, X]);
     await restored(await history.open({ id }), named('media/3'));
     await history.backup([MEDIA], SKIP);
-    expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+    expect(await backUpTwiceAndPrune(history, COMMON)).toMatchObject(NO_RIVAL);
   });
 });
 
 it('prune keeps the later database after a rollback, through many interrupted backups that cannot read it', async () => {
   const site = new Site();
-  const { history, cutBackup } = deviceWithCuts(site, false);
+  const { history, interruptBackup } = interruptibleDevice(site, false);
   await goneBack(history);
-  for (let cut = 0; cut < 9; cut++) await cutBackup([DATABASE, ...COMMON], SKIP);
-  await twoNights(history, [day(3), ...COMMON]);
+  for (let tries = 0; tries < 9; tries++) await interruptBackup([DATABASE, ...COMMON], SKIP);
+  await backUpTwiceAndPrune(history, [day(3), ...COMMON]);
   expect(await isKept(site, day(2))).toBe(true);
 });

@@ -17,7 +17,7 @@ import {
   without,
 } from '../../../src/client/history/unmarked/ranges.ts';
 import { runs } from '../../sweep.ts';
-import { twoNights } from './nights.ts';
+import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';
 
 const SEED = 81;
@@ -33,7 +33,7 @@ interface Restore {
   /** How the app skips the files that it already has. */
   readonly resumes: 'never' | 'only' | 'plan';
   /** The number of compared or written files after which the restore is interrupted. */
-  readonly cutAt: number | undefined;
+  readonly interruptAt: number | undefined;
   /** If true, nothing is written to the state after the interruption. */
   readonly isKilled: boolean;
 }
@@ -65,7 +65,7 @@ class Phone {
     return phone;
   }
 
-  async restore({ snapshot: number, resumes, cutAt, isKilled, ...asked }: Restore): Promise<void> {
+  async restore({ snapshot: number, resumes, interruptAt, isKilled, ...asked }: Restore): Promise<void> {
     const snapshot = this.snapshots[number]!;
     const chosen = asked.chosen.filter((name) => resumes !== 'only' || !this.files.has(name));
     const isWhole = chosen.includes('db') || 2 * chosen.length > snapshot.items.length;
@@ -74,9 +74,9 @@ class Phone {
     let isPlanned = false;
     let steps = 0;
     const step = (): void => {
-      if (steps++ < (cutAt ?? Number.POSITIVE_INFINITY)) return;
+      if (steps++ < (interruptAt ?? Number.POSITIVE_INFINITY)) return;
       this.#isDead = isKilled;
-      throw new Error('cut');
+      throw new Error('interrupted');
     };
     const plan = async (items: readonly ItemInfo[]) => {
       const missing = new Map<string, number>();
@@ -97,7 +97,7 @@ class Phone {
     };
     await snapshot
       .restore(write, { only: ({ name }) => chosen.includes(name), ...(resumes === 'plan' && { plan }) })
-      .catch((error) => expect(error.message).toBe('cut'));
+      .catch((error) => expect(error.message).toBe('interrupted'));
     if (!this.#isDead) this.#bring(number, [...(isPlanned ? found : []), ...written]);
     // A new process opens the snapshot anew.
     if (this.#isDead) {
@@ -132,8 +132,8 @@ class Phone {
     ]);
   }
 
-  nights() {
-    return twoNights(this.history, [...this.files.values()]);
+  backUpTwiceAndPrune() {
+    return backUpTwiceAndPrune(this.history, [...this.files.values()]);
   }
 
   #recordOf(number: number) {
@@ -166,7 +166,7 @@ const restore = fc.record({
     fc.subarray(NAMES),
   ),
   resumes: fc.constantFrom('never', 'only', 'plan'),
-  cutAt: fc.option(fc.nat(15), { nil: undefined, freq: 2 }),
+  interruptAt: fc.option(fc.nat(15), { nil: undefined, freq: 2 }),
   isKilled: fc.boolean(),
 });
 const operation = fc.oneof(
@@ -190,8 +190,8 @@ it('backup and prune keep every awaited item that is gone, and otherwise create 
   timeout: 120_000,
 }, async () => {
   const seen = { kept: 0, deleted: 0 };
-  const story = fc.array(operation, { minLength: 2, maxLength: 8 });
-  const law = fc.asyncProperty(story, fc.nat(4), async (operations, ending) => {
+  const scenario = fc.array(operation, { minLength: 2, maxLength: 8 });
+  const invariant = fc.asyncProperty(scenario, fc.nat(4), async (operations, ending) => {
     const phone = await Phone.withSnapshots(2);
     await perform(phone, operations);
     const gone = NAMES.filter((name) => !phone.files.has(name));
@@ -199,21 +199,21 @@ it('backup and prune keep every awaited item that is gone, and otherwise create 
     // The prune removes the first snapshot, and with it the names of the items that its restores await.
     const isPruned = ending === 0;
     if (isPruned) await phone.history.prune({ keep: 1 });
-    const night = await phone.nights();
-    if (awaited.length > 0) expect(night.kept).toEqual(expect.arrayContaining(awaited));
-    else if (!isPruned) expect(night).toMatchObject({ isDefault: true, rivals: 0 });
+    const outcome = await phone.backUpTwiceAndPrune();
+    if (awaited.length > 0) expect(outcome.kept).toEqual(expect.arrayContaining(awaited));
+    else if (!isPruned) expect(outcome).toMatchObject({ isDefault: true, rivals: 0 });
     if (gone.length > 0) seen[awaited.length > 0 ? 'kept' : 'deleted']++;
   });
-  await fc.assert(law, { seed: SEED, numRuns: runs(100, 300) });
+  await fc.assert(invariant, { seed: SEED, numRuns: runs(100, 300) });
   expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(runs(10, 30));
 });
 
 it('backup and prune keep awaited items even if the restores run during the upload', {
   timeout: 120_000,
 }, async () => {
-  let stories = 0;
-  const story = fc.array(operation, { minLength: 1, maxLength: 4 });
-  const law = fc.asyncProperty(story, story, async (before, meanwhile) => {
+  let scenarios = 0;
+  const scenario = fc.array(operation, { minLength: 1, maxLength: 4 });
+  const invariant = fc.asyncProperty(scenario, scenario, async (before, meanwhile) => {
     const phone = await Phone.withSnapshots(2);
     await perform(phone, before);
     // Do not kill the process here, because that would end its backup too.
@@ -223,51 +223,57 @@ it('backup and prune keep awaited items even if the restores run during the uplo
     const goneAtStart = NAMES.filter((name) => !phone.files.has(name));
     await phone.backUpDuring(() => perform(phone, alive));
     const awaited = goneAtStart.filter((name) => !phone.files.has(name) && phone.isAwaited(name));
-    expect((await phone.nights()).kept).toEqual(expect.arrayContaining(awaited));
-    if (awaited.length > 0) stories++;
+    expect((await phone.backUpTwiceAndPrune()).kept).toEqual(expect.arrayContaining(awaited));
+    if (awaited.length > 0) scenarios++;
   });
-  await fc.assert(law, { seed: SEED, numRuns: runs(40, 100) });
-  expect(stories).toBeGreaterThan(runs(6, 15));
+  await fc.assert(invariant, { seed: SEED, numRuns: runs(40, 100) });
+  expect(scenarios).toBeGreaterThan(runs(6, 15));
 });
 
-const WHOLE: Restore = { snapshot: 0, chosen: NAMES, resumes: 'never', cutAt: undefined, isKilled: false };
+const WHOLE: Restore = {
+  snapshot: 0,
+  chosen: NAMES,
+  resumes: 'never',
+  interruptAt: undefined,
+  isKilled: false,
+};
 
 it('deleting a photo creates no conflict after a restore that was resumed with "only"', async () => {
   const phone = await Phone.withSnapshots(1);
   phone.files.clear();
-  await phone.restore({ ...WHOLE, cutAt: 10 });
+  await phone.restore({ ...WHOLE, interruptAt: 10 });
   await phone.restore({ ...WHOLE, resumes: 'only' });
   phone.files.delete('media/0');
-  expect(await phone.nights()).toMatchObject({ isDefault: true, rivals: 0 });
+  expect(await phone.backUpTwiceAndPrune()).toMatchObject({ isDefault: true, rivals: 0 });
 });
 
 const LOST = 'media/0';
-const CUT: Restore = { ...WHOLE, cutAt: 0 };
+const CUT: Restore = { ...WHOLE, interruptAt: 0 };
 const ONE_PHOTO: Restore = { ...WHOLE, chosen: ['media/1'] };
 const DATABASE: Restore = { ...WHOLE, chosen: ['db'] };
 
 it.each<[string, Restore]>([
-  ['a cut restore of one photo', { ...CUT, chosen: [LOST] }],
+  ['a interrupted restore of one photo', { ...CUT, chosen: [LOST] }],
   ['a restore of the database', DATABASE],
 ])('the device remembers %s while the app reads from many other snapshots', async (_, first) => {
   const phone = await Phone.withSnapshots(10);
   phone.files.delete(LOST);
   await phone.restore({ ...first, snapshot: 9 });
   for (let number = 0; number < 9; number++) await phone.read(number, 'media/1');
-  expect((await phone.nights()).kept).toContain(LOST);
+  expect((await phone.backUpTwiceAndPrune()).kept).toContain(LOST);
 });
 
 describe('prune keeps a photo that is gone', () => {
   it.each<[string, (phone: Phone, lose: () => void) => Promise<unknown>]>([
     [
-      'if a restore is cut while a backup without it uploads',
+      'if a restore is interrupted while a backup without it uploads',
       (phone, lose) => {
         lose();
         return phone.backUpDuring(() => phone.restore(CUT));
       },
     ],
     [
-      'if a restore is cut while the backup before uploads',
+      'if a restore is interrupted while the backup before uploads',
       (phone) => phone.backUpDuring(() => phone.restore(CUT)),
     ],
     [
@@ -278,7 +284,7 @@ describe('prune keeps a photo that is gone', () => {
       },
     ],
     [
-      'if it was restored from one snapshot before a restore of another was cut',
+      'if it was restored from one snapshot before a restore of another was interrupted',
       async (phone) => {
         await phone.restore(WHOLE);
         await phone.restore({ ...CUT, snapshot: 1 });
@@ -290,8 +296,10 @@ describe('prune keeps a photo that is gone', () => {
       async (phone) => {
         await phone.snapshots[1]!.compare(LOST, PHOTOS[0]!.data);
         await phone.restore({ ...ONE_PHOTO, snapshot: 1 });
-        const cut = (await phone.history.open()).restore(() => Promise.reject(new Error('cut')));
-        await expect(cut).rejects.toThrow('cut');
+        const interrupted = (await phone.history.open()).restore(() =>
+          Promise.reject(new Error('interrupted')),
+        );
+        await expect(interrupted).rejects.toThrow('interrupted');
         await phone.restore({ ...ONE_PHOTO, snapshot: 1 });
       },
     ],
@@ -303,18 +311,18 @@ describe('prune keeps a photo that is gone', () => {
         const { put } = phone.site.storage;
         const failing = vi.spyOn(phone.site.storage, 'put');
         failing.mockImplementation((name, ...rest) =>
-          name.startsWith('snapshots/') ? Promise.reject(new Error('cut')) : put(name, ...rest),
+          name.startsWith('snapshots/') ? Promise.reject(new Error('interrupted')) : put(name, ...rest),
         );
         await expect(phone.history.backup([...phone.files.values()])).rejects.toThrow();
         failing.mockRestore();
       },
     ],
-  ])('%s', async (_, story) => {
+  ])('%s', async (_, scenario) => {
     const phone = await Phone.withSnapshots(2);
     const lose = () => void phone.files.delete(LOST);
-    await story(phone, lose);
+    await scenario(phone, lose);
     lose();
-    expect((await phone.nights()).kept).toContain(LOST);
+    expect((await phone.backUpTwiceAndPrune()).kept).toContain(LOST);
   });
 });
 
@@ -330,13 +338,13 @@ it('prune keeps a video of which an interrupted restore has written only the sta
   const phone = await Phone.withSnapshots(0);
   const video = photo(50, 3 * MIB);
   await phone.history.backup([...ITEMS, video, photo(51, 3 * MIB)]);
-  const cut = (await phone.history.open()).restore(() => Promise.reject(new Error('cut')), {
+  const interrupted = (await phone.history.open()).restore(() => Promise.reject(new Error('interrupted')), {
     only: ({ name }) => name === video.name,
   });
-  await expect(cut).rejects.toThrow('cut');
+  await expect(interrupted).rejects.toThrow('interrupted');
   for (const item of [{ ...video, version: '2', data: noise(50, MIB) }, photo(51, 3 * MIB)])
     phone.files.set(item.name, item);
-  const { items } = await phone.nights();
+  const { items } = await phone.backUpTwiceAndPrune();
   expect(items).toContainEqual(expect.objectContaining({ name: video.name, bytes: 3 * MIB }));
 });
 
@@ -350,7 +358,9 @@ it('a device records the restore of a snapshot whose manifest is partly lost', a
   for (const name of phone.site.names('packs/')) if (!before.has(name)) phone.site.objects.delete(name);
   const snapshot = await history.open({ partial: true });
   expect(snapshot.items.length).toBeLessThan(snapshot.info.items!);
-  await expect(snapshot.restore(() => Promise.reject(new Error('cut')))).rejects.toThrow('cut');
+  await expect(snapshot.restore(() => Promise.reject(new Error('interrupted')))).rejects.toThrow(
+    'interrupted',
+  );
   for (const _ of [1, 2]) expect((await history.backup(many.slice(1))).rivals).toHaveLength(1);
 });
 
@@ -369,12 +379,12 @@ it('a complete partial file does not count as a restored item', async () => {
   phone.files.delete(name);
   const [snapshot] = phone.snapshots as [Snapshot];
   const bytes = await snapshot.compare(name, data);
-  const restoring = snapshot.restore(() => Promise.reject(new Error('cut')), {
+  const restoring = snapshot.restore(() => Promise.reject(new Error('interrupted')), {
     only: (item) => item.name === name,
     offset: () => bytes,
   });
-  await expect(restoring).rejects.toThrow('cut');
-  expect((await phone.nights()).kept).toContain(name);
+  await expect(restoring).rejects.toThrow('interrupted');
+  expect((await phone.backUpTwiceAndPrune()).kept).toContain(name);
 });
 
 describe('ranges of positions', () => {
@@ -383,16 +393,23 @@ describe('ranges of positions', () => {
   const listOf = (ranges: readonly number[]) => elementsIn(ranges, ALL);
 
   it('behave like sets when they are joined, subtracted and shortened', () => {
-    const law = fc.property(positions, positions, fc.integer({ min: 1, max: 9 }), (some, others, count) => {
-      const ranges = rangesOf(some);
-      const union = ALL.filter((at) => some.includes(at) || others.includes(at));
-      expect(listOf(unionOf(ranges, rangesOf(others)))).toEqual(union);
-      expect(without(ranges, rangesOf(others))).toEqual(rangesOf(some.filter((at) => !others.includes(at))));
-      const [fewer, more] = [subsetOf(ranges, count), supersetOf(ranges, count)];
-      expect(some).toEqual(expect.arrayContaining(listOf(fewer)));
-      expect(listOf(more)).toEqual(expect.arrayContaining(some));
-      expect([fewer.length, more.length]).toEqual(Array(2).fill(Math.min(ranges.length, 2 * count)));
-    });
-    fc.assert(law, { seed: SEED });
+    const invariant = fc.property(
+      positions,
+      positions,
+      fc.integer({ min: 1, max: 9 }),
+      (some, others, count) => {
+        const ranges = rangesOf(some);
+        const union = ALL.filter((at) => some.includes(at) || others.includes(at));
+        expect(listOf(unionOf(ranges, rangesOf(others)))).toEqual(union);
+        expect(without(ranges, rangesOf(others))).toEqual(
+          rangesOf(some.filter((at) => !others.includes(at))),
+        );
+        const [fewer, more] = [subsetOf(ranges, count), supersetOf(ranges, count)];
+        expect(some).toEqual(expect.arrayContaining(listOf(fewer)));
+        expect(listOf(more)).toEqual(expect.arrayContaining(some));
+        expect([fewer.length, more.length]).toEqual(Array(2).fill(Math.min(ranges.length, 2 * count)));
+      },
+    );
+    fc.assert(invariant, { seed: SEED });
   });
 });

@@ -14,7 +14,7 @@ import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts'
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { database, type Given, photo, photos, Site } from './site.ts';
 
-const top = mkdtempSync(join(tmpdir(), 'holdfast-cut-restore-'));
+const top = mkdtempSync(join(tmpdir(), 'holdfast-interrupted-restore-'));
 afterAll(() => rmSync(top, { recursive: true }));
 
 const PHOTOS = photos(10, 1000);
@@ -54,18 +54,18 @@ class Phone {
     const failing = Object.entries(nodeFileSystem).map(([name, call]) => [
       name,
       (...given: unknown[]) => {
-        if (name !== 'sha256' && steps++ >= step) throw new Error('cut');
+        if (name !== 'sha256' && steps++ >= step) throw new Error('interrupted');
         return call(...given);
       },
     ]);
     const files = Object.fromEntries(failing) as FileSystem;
     await restoreFiles(files, await this.history.open(), this.folder, { only }).catch((error) =>
-      expect(error.message).toBe('cut'),
+      expect(error.message).toBe('interrupted'),
     );
     return steps > step;
   }
 
-  async night() {
+  async scheduledBackup() {
     const present = this.#items.filter(({ name }) => existsSync(join(this.folder, name)));
     const current = present.map((item) => {
       const data = readFileSync(join(this.folder, item.name));
@@ -99,24 +99,24 @@ describe('an interrupted restore loses no item at the next backup and prune, if'
       },
     ],
   ])('%s', async (_, prepare) => {
-    let isCut = true;
-    for (let step = 0; isCut; step += 5) {
+    let isInterrupted = true;
+    for (let step = 0; isInterrupted; step += 5) {
       const phone = await prepare();
-      isCut = await phone.restoreUntil(step);
-      expect((await phone.night()).lost, `step ${step}`).toEqual([]);
+      isInterrupted = await phone.restoreUntil(step);
+      expect((await phone.scheduledBackup()).lost, `step ${step}`).toEqual([]);
     }
   });
 
   it('it has selected only the database, which is already there', async () => {
     const phone = await Phone.with(ALL, ALL.slice(0, -3));
     await phone.restoreUntil(5, isDatabase);
-    expect((await phone.night()).lost).toEqual([]);
+    expect((await phone.scheduledBackup()).lost).toEqual([]);
   });
 
   it('a downloaded file could not be renamed', async () => {
     const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
     const rename = () => {
-      throw new Error('cut');
+      throw new Error('interrupted');
     };
     const restoring = restoreFiles(
       { ...nodeFileSystem, rename },
@@ -124,15 +124,15 @@ describe('an interrupted restore loses no item at the next backup and prune, if'
       phone.folder,
       {},
     );
-    await expect(restoring).rejects.toThrow('cut');
-    expect((await phone.night()).lost).toEqual([]);
+    await expect(restoring).rejects.toThrow('interrupted');
+    expect((await phone.scheduledBackup()).lost).toEqual([]);
   });
 
   it('the app has meanwhile replaced its database with a new one', async () => {
     const phone = await Phone.with(ALL, PHOTOS);
     await phone.restoreUntil(0);
     writeFileSync(join(phone.folder, 'db'), database(5).data);
-    expect((await phone.night()).rivals).toBe(1);
+    expect((await phone.scheduledBackup()).rivals).toBe(1);
   });
 });
 
@@ -142,19 +142,19 @@ it.each([
 ])('backup keeps the photos if only the database was %s', async (_, present) => {
   const phone = await Phone.with(ALL, present);
   await phone.restore(isDatabase);
-  expect(await phone.night()).toEqual({ isDefault: false, rivals: 1, lost: [] });
+  expect(await phone.scheduledBackup()).toEqual({ isDefault: false, rivals: 1, lost: [] });
 });
 
 it('backup keeps the one photo that an interrupted restore has not brought, and becomes the default', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
   await phone.restoreUntil(3, ({ name }) => name === 'media/0');
-  expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
+  expect(await phone.scheduledBackup()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
 it('backup keeps the snapshot of a small database that was not restored because another is in its place', async () => {
   const phone = await Phone.with(ALL, [database(5), ...PHOTOS]);
   await phone.restore();
-  expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 1 });
+  expect(await phone.scheduledBackup()).toMatchObject({ isDefault: true, rivals: 1 });
 });
 
 it('restoreFiles also syncs the files that are already in place', async () => {
@@ -169,7 +169,7 @@ describe('deleting a photo creates no conflicting snapshot', () => {
   it.each<[string, (phone: Phone) => Promise<unknown>]>([
     ['after a whole restore', (phone) => phone.restore()],
     [
-      'after a restore that was cut, and repeated',
+      'after a restore that was interrupted, and repeated',
       async (phone) => {
         await phone.restoreUntil(9);
         await phone.restore();
@@ -178,7 +178,7 @@ describe('deleting a photo creates no conflicting snapshot', () => {
     ['after a restore that left one out', (phone) => phone.restore(({ name }) => name !== 'media/1')],
     ['after a restore of one photo', (phone) => phone.restore(({ name }) => name === 'media/0')],
     [
-      'after a cut restore of one photo, and its repetition',
+      'after a interrupted restore of one photo, and its repetition',
       (phone) =>
         phone
           .restoreUntil(3, ({ name }) => name === 'media/1')
@@ -196,7 +196,7 @@ describe('deleting a photo creates no conflicting snapshot', () => {
     const phone = await Phone.with(WITH_LARGE_DATABASE, [database(40), ...PHOTOS.slice(1)]);
     await restore(phone);
     phone.remove('media/5');
-    expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });
+    expect(await phone.scheduledBackup()).toMatchObject({ isDefault: true, rivals: 0 });
   });
 });
 
@@ -207,14 +207,14 @@ it('backup becomes the default if a photo is deleted after one interrupted and o
   await phone.restoreUntil(0);
   await restoreToFolder(await phone.history.open({ id }), phone.folder);
   phone.remove('media/5');
-  expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
+  expect(await phone.scheduledBackup()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
 it('fetching one photo does not mark an interrupted restore as finished', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS.slice(3));
   await phone.restoreUntil(0);
   await phone.restore(({ name }) => name === 'media/0');
-  expect((await phone.night()).lost).toEqual([]);
+  expect((await phone.scheduledBackup()).lost).toEqual([]);
 });
 
 it('backup becomes the default without an item that the restored snapshot lacks', async () => {
@@ -222,5 +222,5 @@ it('backup becomes the default without an item that the restored snapshot lacks'
   const snapshot = await phone.history.open();
   await phone.history.backup([...PHOTOS, photo(99, 1000)]);
   await restoreToFolder(snapshot, phone.folder);
-  expect(await phone.night()).toMatchObject({ isDefault: true });
+  expect(await phone.scheduledBackup()).toMatchObject({ isDefault: true });
 });

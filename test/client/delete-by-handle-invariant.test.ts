@@ -36,7 +36,7 @@ interface Step {
   readonly during?: readonly [Incident, number] | undefined;
 }
 
-class Story {
+class Scenario {
   readonly #fleet = new MemoryFleet();
   readonly #clockErrorMs: number;
   #phone!: Vault;
@@ -46,7 +46,7 @@ class Story {
   /** The slots at the time when the owner first stopped the deletion. */
   #spared: readonly string[] | undefined;
   #hasFinalAnswer = false;
-  #isCut = false;
+  #isInterrupted = false;
 
   constructor(clockErrorMs: number) {
     this.#clockErrorMs = clockErrorMs;
@@ -67,9 +67,9 @@ class Story {
   async #take({ days, announces = false, before, during }: Step): Promise<string | undefined> {
     this.#fleet.advance(Math.round(days * DAY_MS));
     if (before !== undefined) await this.#act(before);
-    this.#isCut = false;
+    this.#isInterrupted = false;
     return this.#call(announces, during).catch((error) => {
-      if (!this.#isCut || error.code !== 'no-quorum') throw error;
+      if (!this.#isInterrupted || error.code !== 'no-quorum') throw error;
       return undefined;
     });
   }
@@ -120,11 +120,11 @@ class Story {
     return async (url, init) => {
       const isWrite = /register$|activate$/.test(url);
       const incident = isWrite && writes++ === during?.[1] ? during[0] : undefined;
-      this.#isCut ||= incident === 'lost request';
-      if (this.#isCut) throw new TypeError('offline');
+      this.#isInterrupted ||= incident === 'lost request';
+      if (this.#isInterrupted) throw new TypeError('offline');
       const response = await fetch(url, init);
-      this.#isCut = incident === 'lost reply';
-      if (this.#isCut) throw new TypeError('offline');
+      this.#isInterrupted = incident === 'lost reply';
+      if (this.#isInterrupted) throw new TypeError('offline');
       if (incident === 'second call') await this.#call(false);
       else if (incident !== undefined) await this.#act(incident as Act);
       return response;
@@ -166,12 +166,12 @@ const step = fc.record({
   during: fc.option(fc.tuple(incident, fc.nat(5)), { nil: undefined }),
 });
 
-const STORIES: Readonly<Record<string, readonly Step[]>> = {
-  'a cut announcement is repeated after the waiting time': [
+const SCENARIOS: Readonly<Record<string, readonly Step[]>> = {
+  'a interrupted announcement is repeated after the waiting time': [
     { days: 0, during: ['lost reply', 0] },
     { days: 7 },
   ],
-  'a cut announcement is repeated days later': [
+  'a interrupted announcement is repeated days later': [
     { days: 0, during: ['lost reply', 1] },
     { days: 3 },
     { days: 4 },
@@ -189,8 +189,8 @@ const STORIES: Readonly<Record<string, readonly Step[]>> = {
   ],
 };
 
-test.each(Object.entries(STORIES))('a deletion by handle keeps its invariant: %s', (_, steps) =>
-  new Story(0).run(steps),
+test.each(Object.entries(SCENARIOS))('a deletion by handle keeps its invariant: %s', (_, steps) =>
+  new Scenario(0).run(steps),
 );
 
 test('under any interruption, repeat or overlap, only done deletes the secrets, and final answers stay final', () =>
@@ -198,7 +198,7 @@ test('under any interruption, repeat or overlap, only done deletes the secrets, 
     fc.asyncProperty(
       fc.constantFrom(0, -MINUTE_MS, MINUTE_MS),
       fc.array(step, { minLength: 2, maxLength: 4 }),
-      (clockErrorMs, steps) => new Story(clockErrorMs).run(steps),
+      (clockErrorMs, steps) => new Scenario(clockErrorMs).run(steps),
     ),
     { numRuns: runs(6, 100) },
   ));

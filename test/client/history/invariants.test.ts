@@ -18,14 +18,14 @@ type Call = 'backup' | 'prune' | 'check' | 'delete';
 /** Makes a device behave as if one rule were missing from its code. */
 type Fault = (storage: HistoryStorage, call: Call) => Partial<HistoryStorage>;
 
-const stories = fc.record({
+const scenarios = fc.record({
   seed: fc.noBias(fc.nat()),
   keep: fc.constantFrom(1, 1, 2),
   devices: fc.constantFrom(2, 3),
   retries: fc.boolean(),
   rotates: fc.constantFrom(false, false, true),
 });
-type Story = typeof stories extends fc.Arbitrary<infer T> ? T : never;
+type Scenario = typeof scenarios extends fc.Arbitrary<infer T> ? T : never;
 
 /** Picks a backup's items from few contents, so that it often needs what a prune is deleting. */
 function itemsFor(dice: Dice): Given[] {
@@ -35,7 +35,7 @@ function itemsFor(dice: Dice): Given[] {
 
 class World {
   readonly #site = new Site();
-  readonly #story: Story;
+  readonly #scenario: Scenario;
   readonly #dice: Dice;
   readonly #network: Network;
   readonly #fault: Fault | undefined;
@@ -50,14 +50,15 @@ class World {
   readonly #checks: Promise<unknown>[] = [];
   readonly #errors: unknown[] = [];
 
-  constructor(story: Story, fault?: Fault) {
-    this.#story = story;
+  constructor(scenario: Scenario, fault?: Fault) {
+    this.#scenario = scenario;
     this.#fault = fault;
-    this.#dice = new Dice(story.seed);
+    this.#dice = new Dice(scenario.seed);
     // Seed the random ids. They order simultaneous snapshots, so a scenario repeats only if they do.
     let drawn = 0;
     vi.stubGlobal('crypto', {
-      getRandomValues: ({ length }: Uint8Array) => new Uint8Array(noise(`${story.seed} ${drawn++}`, length)),
+      getRandomValues: ({ length }: Uint8Array) =>
+        new Uint8Array(noise(`${scenario.seed} ${drawn++}`, length)),
     });
     const { storage } = this.#site;
     const watched: HistoryStorage = {
@@ -77,7 +78,7 @@ class World {
   }
 
   async run(): Promise<void> {
-    for (let device = 0; device < this.#story.devices; device += 1) this.#watch(this.#live());
+    for (let device = 0; device < this.#scenario.devices; device += 1) this.#watch(this.#live());
     await this.#network.run();
     await Promise.all(this.#checks);
     if (this.#errors.length > 0) throw this.#errors[0];
@@ -92,13 +93,13 @@ class World {
     const [site, dice, state] = [this.#site, this.#dice, memoryTexts()];
     let key = site.keys[0]!;
     for (let step = 0; step < STEPS && this.#errors.length === 0; step += 1) {
-      if (this.#story.rotates && dice.oneIn(8)) site.keys.unshift(digestOf(site.keys[0]!));
+      if (this.#scenario.rotates && dice.oneIn(8)) site.keys.unshift(digestOf(site.keys[0]!));
       const call = dice.oneIn(10) ? 'check' : dice.oneIn(15) ? 'delete' : step % 2 === 0 ? 'backup' : 'prune';
       const storage = this.#storageFor(call);
       const vault = dice.oneIn(4) && call !== 'delete' ? undefined : site.vault;
       const options = {
         format: dice.oneIn(2) ? 1 : 2,
-        retryDelaysMs: this.#story.retries ? [0] : [],
+        retryDelaysMs: this.#scenario.retries ? [0] : [],
       } as const;
       try {
         await this.#perform(
@@ -125,7 +126,7 @@ class World {
   }
 
   async #perform(call: Call, history: History): Promise<void> {
-    if (call === 'prune') return void (await history.prune({ keep: this.#story.keep, keepRivals: 99 }));
+    if (call === 'prune') return void (await history.prune({ keep: this.#scenario.keep, keepRivals: 99 }));
     if (call === 'delete') return this.#delete(history);
     if (call === 'check') return expect((await history.check()).damage, 'false alarm').toEqual([]);
     const items = itemsFor(this.#dice);
@@ -164,7 +165,7 @@ class World {
     );
     // A snapshot that appears under a replaced key is untrusted, and so need not be kept as a conflict.
     const rivals = [...this.#unique].filter((id) => order.isCurrent(id));
-    const kept = new Set([...order.newestFirst(this.#recorded).slice(0, this.#story.keep), ...rivals]);
+    const kept = new Set([...order.newestFirst(this.#recorded).slice(0, this.#scenario.keep), ...rivals]);
     for (const id of [...kept].filter((id) => !this.#deleted.has(id))) {
       const content = await copy.restored(id).catch((error) => ({ [String(error)]: 'failed' }));
       expect(Object.values(content), `a kept snapshot is lost: ${Object.keys(content)}`).not.toContain(
@@ -199,10 +200,11 @@ class World {
 
 afterEach(() => void vi.unstubAllGlobals());
 
-const lawsWith = (fault?: Fault) => fc.asyncProperty(stories, (story) => new World(story, fault).run());
+const invariantsWith = (fault?: Fault) =>
+  fc.asyncProperty(scenarios, (scenario) => new World(scenario, fault).run());
 
 it('under concurrent calls, kept snapshots always restore, no damage is falsely reported, and no waste stays', () =>
-  fc.assert(lawsWith(), { numRuns: RUNS, endOnFailure: true }));
+  fc.assert(invariantsWith(), { numRuns: RUNS, endOnFailure: true }));
 
 const withoutPuts =
   (prefix: string): Fault =>
@@ -246,6 +248,6 @@ it.each<[string, Fault]>([
     (storage) => ({ delete: (name, call) => storage.delete(name, call).catch(() => undefined) }),
   ],
 ])('the invariants detect the planted fault that %s', { tags: 'long' }, async (_, fault) => {
-  const { errorInstance } = await fc.check(lawsWith(fault), { numRuns: 1000, endOnFailure: true });
+  const { errorInstance } = await fc.check(invariantsWith(fault), { numRuns: 1000, endOnFailure: true });
   expect(String(errorInstance)).toMatch(LOST);
 });
