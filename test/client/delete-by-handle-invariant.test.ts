@@ -167,11 +167,11 @@ const step = fc.record({
 });
 
 const SCENARIOS: Readonly<Record<string, readonly Step[]>> = {
-  'a interrupted announcement is repeated after the waiting time': [
+  'an interrupted announcement is repeated after the waiting time': [
     { days: 0, during: ['lost reply', 0] },
     { days: 7 },
   ],
-  'a interrupted announcement is repeated days later': [
+  'an interrupted announcement is repeated days later': [
     { days: 0, during: ['lost reply', 1] },
     { days: 3 },
     { days: 4 },

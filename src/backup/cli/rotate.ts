@@ -91,7 +91,7 @@ function dialogOf(options: Options): RotationDialog {
       const names = kinds.map((kind) => methodName({ kind })).join(', ');
       await requireConsent(
         `the rotation would delete what it cannot open or carry over (${names}). Secrets, or the backups of a still earlier key, may be lost for good`,
-        'Pass that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, give --delete-unopened',
+        'Pass that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, pass --delete-unopened',
       );
     },
     async confirmDrop() {

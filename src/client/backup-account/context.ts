@@ -57,7 +57,7 @@ export class AccountContext {
   /**
    * Returns the last connection if it is still usable, and otherwise connects.
    * @param mayKeepKeys lets a refresh use the saved fleet keys, which saves requests. A change must first
-   * compare the keys of several nodes.
+   *   compare the keys of several nodes.
    */
   async vault(signal: AbortSignal | undefined, mayKeepKeys = false): Promise<Vault> {
     const last = this.#connection;

@@ -90,7 +90,7 @@ class Verifier {
    * Verifies the packs that no snapshot names, such as those of an interrupted backup. The next backup may
    * reuse their chunks.
    * @param hasBase whether that backup will find a manifest to build on. It then looks only into recent
-   * packs.
+   *   packs.
    */
   async checkLoosePacks(hasBase: boolean): Promise<void> {
     const catalogue = this.#catalogue;

@@ -141,7 +141,7 @@ function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, not
 /**
  * Opens the device's state for one history.
  * @param isOptional ignores storage errors, for calls that only read a history: a full or locked device must
- * still restore
+ *   still restore
  */
 export function openState(storage: TextStorage, stateName: string, isOptional: boolean) {
   if (!/^[a-z0-9]+$/i.test(stateName)) fail('malformed', '"stateName" must consist of letters and digits');

@@ -157,7 +157,7 @@ export async function refuseReplacedKey(session: Session): Promise<void> {
  * vault said "current" cannot be a later one.
  * @param keyIds the ids of keys that this device lacks
  * @param hasWritten whether there are snapshots under the device's own key. They would have brought all
- * earlier keys.
+ *   earlier keys.
  * @returns the earlier epochs, and whether one of the others may be a later one
  */
 export async function identifyKeys(

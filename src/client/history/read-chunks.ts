@@ -44,7 +44,7 @@ interface Window {
 /**
  * Downloads and verifies chunks. It yields one result for each, in order, and the caller owns the content.
  * @param hashesAll checks the hash even where the tag authenticates a chunk. That finds faults of the device
- * that wrote it.
+ *   that wrote it.
  */
 export async function* readChunks(
   session: Session,

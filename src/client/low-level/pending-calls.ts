@@ -29,7 +29,7 @@ export async function pendingChanges(
  * @param by as for `VaultClient.cancel`
  * @returns the outcome for each change
  * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if another
- * one has taken effect too
+ *   one has taken effect too
  * @example
  * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
  */

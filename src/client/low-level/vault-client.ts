@@ -145,7 +145,7 @@ export class VaultClient {
    * @param input the result of `choosePasscode` or `readRecoveryCode`
    * @param options the policy, the hardening of the passcode, and who approves the deposit
    * @returns `deposited` when the key is in the fleet; `waiting` if the account has another owner, who may
-   * cancel it first
+   *   cancel it first
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
    *   fleet's bundle failed; `no-quorum`
    * @example
@@ -275,9 +275,9 @@ export class VaultClient {
    * @param method the recovery method for which it was announced
    * @param announced its generation and digest, from `events`
    * @param by what `recover` returned for any recovery method of the account; or the backup key or owner key,
-   * and an active registration that names it
+   *   and an active registration that names it
    * @returns `cancelled` when a quorum of nodes has the cancellation; `late` if the change has already taken
-   * effect
+   *   effect
    * @throws `no-quorum`
    * @example
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
@@ -296,7 +296,7 @@ export class VaultClient {
    * Tells whether there is anything to delete in this recovery method.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns `registration` if one is active; `lost` if nodes count one and none shows its record; `votes` if
-   * somebody may hold votes for one that is not active; otherwise `nothing`
+   *   somebody may hold votes for one that is not active; otherwise `nothing`
    * @throws `no-quorum`
    * @example
    * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';

@@ -1,7 +1,4 @@
-/**
- * Provides `Vault`, one person's vault as apps use it: keys and passcodes are strings, and the defaults are
- * safe.
- */
+/** Provides one person's vault for apps: keys and passcodes are strings, and the defaults are safe. */
 
 import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
@@ -66,9 +63,7 @@ export class Vault extends RecoveryCalls {
   readonly fleet: EntryFleet;
   /** The other fleets of the entry that may still keep keys: the active ones, then the retiring ones, newest first. */
   readonly otherFleets: readonly EntryFleet[];
-  /**
-   * What was verified about the fleet's keys. Set only if they were downloaded, and not pinned in the app.
-   */
+  /** What was verified about the fleet's keys. Set only if they were downloaded instead of pinned. */
   readonly learned?: LearnedFleet;
   /** Twelve groups of five digits. People who see the same ones use the same fleet keys. */
   readonly safetyNumber: readonly string[];
@@ -359,8 +354,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Lists the announced changes that the owner can cancel: recoveries by contacts, and changes without the
-   * key.
+   * Lists the announced changes that can be cancelled: recoveries by contacts, and changes without the key.
    * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
    * @throws only as every call
    * @example
@@ -376,7 +370,7 @@ export class Vault extends RecoveryCalls {
    * @param options whom to tell of a change in a fleet where the account has only an unknown key
    * @returns how many announcements it cancelled
    * @throws `not-allowed` for another key; `stale-generation` if one took effect first. With the evidence
-   * `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
+   *   `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
    * @example
    * await vault.cancel(key);
    */

@@ -178,7 +178,7 @@ describe('deleting a photo creates no conflicting snapshot', () => {
     ['after a restore that left one out', (phone) => phone.restore(({ name }) => name !== 'media/1')],
     ['after a restore of one photo', (phone) => phone.restore(({ name }) => name === 'media/0')],
     [
-      'after a interrupted restore of one photo, and its repetition',
+      'after an interrupted restore of one photo, and its repetition',
       (phone) =>
         phone
           .restoreUntil(3, ({ name }) => name === 'media/1')

@@ -8,14 +8,6 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { ItemInfo, Snapshot } from '../../../src/client/history/index.ts';
-import {
-  elementsIn,
-  rangesOf,
-  subsetOf,
-  supersetOf,
-  unionOf,
-  without,
-} from '../../../src/client/history/unmarked/ranges.ts';
 import { runs } from '../../sweep.ts';
 import { backUpTwiceAndPrune } from './scheduled-backups.ts';
 import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';
@@ -248,12 +240,12 @@ it('deleting a photo creates no conflict after a restore that was resumed with "
 });
 
 const LOST = 'media/0';
-const CUT: Restore = { ...WHOLE, interruptAt: 0 };
+const INTERRUPTED: Restore = { ...WHOLE, interruptAt: 0 };
 const ONE_PHOTO: Restore = { ...WHOLE, chosen: ['media/1'] };
 const DATABASE: Restore = { ...WHOLE, chosen: ['db'] };
 
 it.each<[string, Restore]>([
-  ['a interrupted restore of one photo', { ...CUT, chosen: [LOST] }],
+  ['an interrupted restore of one photo', { ...INTERRUPTED, chosen: [LOST] }],
   ['a restore of the database', DATABASE],
 ])('the device remembers %s while the app reads from many other snapshots', async (_, first) => {
   const phone = await Phone.withSnapshots(10);
@@ -269,12 +261,12 @@ describe('prune keeps a photo that is gone', () => {
       'if a restore is interrupted while a backup without it uploads',
       (phone, lose) => {
         lose();
-        return phone.backUpDuring(() => phone.restore(CUT));
+        return phone.backUpDuring(() => phone.restore(INTERRUPTED));
       },
     ],
     [
       'if a restore is interrupted while the backup before uploads',
-      (phone) => phone.backUpDuring(() => phone.restore(CUT)),
+      (phone) => phone.backUpDuring(() => phone.restore(INTERRUPTED)),
     ],
     [
       'if "offset" throws',
@@ -287,7 +279,7 @@ describe('prune keeps a photo that is gone', () => {
       'if it was restored from one snapshot before a restore of another was interrupted',
       async (phone) => {
         await phone.restore(WHOLE);
-        await phone.restore({ ...CUT, snapshot: 1 });
+        await phone.restore({ ...INTERRUPTED, snapshot: 1 });
         await phone.restore(DATABASE);
       },
     ],
@@ -306,7 +298,7 @@ describe('prune keeps a photo that is gone', () => {
     [
       'if the restored snapshot is pruned, and then a backup fails at its last step',
       async (phone) => {
-        await phone.restore(CUT);
+        await phone.restore(INTERRUPTED);
         await phone.history.prune({ keep: 1 });
         const { put } = phone.site.storage;
         const failing = vi.spyOn(phone.site.storage, 'put');
@@ -329,7 +321,7 @@ describe('prune keeps a photo that is gone', () => {
 it('a backup conflicts with its parent if a restore brought an item too late for it', async () => {
   const phone = await Phone.withSnapshots(1);
   phone.files.delete(LOST);
-  await phone.restore({ ...CUT, chosen: [LOST] });
+  await phone.restore({ ...INTERRUPTED, chosen: [LOST] });
   const { rivals } = await phone.backUpDuring(() => phone.restore(WHOLE));
   expect(rivals).toHaveLength(1);
 });
@@ -385,31 +377,4 @@ it('a complete partial file does not count as a restored item', async () => {
   });
   await expect(restoring).rejects.toThrow('interrupted');
   expect((await phone.backUpTwiceAndPrune()).kept).toContain(name);
-});
-
-describe('ranges of positions', () => {
-  const ALL = Array.from({ length: 30 }, (_, at) => at);
-  const positions = fc.shuffledSubarray(ALL);
-  const listOf = (ranges: readonly number[]) => elementsIn(ranges, ALL);
-
-  it('behave like sets when they are joined, subtracted and shortened', () => {
-    const invariant = fc.property(
-      positions,
-      positions,
-      fc.integer({ min: 1, max: 9 }),
-      (some, others, count) => {
-        const ranges = rangesOf(some);
-        const union = ALL.filter((at) => some.includes(at) || others.includes(at));
-        expect(listOf(unionOf(ranges, rangesOf(others)))).toEqual(union);
-        expect(without(ranges, rangesOf(others))).toEqual(
-          rangesOf(some.filter((at) => !others.includes(at))),
-        );
-        const [fewer, more] = [subsetOf(ranges, count), supersetOf(ranges, count)];
-        expect(some).toEqual(expect.arrayContaining(listOf(fewer)));
-        expect(listOf(more)).toEqual(expect.arrayContaining(some));
-        expect([fewer.length, more.length]).toEqual(Array(2).fill(Math.min(ranges.length, 2 * count)));
-      },
-    );
-    fc.assert(invariant, { seed: SEED });
-  });
 });

@@ -116,7 +116,7 @@ describe('deleting files to make room for a restore loses no data, if', () => {
 
   it.each([
     ['for the first time', false],
-    ['after a interrupted try', true],
+    ['after an interrupted try', true],
   ])('a restore deletes files in "plan" while a backup uploads, and is killed (%s)', async (_, isSecond) => {
     const site = new Site();
     const phone = site.device();

@@ -109,7 +109,7 @@ function expectOpened<T extends RecoveredByContacts>(got: T): Extract<T, { kind:
       const when = describeWait(secondsLeft, systemClock());
       return fail(
         'cooling-off',
-        `your codes are right, and the recovery waits. Give the same codes on this device ${when}`,
+        `your codes are right, and the recovery waits. Enter the same codes on this device ${when}`,
         {
           secondsLeft,
         },

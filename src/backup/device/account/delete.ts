@@ -27,7 +27,7 @@ export interface Deletion {
  * account from starting again.
  * @param ask how to ask for each recovery method that the person has
  * @param resetOrder the tenant's reset order, if a stranger registered the account. It takes effect after its
- * waiting time, even if the key's holder cancels.
+ *   waiting time, even if the key's holder cancels.
  * @param allowReplacedKey whether an earlier key deletes at once too
  * @throws errors of recovering, before anything is deleted
  */

@@ -99,7 +99,7 @@ function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): 
     };
     child.once('error', (error: NodeJS.ErrnoException) => {
       ended();
-      const missing = `there is no program ${program} here: install it, or give its path`;
+      const missing = `there is no program ${program} here: install it, or pass its path`;
       reject(error.code === 'ENOENT' ? new HoldfastError('configuration', missing, {}, error) : error);
     });
     child.once('close', (code, signal) => {

@@ -121,7 +121,7 @@ export async function finishRestore(call: Call): Promise<ActionResult> {
 /**
  * Begins a restore, or continues an unfinished one.
  * @param wasUnfinished whether the app saw an unfinished restore. A backup that ran first may have finished
- * that restore since.
+ *   that restore since.
  */
 export async function restore(
   call: Call,

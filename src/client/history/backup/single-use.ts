@@ -29,7 +29,7 @@ export function claim(source: unknown, what: string): void {
 /**
  * Marks an iterable as used, and watches the iterators that it returns.
  * @param onReuse called if the iterable returns the same iterator as before. That is no error, because a
- * cursor may have rewound it.
+ *   cursor may have rewound it.
  */
 export function claimed<T>(
   given: Iterable<T> | AsyncIterable<T>,

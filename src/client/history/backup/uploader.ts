@@ -33,7 +33,7 @@ export class Uploader {
 
   /**
    * @param isWorthReadingOn while this returns true, a storage that refuses every pack makes only `finish`
-   * throw
+   *   throw
    */
   constructor(session: Session, sequence: number, isWorthReadingOn: () => boolean) {
     this.#session = session;

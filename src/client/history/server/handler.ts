@@ -33,7 +33,7 @@ export interface HistoryHandler {
    * @param user who your login says has sent it: any id that never changes. Without one the answer is 401.
    * @returns the response to send
    * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is not a string, or
-   * too long
+   *   too long
    */
   handle(request: Request, user: string | null | undefined): Promise<Response>;
 

@@ -37,7 +37,7 @@ export class UnmarkedRules implements LineageRules {
 
   /**
    * @param sources the device's sources as the backup begins. What a restore brings later is not among the
-   * items, although nobody has deleted it.
+   *   items, although nobody has deleted it.
    */
   constructor(session: Session, sources: readonly Source[], replaces: readonly string[]) {
     this.#replaces = replaces;

@@ -216,7 +216,7 @@ export class AccountManager {
    * @param owner the backup key, or its owner key
    * @param options further keys, for other fleets that do not have this one
    * @returns the outcome of each cancellation. Unlike `Vault.cancel`, it does not throw just because one was
-   * late.
+   *   late.
    * @throws `not-allowed` for another owner key
    * @example
    * const done = await vault.account.cancel(key);
@@ -239,7 +239,7 @@ export class AccountManager {
    * @param options who approves it
    * @returns one item for each recovery method, and one for the secrets
    * @throws `cancelled` if the owner has cancelled the deletion; `stale-generation` if a passcode was stored
-   * during the call
+   *   during the call
    * @example
    * const isGone = (await vault.account.delete()).every(({ secondsLeft }) => secondsLeft === undefined);
    */

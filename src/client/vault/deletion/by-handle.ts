@@ -95,7 +95,7 @@ export async function makeHandle(
  * Returns the planner of a deletion by handle. Each round compares the account with the handle, and announces
  * the tombstones that a quorum lacks. Once all are announced and due, it deletes the first remaining slot.
  * @param mayAnnounce if false, a tombstone that no node knows ends the deletion, because its cancellation may
- * have been lost too
+ *   have been lost too
  */
 export const plannerFor =
   (account: Account, handle: Handle, { mayAnnounce = false, mayDelete = false }): Planner<DeletionState> =>

@@ -111,7 +111,7 @@ async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
  * @param source from `readSlots`
  * @param between the slots of each retiring fleet that is newer than the source
  * @returns the slots of the source that the home fleet has now, and those that a newer fleet has removed or
- * replaced
+ *   replaced
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(

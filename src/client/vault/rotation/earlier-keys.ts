@@ -92,7 +92,7 @@ export function carriesAll(passcode: Registration, key: BackupKey, keys: readonl
  * Writes the key history under the key that is about to be replaced. The next passcode cannot carry all
  * earlier keys, and the current passcode may be the only place that has the oldest.
  * @param slots the slots to collect earlier keys from. The history gets only keys that this key already leads
- * to, because a thief has this key.
+ *   to, because a thief has this key.
  * @returns false if the tokens have no room for it
  */
 export async function beginHistory(
