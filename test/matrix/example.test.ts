@@ -1,4 +1,4 @@
-/** examples/matrix and its page, with a real Synapse, matrix-js-sdk and a real fleet. */
+/** Tests examples/matrix and its docs page with a real Synapse, matrix-js-sdk and a real fleet. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -53,7 +53,7 @@ async function register(username: string, query = '') {
   return (await post(`/_matrix/client/v3/register${query}`, body)).json();
 }
 
-/** It has only the Matrix password and the PIN. */
+/** Logs in on a new device, which has only the Matrix password and the PIN. */
 async function newDevice(user: string, pin = PIN) {
   const body = { type: 'm.login.password', identifier: { type: 'm.id.user', user }, password: PASSWORD };
   const login = await (await post('/_matrix/client/v3/login', body)).json();
@@ -67,7 +67,11 @@ async function newDevice(user: string, pin = PIN) {
 
 type Device = Awaited<ReturnType<typeof newDevice>>;
 
-/** @returns the first device, and how another reads a message that it has sent and backed up */
+/**
+ * Registers a user, sends a message and backs it up. Returns the first device, and a function that reads the
+ * message on another.
+ * @returns the first device, and how another reads a message that it has sent and backed up
+ */
 async function withOldMessage(user: string) {
   await register(user);
   const first = await newDevice(user);
@@ -136,10 +140,10 @@ it('an interrupted reset loses nothing, and a reset by another client needs its 
   expect([await last.recovery.restore(), await readOn(last)]).toEqual([true, MESSAGE]);
 }, 900_000);
 
-it('a set-up replaces no recovery key that its client has not heard of', async () => {
+it('`setUp` does not replace a recovery key that its client has not synced yet', async () => {
   await register('gina');
   const [first, late] = [await newDevice('gina'), await newDevice('gina')];
-  // Its sync is late.
+  // Simulate a client whose sync is late.
   vi.spyOn(late.client.store, 'getAccountData').mockReturnValue(undefined);
   await first.recovery.setUp();
   const path = '/user/@gina:example.org/account_data/m.secret_storage.default_key';
@@ -149,7 +153,7 @@ it('a set-up replaces no recovery key that its client has not heard of', async (
   expect(await defaultKey()).toEqual(before);
 }, 900_000);
 
-it('a set-up deletes only the versions of the key backup that are empty', async () => {
+it('`setUp` deletes only the versions of the key backup that are empty', async () => {
   await register('hana');
   const { client, recovery } = await newDevice('hana');
   expect(await client.getCrypto().getKeyBackupInfo()).toBeNull();
@@ -172,7 +176,7 @@ it('a set-up deletes only the versions of the key backup that are empty', async 
   expect([await recovery.setUp(), await ask('GET', 'version')]).toEqual([true, made]);
 }, 900_000);
 
-it('a set-up does not take the key of an earlier backup for that of the current one', async () => {
+it('`setUp` does not mistake the key of an earlier key backup for that of the current one', async () => {
   await register('ines');
   const first = await newDevice('ines');
   await first.recovery.setUp();
@@ -189,7 +193,7 @@ it('a client that has not heard of a new backup leaves it and its key alone', as
   await first.recovery.setUp();
   const late = await newDevice('jana');
   await late.recovery.restore();
-  // Its sync is late for this one secret.
+  // Simulate a sync that is late for this one secret.
   const type = 'm.megolm_backup.v1';
   const { store } = late.client;
   const [synced, read] = [store.getAccountData(type), store.getAccountData.bind(store)];

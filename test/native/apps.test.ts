@@ -1,4 +1,7 @@
-/** A short job in Kotlin and in Swift, with a logged fleet and an S3 server. packages.test.ts has the long one. */
+/**
+ * Runs a short scenario in Kotlin and in Swift, with a logged fleet and an S3 server. packages.test.ts runs
+ * the long one.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Backend, runApp } from './backend.ts';
 import { useTwoPhones } from './backups-scenarios.ts';
@@ -17,19 +20,22 @@ afterAll(() => backend?.down());
 it.each([
   ['kotlin', 'swift'],
   ['swift', 'kotlin'],
-] as const)('%s stores a key and backs up with marks, and %s gets both back', async (first, second) => {
-  const phone = backend.newDevice(first);
-  writeData(phone, 1);
-  const { key, ...report } = await runApp(apps[first], 'nights', phone);
-  expect(report).toEqual({ kept: 3, gone: 3, holdsParent: true, hasRepacked: true, removed: 3 });
+] as const)(
+  'the %s app stores a key and backs up with marks, and the %s app recovers the key and restores',
+  async (first, second) => {
+    const phone = backend.newDevice(first);
+    writeData(phone, 1);
+    const { key, ...report } = await runApp(apps[first], 'nights', phone);
+    expect(report).toEqual({ kept: 3, gone: 3, holdsParent: true, hasRepacked: true, removed: 3 });
 
-  const newPhone = backend.newDevice(first);
-  expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
-  expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
-});
+    const newPhone = backend.newDevice(first);
+    expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
+    expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
+  },
+);
 
 it.each(['kotlin', 'swift'] as const)(
-  "%s turns on, sees and cancels a thief's reset, unlocks a second device and signs out",
+  "the %s app turns backups on, sees and cancels a thief's reset, unlocks a second device and signs out",
   async (name) => {
     const phone = backend.newDevice(`${name}-account`);
     writeData(phone, 0);
@@ -38,6 +44,8 @@ it.each(['kotlin', 'swift'] as const)(
   },
 );
 
-it('kotlin backs up with Backups, and swift restores and answers an alert', { timeout: 600_000 }, () =>
-  useTwoPhones(starterOf(apps, 'kotlin'), starterOf(apps, 'swift'), backend, 'backups'),
+it(
+  'the Kotlin app backs up with `Backups`, and the Swift app restores and answers an alert',
+  { timeout: 600_000 },
+  () => useTwoPhones(starterOf(apps, 'kotlin'), starterOf(apps, 'swift'), backend, 'backups'),
 );

@@ -1,4 +1,4 @@
-/** The scenarios of `Backups` in the app of each language. */
+/** Runs the scenarios of `Backups` in the app of each language. */
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { Backend } from './backend.ts';
 import {
@@ -19,15 +19,18 @@ beforeAll(async () => {
 }, 1_500_000);
 afterAll(() => backend?.down());
 
-// apps.test.ts has the third pair.
+// apps.test.ts covers the third pair, Kotlin to Swift.
 it.each([
   ['swift', 'react-native'],
   ['react-native', 'kotlin'],
-] as const)('%s backs up, and %s restores and answers an alert', { timeout: 900_000 }, (first, second) =>
-  useTwoPhones(starterOf(apps, first), starterOf(apps, second), backend, `${first}-backups`),
+] as const)(
+  'the %s app backs up, and the %s app restores and answers an alert',
+  { timeout: 900_000 },
+  (first, second) =>
+    useTwoPhones(starterOf(apps, first), starterOf(apps, second), backend, `${first}-backups`),
 );
 
-describe.each(['react-native', 'kotlin', 'swift'] as const)('%s', { timeout: 900_000 }, (name) => {
+describe.each(['react-native', 'kotlin', 'swift'] as const)('the %s app', { timeout: 900_000 }, (name) => {
   it('switches from the sample of 0.7 without a new upload or an alert, also during a restore', () =>
     switchFromOldSample(starterOf(apps, name), backend, `${name}-switch`));
 
@@ -36,7 +39,7 @@ describe.each(['react-native', 'kotlin', 'swift'] as const)('%s', { timeout: 900
 });
 
 it.each(['kotlin', 'swift'] as const)(
-  '%s loses no write when a call is cancelled or closed during a loan',
+  "the %s app loses no write if a call is cancelled or closed while `Backups` is using the app's database",
   { timeout: 900_000 },
   async (name) => interruptLoans(await openPhone(starterOf(apps, name), backend.newDevice(`${name}-loans`))),
 );

@@ -1,4 +1,6 @@
-/** The packages for phones: the long job in an app of each, and their linters and unit tests. */
+/**
+ * Tests the packages for phones: runs the long scenario in an app of each, then their linters and unit tests.
+ */
 import { join } from 'node:path';
 import { buildKotlinApp, describeKotlinLibrary } from './kotlin.ts';
 import { describeApps } from './scenario.ts';

@@ -1,4 +1,7 @@
-/** The manual's samples for phones, as printed, and those of release 0.7, with only what `holdfast dev up` gives them. */
+/**
+ * Runs the manual's samples for phones as printed, and those of release 0.7, with only what `holdfast dev up`
+ * provides.
+ */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';

@@ -70,14 +70,14 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The environment of a program that runs as this person. */
+/** Returns the environment for a program that runs as this person. */
 function environment(person: string): Record<string, string> {
   const { accounts, tenant, caFile } = fleet.profile;
   const entry = join(fleet.folder, 'fleet-entry.json');
   return { NAME: person, ENTRY: entry, ACCOUNTS: accounts, TENANT: tenant, NODE_EXTRA_CA_CERTS: caFile };
 }
 
-/** A device of this person that knows nothing but the profile in its folder. */
+/** Describes a device of this person that has nothing but the profile in its folder. */
 const deviceOf = (person: string, cwd = project) => ({
   cwd,
   env: { NAME: person, XDG_STATE_HOME: join(folder, person) },
@@ -94,7 +94,7 @@ try {
 }
 `;
 
-/** Compiles with every option that makes a compiler stricter about imports. */
+/** Compiles the files with every option that makes the compiler stricter about imports. */
 function compile(
   resolution: 'nodenext' | 'bundler',
   types: readonly string[],
@@ -335,7 +335,10 @@ it('a program can do every task of docs/integrate/sdk-client.md as the document 
 });
 
 describe('the client package, bundled for a page,', () => {
-  /** All code, and the text and gzipped size of what a page loads at once, without Argon2id. */
+  /**
+   * Bundles a program. Returns all its code, and the text and gzipped size of what a page loads at once
+   * (without Argon2id).
+   */
   async function bundled(program: string, conditions: string[] = []) {
     const { outputFiles, metafile } = await build({
       stdin: { contents: program, resolveDir: project },
@@ -381,13 +384,13 @@ describe('the client package, bundled for a page,', () => {
     [67, 'for a pinned fleet', PINNED],
     [82, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
     [95, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
-  ])('has at most %i KB %s, and no WebAssembly', async (limit, _, names) => {
+  ])('is at most %i KB %s, and has no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);
     expect(text).not.toMatch(/WebAssembly/);
   });
 
-  it('has nothing of browsers for React Native, whose bundler takes in all code', async () => {
+  it('has no browser-only code when built for React Native, whose bundler includes all code', async () => {
     const { all } = await bundled(used(['connect']), ['react-native']);
     expect(all).not.toMatch(/WebAssembly|import[.]meta|indexedDB/);
   });

@@ -1,6 +1,6 @@
 /**
- * The package `holdfast`, installed into a project on a machine with a compiler. It does everything that an
- * operator does.
+ * Tests the package `holdfast`, installed into a project on a machine with a compiler, with an operator's
+ * tasks.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -59,21 +59,21 @@ function onDevice(args: readonly string[], typed = '') {
 beforeAll(() => install([tarball('holdfast')], project), INSTALL_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it('the package runs as a command', () => {
+it('the installed package runs as a CLI', () => {
   expect(run('key64', 'generate', '--home', 'own-key')).toMatch(/^([0-9a-f]{4}-){15}[0-9a-f]{4}\n$/);
   expect(run('backup', '--help')).toContain('--to');
 });
 
-it('the package has the pages that it cites, and the help says where', () => {
+it('the package contains the docs pages that it cites, and `--help` says where they are', () => {
   expect(missingPages(installed)).toEqual([]);
   expect(run('--help')).toContain(`  ${join(installed, 'docs')}\n`);
 });
 
-it('a folder with the name of another command needs no addon', () => {
+it('backing up a folder named like another command (`dev`) needs no addon', () => {
   expect(run('backup', 'dev', '--help')).toContain('--to');
 });
 
-it('a command that opens no token needs no addon of ours', () => {
+it('a command that opens no HSM token needs none of our addons', () => {
   expect(run('verify', '--help')).toContain('Usage: holdfast verify');
 });
 
@@ -83,7 +83,7 @@ it('a command that needs a missing addon says how to compile it', () => {
   );
 });
 
-it('a command loads little before it begins its work', () => {
+it('a command loads few modules before it begins its work', () => {
   const { stderr, loaded } = onDevice(['status']);
   expect(stderr).toContain('error: configuration: this device is not set up');
   expect(stderr).not.toContain('node:crypto');
@@ -104,7 +104,7 @@ describe('after `dev up` has compiled its addons, the package', () => {
   });
   afterAll(() => void run('dev', 'down'));
 
-  it("has the token's thread and the addon among the files of the core measurement", () => {
+  it('counts the token thread and the addon among the files of the core measurement', () => {
     expect(coreFiles(installed, 'js')).toEqual(
       expect.arrayContaining([
         'src/appliance/bundled/core.js',
@@ -119,8 +119,8 @@ describe('after `dev up` has compiled its addons, the package', () => {
     expect(existsSync(join(project, '.holdfast/root.json'))).toBe(true);
   });
 
-  it('backs up and restores with the bundled commands, and tells the status without single modules of packages', () => {
-    // With this size the cipher has a thread of its own.
+  it('backs up and restores with the bundled commands, and prints the status without loading unbundled modules', () => {
+    // At this size the cipher runs in its own thread.
     const content = randomBytes(6 << 20);
     mkdirSync(join(project, 'source'));
     writeFileSync(join(project, 'source/file'), content);
@@ -150,7 +150,7 @@ describe('after `dev up` has compiled its addons, the package', () => {
     expect(globSync('evidence/**/verify.html', { cwd: project })).not.toEqual([]);
   });
 
-  it('tells its own digest, with which every ceremony begins', () => {
+  it('prints its own digest, with which every ceremony begins', () => {
     expect(run('ceremony', 'words')).toMatch(/[0-9a-f]{64}/);
   });
 

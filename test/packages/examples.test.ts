@@ -1,4 +1,4 @@
-/** The `@example` blocks of docstrings compile, using only what the packages export. */
+/** Checks that the `@example` blocks of docstrings compile, using only what the packages export. */
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -58,14 +58,14 @@ describe('installed globally from its tarball, the CLI', () => {
 
   it('backs up and restores', () => expectBackupAndRestore(holdfast));
 
-  it('says all that `dev up` lacks, and makes nothing', () => {
+  it('lists everything that `dev up` lacks, and creates nothing', () => {
     expect(() => run(folder, holdfast, 'dev', 'up')).toThrow(
       /nothing was started.*compiler for C and C\+\+.*pkcs11js.*install Holdfast again/,
     );
     expect(existsSync(join(folder, '.holdfast'))).toBe(false);
   });
 
-  it('says what a node lacks', () => {
+  it('says what `node start` lacks', () => {
     expect(() => run(folder, holdfast, 'node', 'start', '--config', 'node.json')).toThrow(
       'error: configuration: this command needs pkcs11js',
     );
@@ -96,7 +96,7 @@ it(
   INSTALL_MS,
 );
 
-describe('from a git URL', () => {
+describe('installed from a git URL', () => {
   const manual = readFileSync(join(PROJECT, 'docs/use/getting-started.md'), 'utf8');
   const flags = /^npm install --global (.*) git\+file/m.exec(manual)?.[1]?.split(' ') ?? [];
   const npms = [
@@ -142,7 +142,7 @@ describe('from a git URL', () => {
     INSTALL_MS,
   );
 
-  // It builds the package once more.
+  // A global install builds the package again, so only the long run does it.
   if (isLong)
     it.each(npms)(
       'with npm %s, the CLI installs globally',

@@ -38,7 +38,7 @@ beforeAll(async () => {
   fleet = await TestFleet.up(3);
   writeAppProfile(requireLayout(fleet.folder));
   const [port] = await freePorts(1);
-  // A passkey needs a name, and no address.
+  // Passkeys need a host name. An IP address does not work.
   url = `http://localhost:${port}`;
   const args = ['node_modules/vite/bin/vite.js', '--host', '127.0.0.1', '--port', `${port}`];
   const env = { ...process.env, FLEET: fleet.folder };
@@ -71,7 +71,10 @@ async function enter(page: Page, label: string, text: string): Promise<void> {
   await field.press('Enter');
 }
 
-/** @param picture also checks the page's accessibility and width */
+/**
+ * Waits until the page shows the text.
+ * @param picture also checks the page's accessibility and width
+ */
 async function sees(page: Page, text: string | RegExp, picture?: string): Promise<void> {
   await page.getByText(text).first().waitFor();
   await page.locator('fieldset:not([disabled])').waitFor({ state: 'attached' });
@@ -175,7 +178,7 @@ test('a person with a locked passcode resets the account to a passkey, and turns
   await expect
     .poll(
       async () => {
-        // The nodes' waits end a moment apart.
+        // The nodes' waiting periods end a moment apart, so the first try can be too early.
         await click(page, 'Create a passkey');
         await sees(page, /Backups are on|Try again on/);
         return page.getByRole('heading', { level: 1 }).textContent();

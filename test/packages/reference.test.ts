@@ -1,5 +1,6 @@
 /**
- * docs/api is what TypeDoc makes of the declarations, and every public export is documented.
+ * Checks that docs/api matches what TypeDoc generates from the declarations, and that every public export is
+ * documented.
  * @needs packages
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';

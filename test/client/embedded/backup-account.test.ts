@@ -1,4 +1,7 @@
-/** A `BackupAccount` through the embedded interface: its state, its key store, its vaults and its end. */
+/**
+ * Tests a `BackupAccount` through the embedded interface: its state, its key store, its vaults, and closing
+ * it.
+ */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
@@ -37,7 +40,10 @@ async function open(phone: Phone, userId: string, folder = newFolder(), items = 
   return { remote, call, called, states, keyStore, items, folder, state: () => states.at(-1) };
 }
 
-/** @returns the arguments that make a passkey */
+/**
+ * Creates a fake passkey authenticator.
+ * @returns the arguments that an embedded call needs to create a passkey with it
+ */
 function newAuthenticator(): Json {
   const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
     name,
@@ -47,7 +53,9 @@ function newAuthenticator(): Json {
   return { ...names, ...Object.fromEntries(callbacks) };
 }
 
-it('leads through every call', { timeout: 300_000 }, async () => {
+it('every `backupAccount` call works through the embedded interface, with two devices of one account', {
+  timeout: 300_000,
+}, async () => {
   const phone = new Phone();
   const user = randomUUID();
   const [one, two] = [await open(phone, user), await open(phone, user)];
@@ -91,7 +99,7 @@ it('leads through every call', { timeout: 300_000 }, async () => {
   );
 });
 
-it('opens offline, and has a timer only while it is observed', async () => {
+it('an embedded `BackupAccount` opens offline, and runs a timer only while its state is observed', async () => {
   const phone = new Phone();
   const user = randomUUID();
   const before = await open(phone, user);
@@ -110,7 +118,7 @@ it('opens offline, and has a timer only while it is observed', async () => {
   expect(phone.stalls).not.toHaveBeenCalled();
 });
 
-it("reports a thief's reset to an observer that makes no call, and ends with the sign-out", async () => {
+it("`state.observe` reports a thief's reset without any other call, and ends when the user signs out", async () => {
   const phone = new Phone();
   const user = randomUUID();
   const { remote, call, state } = await open(phone, user);
@@ -130,7 +138,7 @@ it.each([
   ['a request is open', 0],
   ['the second request is open', 1],
   ['the fleet is down', undefined],
-])('does nothing after it is closed while %s', async (_, answered) => {
+])('an embedded `BackupAccount` does nothing more if it is closed while %s', async (_, answered) => {
   const phone = new Phone();
   const user = randomUUID();
   const { remote, call, keyStore, states, folder, items } = await open(phone, user);
@@ -154,7 +162,7 @@ it.each([
   expect(await (await open(phone, user, folder, items)).call('refresh')).toMatchObject({ screen: 'on' });
 });
 
-it('ends the refresh of an observer who leaves, and takes that for no failure', async () => {
+it('aborting `state.observe` ends the refresh that it started, and the state shows no problem', async () => {
   const phone = new Phone();
   const { remote, call, state } = await open(phone, randomUUID());
   await call('turnOn', { passcode: '83120465' });
@@ -171,7 +179,7 @@ it('ends the refresh of an observer who leaves, and takes that for no failure', 
   expect(state()).not.toHaveProperty('problem');
 });
 
-it('never abandons a write to the key store', async () => {
+it('`close` waits for a write to the key store that is in progress', async () => {
   const { remote, keyStore } = await open(new Phone(), randomUUID());
   const write = Promise.withResolvers<null>();
   keyStore.mockImplementation(async ({ text }) => (text === undefined ? null : write.promise));
@@ -184,7 +192,7 @@ it('never abandons a write to the key store', async () => {
   expect(await turningOn).toBe('aborted');
 });
 
-it('shows a key store that is lost for good, and leads on by a sign-out', async () => {
+it('the state reports a key store that is lost for good, and `signOut` makes the account usable again', async () => {
   const phone = new Phone();
   const user = randomUUID();
   const { call, keyStore, folder, items } = await open(phone, user);
@@ -201,7 +209,7 @@ it('shows a key store that is lost for good, and leads on by a sign-out', async 
   expect(await next.call('unlock', { passcode: '83120465' })).toMatchObject({ kind: 'done' });
 });
 
-it('takes over the key and the history of an app that used connect, and closes what came from it', async () => {
+it('an embedded `BackupAccount` takes over the key and history of an app that used `connect`, and closes the handles that it opened', async () => {
   const phone = new Phone();
   const person = await phone.signUp();
   person.write('db');
@@ -229,7 +237,7 @@ it('takes over the key and the history of an app that used connect, and closes w
     expect(await codeOf(closed.call(name))).toBe('configuration');
 });
 
-it('refuses a wrong profile, folder or person when it opens', async () => {
+it('opening an embedded `BackupAccount` fails with a wrong profile, folder or user', async () => {
   const phone = new Phone();
   expect(await codeOf(open(phone, 'alice', 'relative'))).toBe('path');
   expect(await codeOf(open(phone, ''))).toBe('configuration');

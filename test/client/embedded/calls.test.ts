@@ -1,4 +1,4 @@
-/** Handles, callbacks and arguments of the embedded interface. */
+/** Tests the handles, callbacks and arguments of the embedded interface. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
@@ -8,7 +8,7 @@ import { Phone } from './phone.ts';
 const PATIENT = { timeout: 60_000 };
 const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);
 
-it('refuses wrong arguments by their place, and quotes none', async () => {
+it('an embedded call rejects a wrong argument without quoting its value', async () => {
   const person = await new Phone().signUp();
   const { vault, key } = person;
   for (const [method, args] of [
@@ -28,7 +28,7 @@ it('refuses wrong arguments by their place, and quotes none', async () => {
     expect(await codeOf(person.connect({ folder }))).toBe('path');
 });
 
-it('closes a history alone, or a vault with its histories, and answers when their requests have stopped', async () => {
+it('`close` closes one history, or a vault with its histories, and returns once their requests have stopped', async () => {
   const phone = new Phone();
   const person = await phone.signUp();
   for (const closed of ['history', 'vault'] as const) {
@@ -43,7 +43,7 @@ it('closes a history alone, or a vault with its histories, and answers when thei
   expect(await codeOf(person.vault.call('vault.status'))).toBe('configuration');
 });
 
-it('stops the requests and the login of an aborted connect, and moves the account with the next', async () => {
+it('an aborted `connect` stops its requests and its login, and the account can move after the next `connect`', async () => {
   const phone = new Phone();
   const person = await phone.signUp();
   phone.fleet.replace();
@@ -67,7 +67,7 @@ it('stops the requests and the login of an aborted connect, and moves the accoun
   ]);
 });
 
-it('ends an aborted call although its callback hangs, and leaves other calls alone', async () => {
+it('an aborted call ends even if its callback hangs, and other calls continue', async () => {
   const phone = new Phone();
   const { vault, history, key } = await phone.signUp();
   phone.stalls = (url) => url.endsWith('/history');
@@ -83,7 +83,7 @@ it('ends an aborted call although its callback hangs, and leaves other calls alo
   await listing;
 });
 
-it('removes only the passkey that was listed, and quotes no answer of a passkey', async () => {
+it("`account.remove` removes only the passkey that was listed, and errors never quote a passkey's response", async () => {
   const { vault, key } = await new Phone().signUp();
   const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
     name,
@@ -108,7 +108,7 @@ it('removes only the passkey that was listed, and quotes no answer of a passkey'
   });
 });
 
-it('reports progress to the end, and ends with the error of that callback', async () => {
+it('`history.backup` reports progress to the end, and fails with the error that `onProgress` throws', async () => {
   const person = await new Phone().signUp();
   person.write('db');
   const onProgress = vi.fn();
@@ -119,7 +119,7 @@ it('reports progress to the end, and ends with the error of that callback', asyn
   expect(await person.history.call('history.list')).toHaveLength(1);
 });
 
-it("puts nothing of an open history into the next person's storage", async () => {
+it("a history that is still open when the user changes writes nothing to the new user's storage", async () => {
   const person = await new Phone().signUp();
   person.write('db');
   await person.backUp();
@@ -129,7 +129,7 @@ it("puts nothing of an open history into the next person's storage", async () =>
   expect((await person.history.call('history.usage')).bytes).toBe(0);
 });
 
-it('refuses a handle that is in use', async () => {
+it('`holdfast.connect` rejects a handle that is already in use', async () => {
   const { host, home, fleet } = new Phone();
   const profile = JSON.stringify(fleet.optionsFor('alice').profile);
   const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
@@ -140,7 +140,7 @@ it('refuses a handle that is in use', async () => {
   expect(await calls[0]).toBe('aborted');
 });
 
-it('touches no file after a connect that was ended at once', async () => {
+it('a `connect` that is closed at once touches no file afterwards', async () => {
   const phone = new Phone();
   const profile = JSON.stringify(phone.fleet.optionsFor('alice').profile);
   const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
@@ -153,7 +153,7 @@ it('touches no file after a connect that was ended at once', async () => {
   expect(phone.fails).not.toHaveBeenCalled();
 });
 
-it('gives a code to a failure of Argon2id, and recovers after it', async () => {
+it('`vault.recover` fails with `system` if Argon2id runs out of memory, and works on the next try', async () => {
   const phone = new Phone();
   const { vault, passcode } = await phone.signUp();
   phone.lacksMemory = true;
@@ -165,7 +165,7 @@ it('gives a code to a failure of Argon2id, and recovers after it', async () => {
   expect(await vault.call('vault.recover', { passcode })).toMatchObject({ kind: 'opened' });
 });
 
-it('lists a pending reset as one request with its date, beside one entry for each announcement', async () => {
+it('`account.overview` and `account.health` list a pending reset as one dated request, and list each method that it affects', async () => {
   const { vault, key } = await new Phone().signUp();
   await vault.call('vault.addRecoveryCode', { key });
   const { untilMs } = (await vault.call('vault.startOver')) as { untilMs: number };

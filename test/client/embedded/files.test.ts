@@ -1,4 +1,7 @@
-/** What a phone cannot read is an error or is reported, and never counts as empty or deleted. */
+/**
+ * Tests file access on phones. An unreadable file causes an error or is reported. It never counts as empty or
+ * deleted.
+ */
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -28,7 +31,7 @@ async function backedUp(): Promise<Person> {
   return person;
 }
 
-it('keeps the last copies of a file or folder that cannot be read, or fails', async () => {
+it('`history.backup` fails on an unreadable file or folder, or keeps its last copy with `skipUnreadable`', async () => {
   const person = await backedUp();
   for (const [failing, place, errno, names] of [
     ['stat', 'media', 'ENOENT', ['media/a', 'media/b', 'media/old/c']],
@@ -49,7 +52,7 @@ it('keeps the last copies of a file or folder that cannot be read, or fails', as
   }
 });
 
-it('takes locked state for an error, also where it looks missing, and syncs state before it replaces it', async () => {
+it('calls fail while the state folder is locked, even if it looks missing, and new state is synced before it replaces the old', async () => {
   const person = await backedUp();
   for (const errnoOf of [() => 'EPERM', (call: string) => (call === 'makeFolder' ? 'ENOKEY' : 'ENOENT')]) {
     person.phone.fails = (call, path) => path.includes('holdfast-state') && errnoOf(call);
@@ -74,7 +77,7 @@ it('takes locked state for an error, also where it looks missing, and syncs stat
   );
 });
 
-it('leaves out its state, links and halves, reports a bad name, and refuses a live database', async () => {
+it('`history.backup` skips its own state, links and partial files, reports an invalid name, and rejects a database in use', async () => {
   const person = await backedUp();
   await person.connect({ folder: join(person.data, 'media') });
   symlinkSync(person.data, join(person.data, 'media/loop'));
@@ -100,7 +103,7 @@ it('leaves out its state, links and halves, reports a bad name, and refuses a li
   await expect(person.backUp({ skipUnreadable: true })).rejects.toThrow('write-ahead log');
 });
 
-it('restores chosen names, resumes after a full disk, and takes no unrestored photo for deleted', async () => {
+it('`history.restore` restores chosen names and resumes after a full disk, and unrestored photos do not count as deleted', async () => {
   const old = await backedUp();
   const person = new Person(new Phone(old.phone.fleet), old.user, old.key);
   await person.connect();
@@ -119,7 +122,7 @@ it('restores chosen names, resumes after a full disk, and takes no unrestored ph
   expect(await person.history.call('history.items')).toHaveLength(4);
 });
 
-it('sees an abort while it reads what has not changed', async () => {
+it('`history.backup` notices an abort while it reads unchanged files', async () => {
   const person = await backedUp();
   const controller = new AbortController();
   let reads = 0;
@@ -140,7 +143,7 @@ it.each([
   ['restore that compares files', ['stat', 'list', 'read']],
   ['restore that writes files', ['write', 'sync', 'rename']],
 ])(
-  'touches no file once an aborted %s has ended, wherever the abort comes',
+  'an aborted %s touches no file after it has ended, at whichever step it is aborted',
   async (operation, expectedCalls) => {
     const person = await backedUp();
     const { phone, history } = person;
@@ -157,7 +160,7 @@ it.each([
         if (!path.startsWith(folder) || stepsLeft-- !== 0) return false;
         abortedIn.add(name);
         controller.abort();
-        // The engine has had its turn, and lets the abort in at the next occasion.
+        // Advance the clock so that the engine yields, and handles the abort, at its next opportunity.
         phone.fleet.advance(1000);
         return false;
       };
@@ -178,7 +181,7 @@ it.each([
 );
 
 it.each([57, 59] as const)(
-  "Expo's files, version %i, delete no full folder, and call no locked one empty",
+  'the adapter for Expo %i deletes no folder that has files, and does not report a locked folder as empty',
   async (version) => {
     const folder = join(newFolder(), 'a b/100% #?');
     const device = filesOf(expoFileSystem(files, version));
@@ -193,14 +196,14 @@ it.each([57, 59] as const)(
   },
 );
 
-it('reads only a regular file', async () => {
+it('`read` rejects anything but a regular file', async () => {
   const system = fileSystemOf(nodeDevice, primitives.sha256);
   await expect(system.read('/dev/null')[Symbol.asyncIterator]().next()).rejects.toMatchObject({
     code: 'path',
   });
 });
 
-it('stops reading a file that has shrunk', async () => {
+it('`read` stops if the file has shrunk', async () => {
   const path = join(newFolder(), 'db');
   writeFileSync(path, new Uint8Array(300_000));
   for await (const piece of fileSystemOf(nodeDevice, primitives.sha256).read(path)) {
@@ -209,13 +212,13 @@ it('stops reading a file that has shrunk', async () => {
   }
 });
 
-it('does not look at a file for a call that was aborted while it waited for the file to settle', async () => {
+it('a call that is aborted while it waits for a file to settle does not touch the file', async () => {
   const device: DeviceFiles = { ...nodeDevice, stat: () => expect.unreachable('the file was touched') };
   const system = fileSystemOf(device, primitives.sha256, AbortSignal.abort());
   await expect(system.read('/db')[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'aborted' });
 });
 
-it('awaits bytes that the host promises', async () => {
+it('`read` waits for the bytes if the host returns a promise', async () => {
   const device: DeviceFiles = { ...nodeDevice, read: (...args) => Promise.resolve(nodeDevice.read(...args)) };
   const folder = newFolder();
   writeFileSync(join(folder, 'state'), 'text');
@@ -226,7 +229,7 @@ it('awaits bytes that the host promises', async () => {
   expect(text).toBe('text');
 });
 
-it('keeps nothing of a longer state that a crash has left', async () => {
+it('saving a state keeps no bytes of a longer temporary file that a crash left behind', async () => {
   const folder = newFolder();
   writeFileSync(join(folder, 'state.new'), 'a longer text');
   const texts = textsIn(nodeDevice, folder);
@@ -234,7 +237,7 @@ it('keeps nothing of a longer state that a crash has left', async () => {
   expect(await texts.getItem('state')).toBe('short');
 });
 
-it('gives each account on a phone its own state of a history', async () => {
+it('two accounts on one phone have separate history states', async () => {
   const phone = new Phone();
   const people = await Promise.all([phone.signUp(), phone.signUp()]);
   const writers = new Map<string, Person>();
@@ -253,7 +256,7 @@ it('gives each account on a phone its own state of a history', async () => {
   expect(new Set(writers.values()).size).toBe(2);
 });
 
-it('restores no database while it cannot tell whether a log lies beside it', async () => {
+it('`history.restore` restores no database if it cannot check for a write-ahead log beside it', async () => {
   const { phone, history } = await backedUp();
   phone.fails = (_, path) => path.endsWith('/db-wal') && 'EIO';
   await expect(history.call('history.restore', { folder: newFolder() })).rejects.toMatchObject({
@@ -261,7 +264,7 @@ it('restores no database while it cannot tell whether a log lies beside it', asy
   });
 });
 
-it('backs up nothing under the name that a restore needs for itself', async () => {
+it('`history.backup` stores nothing under `.holdfast-partial`, which restores use for partial files', async () => {
   const person = await backedUp();
   for (const name of ['.holdfast-partial', '.Holdfast-Partial/photos']) {
     const items = [{ name, file: join(person.data, 'media') }];
@@ -269,7 +272,7 @@ it('backs up nothing under the name that a restore needs for itself', async () =
   }
 });
 
-it('keeps the last of overlapping changes of a state', async () => {
+it('when writes of one state overlap, the last one is kept', async () => {
   const texts = textsIn(nodeDevice, newFolder());
   await Promise.all(['first', 'last'].map((text) => texts.setItem('state', text)));
   expect(await texts.getItem('state')).toBe('last');

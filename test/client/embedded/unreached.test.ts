@@ -1,6 +1,5 @@
 /**
- * A native app hears of a fleet that does not answer, if it has asked for that.
- *
+ * Tests that a native app is told when the fleet does not answer, if it has asked to be told.
  * @needs engines
  */
 import '../fast-signatures.ts';
@@ -12,7 +11,7 @@ import type { Fetch } from '../../../src/client/index.ts';
 import { offline, plainAccount } from '../rotation/account.ts';
 import { startEngine } from './shells.ts';
 
-test('only a host that asks gets `unreached`, and its error fails no call', async () => {
+test('only a host that asks for it gets the `unreached` callback, and an error in that callback fails no call', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { fleet, vault: old } = await plainAccount();

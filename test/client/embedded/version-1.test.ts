@@ -1,4 +1,4 @@
-/** What a host of release 0.5 can rely on when its calls overlap, or are aborted. */
+/** Tests what a host written for release 0.5 can rely on when its calls overlap or are aborted. */
 import '../fast-signatures.ts';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
@@ -19,7 +19,7 @@ it.each([
   ['alice', [0, 1], undefined, 'stored'],
   ['alice', [1, 0], undefined, 'stored'],
 ])(
-  'after connects as alice and as %s, with logins in the order %s, calls use the last',
+  'after overlapping `connect` calls as alice and %s, with logins in the order %s, later calls use the last one',
   async (second, order, code, kind) => {
     const logins: (() => void)[] = [];
     const host = new EmbeddedHost(script, {
@@ -43,7 +43,7 @@ it.each([
   },
 );
 
-it('has the calls of the account, and hears of aborted requests only when it aborts their call', async () => {
+it('a host of release 0.5 can make `account` calls, and gets `abort` only for requests of a call that it aborted', async () => {
   let isStalled = false;
   const stalling: typeof fetch = (url, init) => (isStalled ? new Promise(() => {}) : fetch(url, init));
   const host = new EmbeddedHost(script, { ...deviceCallbacks(stalling, {}), login });
@@ -65,7 +65,7 @@ it('has the calls of the account, and hears of aborted requests only when it abo
   expect(sent('abort')).toEqual([]);
 });
 
-it('reaches no earlier vault after a connect has failed', async () => {
+it('after a failed `connect`, calls do not reach the vault of an earlier `connect`', async () => {
   const host = new EmbeddedHost(script, { ...deviceCallbacks(fetch, {}), login });
   expect((await host.call('connect', options)).error).toBeUndefined();
   expect((await host.call('connect', { profile: {} })).error).toBeDefined();
@@ -73,7 +73,7 @@ it('reaches no earlier vault after a connect has failed', async () => {
 });
 
 it.each(["'07'", 'new Uint8Array(31)', "'zz'.repeat(32)"])(
-  'makes no key if random gives %s',
+  "`generateKey` fails if the host's `random` returns %s",
   async (given) => {
     const host = new EmbeddedHost(`holdfastHost.random = () => ${given};\n${script}`, {});
     expect((await host.call('generateKey')).error?.message).toContain('must return 32 bytes');

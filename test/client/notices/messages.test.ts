@@ -1,4 +1,7 @@
-/** One request by a person gives one message, however its notices arrive, and a lying node hides none. */
+/**
+ * Tests `dueMessages`: each user request gives one message, however its notices arrive, and a lying node
+ * hides none.
+ */
 import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -156,7 +159,10 @@ beforeAll(async () => {
   }
 }, 300_000);
 
-/** Each node delivers in order, with pauses and by a clock of its own. Some notices come again, also much later. */
+/**
+ * Generates the ways in which notices can arrive. Each node delivers in order, with pauses and by its own
+ * clock. Some notices are delivered again, even much later.
+ */
 function deliveries(notices: readonly Notice[]): fc.Arbitrary<Notice[]> {
   const exactly = { minLength: notices.length, maxLength: notices.length };
   const nodes = nodesOf(notices);
@@ -178,15 +184,15 @@ function deliveries(notices: readonly Notice[]): fc.Arbitrary<Notice[]> {
     });
 }
 
-describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
-  it(`gives ${kinds.join(' and ') || 'no message'}, in any order and with repetitions`, () => {
+describe.each(Object.entries(CASES))('`dueMessages` after %s', (name, { kinds }) => {
+  it(`returns ${kinds.join(' and ') || 'no message'}, in any order and with repetitions`, () => {
     expect(noticesOf(name)).not.toEqual([]);
     fc.assert(
       fc.property(deliveries(noticesOf(name)), (got) => void expect(kindsOf(all(got))).toEqual(kinds)),
     );
   });
 
-  it('gives the same ids to a backend that looks at any time', () => {
+  it('returns the same message ids whenever the backend calls it', () => {
     const startMs = noticesOf(name)[0]!.receivedMs;
     const lookAt = fc.property(deliveries(noticesOf(name)), fc.nat(3 * GATHER_MS), (got, passedMs) => {
       const nowMs = startMs + passedMs;
@@ -196,7 +202,7 @@ describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
     fc.assert(lookAt, { numRuns: 30 });
   });
 
-  it('gives no further message if a node catches up days later, with any part of it', () => {
+  it('returns no further message if a node delivers some of its notices days later', () => {
     const [late] = nodesOf(noticesOf(name));
     const others = noticesOf(name).filter(({ node }) => node !== late);
     const missed = noticesOf(name).filter(({ node }) => node === late);
@@ -207,7 +213,7 @@ describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
     fc.assert(catchUp, { numRuns: 30 });
   });
 
-  it('is still told after it happened, whatever one node says, and when', () => {
+  it('still reports the event, whatever one node claims and whenever it does so', () => {
     const truth = noticesOf(name);
     const everything = [...recorded.values()].flat();
     const { account, time: startMs } = truth[0]!;
@@ -257,7 +263,7 @@ describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
   });
 });
 
-it('a message waits a minute, and names the recovery methods and no other slot', () => {
+it('`dueMessages` holds a message back for a minute, and names recovery methods but no other slots', () => {
   const notices = noticesOf('a reset');
   const { account, time } = notices[0]!;
   expect(dueMessages(notices, time + GATHER_MS - 1)).toEqual([]);
@@ -267,14 +273,14 @@ it('a message waits a minute, and names the recovery methods and no other slot',
   ]);
 });
 
-it('an announcement that only one node has is told, and so is one that begins its wait again', () => {
+it('`dueMessages` reports an announcement that only one node has, and one whose waiting period restarts', () => {
   const notices = noticesOf('a reset');
   expect(kindsOf(all(notices.slice(0, 1)))).toEqual(['deletion-requested']);
   const again = notices.map((notice) => delayed({ ...notice, time: notice.time + DAY_MS }, DAY_MS));
   expect(kindsOf(all([...notices, ...again]))).toEqual(['deletion-requested', 'deletion-requested']);
 });
 
-it('an announcement that begins again is told, also by a node that missed the first one', () => {
+it('`dueMessages` reports a restarted announcement, even from a node that missed the first one', () => {
   const notices = noticesOf('a reset');
   const late = { ...notices[0]!, node: 'absent before', time: notices[0]!.time + 40 * DAY_MS };
   expect(kindsOf(all([...notices, delayed(late, 40 * DAY_MS)]))).toEqual([
@@ -283,7 +289,7 @@ it('an announcement that begins again is told, also by a node that missed the fi
   ]);
 });
 
-it("a node's flood of writes counts only in part, and hides no announcement", () => {
+it('a flood of write notices from one node counts only in part, and hides no announcement', () => {
   const [announcement] = noticesOf('a reset');
   const flood = Array.from({ length: 2000 }, (_, i) => ({
     ...announcement!,
@@ -294,14 +300,14 @@ it("a node's flood of writes counts only in part, and hides no announcement", ()
   expect(kinds).toEqual(['deletion-requested', ...Array(100).fill('method-set')]);
 });
 
-it('requests that an outage delivers together stay apart, and so do accounts', () => {
+it('`dueMessages` keeps requests and accounts apart if their notices arrive together after an outage', () => {
   const [first, ...rest] = noticesOf('a reset');
   const earlier = { ...rest.find(({ slot }) => slot !== first!.slot)!, time: first!.time - DAY_MS };
   expect(all([first!, earlier])).toHaveLength(2);
   expect(all([first!, { ...first!, account: 'another' }])).toHaveLength(2);
 });
 
-it('one lying node of another fleet does not make a deletion pass for a move', () => {
+it('one lying node of another fleet cannot make a deletion look like a move', () => {
   const deletion = noticesOf('turning off');
   const lies = deletion.map((notice) => ({ ...notice, event: 'registered', node: 'liar', fleet: 'another' }));
   expect(kindsOf(all([...lies, ...deletion]))).toContain('account-deleted');
@@ -312,14 +318,17 @@ it.each([
   ['a rotation', ['key-replaced']],
   ['a move', ['account-moved']],
   ['turning off', ['account-deleted']],
-])('nodes before 0.8 say less of %s, and no announcements are merged', (name, kinds) => {
-  const old = noticesOf(name).map(
-    ({ slot: _, change: __, requester: ___, movedTo: ____, ...notice }) => notice,
-  );
-  expect(kindsOf(all(old))).toEqual(kinds);
-});
+])(
+  'notices of nodes before 0.8 give a less detailed message for %s, and announcements are not merged',
+  (name, kinds) => {
+    const old = noticesOf(name).map(
+      ({ slot: _, change: __, requester: ___, movedTo: ____, ...notice }) => notice,
+    );
+    expect(kindsOf(all(old))).toEqual(kinds);
+  },
+);
 
-it('refuses a notice that was stored without its time of arrival', () => {
+it('`dueMessages` rejects a notice that was stored without its time of arrival', () => {
   const { receivedMs: _, ...stored } = noticesOf('a reset')[0]!;
   expect(() => all([stored as Notice])).toThrow(refused('malformed', 'receivedMs'));
 });

@@ -1,4 +1,6 @@
-/** The backend of docs/integrate/notifications.md, behind the webhook of a trial fleet with real delays. */
+/**
+ * Tests the backend of docs/integrate/notifications.md behind the webhook of a trial fleet, with real delays.
+ */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -49,7 +51,10 @@ function deviceOf(user: string) {
   return connect({ profile, login, storage: memoryTexts(), patienceMs: 200_000 });
 }
 
-/** @returns the wait after each of four wrong guesses */
+/**
+ * Makes four wrong guesses, and returns the wait after each.
+ * @returns the wait after each of four wrong guesses
+ */
 async function waitsOf(user: string): Promise<number[]> {
   const vault = await deviceOf(user);
   await vault.store('830947', generateKey());
@@ -77,7 +82,7 @@ it(
     await owner.store('406183', key);
     await thief.startOver();
     await owner.rotate(key, '592761');
-    // Each node posts in order, so this is the last that it has to say.
+    // Each node posts in order, so the notice of this recovery is its last one.
     await thief.recover('592761');
     const last = db.prepare(`SELECT count(*) AS nodes FROM notices WHERE json ->> 'event' = 'success'`);
     await expect.poll(() => last.get(), POLL).toEqual({ nodes: 3 });
@@ -100,7 +105,7 @@ it(
   BUSY_MS,
 );
 
-it('a node says to which fleet a deleted slot has moved', async () => {
+it('the notice of a deleted slot names the fleet that the slot has moved to', async () => {
   const posted: object[] = [];
   receive = async (request) => {
     posted.push(...(await request.json()).notices);
@@ -115,7 +120,7 @@ it('a node says to which fleet a deleted slot has moved', async () => {
 });
 
 it(
-  'the settings last, a wrong URL changes nothing, and each can be taken back',
+  'webhook settings of `dev up` persist and can be undone, and an invalid URL changes nothing',
   async () => {
     const config = read('node-1/node.json');
     expect((await up('--webhook', 'ftp://127.0.0.1/')).err).toMatch(/^error: configuration: .*eventsUrl/);

@@ -1,4 +1,4 @@
-/** `verifyNotices` takes only what a node of the entry has signed for this tenant. */
+/** Tests that `verifyNotices` accepts only what a node of the fleet entry has signed for this tenant. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { accountIdOf, verifyNotices } from '../../../src/client/notices/index.ts';
@@ -35,7 +35,7 @@ async function posted(changed: object = {}, { nodes: [node] } = own) {
   return [await signedHeaders(body, { publicKey: node!.identityKey, sign }), body] as const;
 }
 
-it('takes the entry, the headers and the body in each of their forms', async () => {
+it('`verifyNotices` accepts the fleet entry, the headers and the body in each supported form', async () => {
   const [headers, body] = await posted();
   const shouted = Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [name.toUpperCase(), [value]]),
@@ -50,7 +50,7 @@ it('takes the entry, the headers and the body in each of their forms', async () 
   expect(verifyNotices(fleet, ...(await posted({ notices: [] })))).toEqual([]);
 });
 
-it('refuses a request in which any character is changed', async () => {
+it('`verifyNotices` rejects a request in which any character is changed', async () => {
   const [{ 'content-type': _, ...headers }, body] = await posted();
   const request: Record<string, string> = { ...headers, body };
   const changing = fc.property(fc.constantFrom(...Object.keys(request)), fc.nat(), (name, place) => {
@@ -71,12 +71,12 @@ it.each([
   ['wrong-fleet', 'another fleet', {}, next],
   ['not-allowed', 'another tenant', { tenant: 'other' }, own],
   ['malformed', 'time', { notices: [{ ...NOTICE, time: 'now' }] }, own],
-] as const)('refuses with %s: %s', async (code, words, changed, signer) => {
+] as const)('`verifyNotices` fails with %s: %s', async (code, words, changed, signer) => {
   const request = await posted(changed, signer);
   expect(() => verifyNotices(fleet, ...request)).toThrow(refused(code, words));
 });
 
-it('lets no node choose the signer, the time of arrival, or a move to a fleet that is none', async () => {
+it('`verifyNotices` ignores what a node claims about the signer, the time of arrival, or a move to an unknown fleet', async () => {
   const claims = { node: 'another', fleet: 'another', quorum: 1, receivedMs: 0 };
   const targets = [next, own, stranger].map(({ fleet: { id } }) => id);
   const notices = targets.map((movedTo) => ({ ...NOTICE, ...claims, movedTo }));
@@ -85,7 +85,7 @@ it('lets no node choose the signer, the time of arrival, or a move to a fleet th
   for (const [name, claim] of Object.entries(claims)) expect(got[0]).not.toHaveProperty(name, claim);
 });
 
-it("names a backend's mistakes", async () => {
+it('`verifyNotices` explains the mistakes that a backend can make in calling it', async () => {
   const [headers, body] = await posted();
   expect(() => verifyNotices(fleet, headers, JSON.parse(body))).toThrow(
     refused('configuration', 'parsed JSON'),

@@ -15,13 +15,13 @@ async function tried(typed: Uint8Array, salt: Uint8Array): Promise<string[]> {
 
 const saltOf = (passcode: string): Uint8Array => passcodeSalt(normalisePasscode(passcode), systemRandom);
 
-it('against a plain passcode only the clean form is tried, and a legacy encoding is refused', async () => {
+it('if the stored passcode is tagged as plain, only the cleaned input is tried, and a legacy encoding is rejected', async () => {
   expect(await tried(MARKED, saltOf('604917'))).toEqual(['604917']);
   await expect(tried(LATIN1, saltOf('604917'))).rejects.toThrow(/not UTF-8/);
   await expect(tried(utf8('K\ufffdln 77'), saltOf('604917'))).rejects.toThrow(/wrong encoding/);
 });
 
-it('against a registration of an earlier release, the form that it would have made comes first', async () => {
+it('if an earlier release stored the passcode, the form that this release would have made is tried first', async () => {
   expect(await tried(MARKED, new Uint8Array(16))).toEqual(['\u200e604917\u200b', '604917']);
   expect(await tried(LATIN1, new Uint8Array(16))).toEqual([
     'Gr\ufffd\ufffde aus K\ufffdln',
@@ -29,7 +29,7 @@ it('against a registration of an earlier release, the form that it would have ma
   ]);
 });
 
-it('a passcode with marks that moves to another fleet is not tagged as plain there', async () => {
+it('a passcode with invisible marks is not tagged as plain when it moves to another fleet', async () => {
   expect((await tried(MARKED, saltOf('\u200e604917\u200b')))[0]).toBe('\u200e604917\u200b');
 });
 
@@ -38,11 +38,11 @@ it.each<[string, Uint8Array]>([
   ['blank lines', utf8('\n\n604917\n')],
   ['UTF-16', Buffer.from('\ufeff604917\r\n', 'utf16le')],
   ['notes in Latin-1 below it', Buffer.from('604917\nKöln', 'latin1')],
-])('a passcode with %s has one form for every registration', async (_, typed) => {
+])('a passcode with %s is tried in one form only, whichever release stored it', async (_, typed) => {
   expect(await tried(typed, new Uint8Array(16))).toEqual(['604917']);
 });
 
-it('a new passcode that nobody could type again is refused', async () => {
+it('`choosePasscode` rejects a passcode that nobody could type again', async () => {
   for (const typed of ['\u200e604917', 'Gr\ufffd\ufffde aus K\ufffdln'])
     await expect(choosePasscode(typed)).rejects.toThrow(/type it by hand/);
 });

@@ -47,7 +47,7 @@ test('an empty passcode, control characters, half a surrogate pair and a pasted 
   expect(() => normalisePasscode('x'.repeat(1025))).toThrow(refused('too-large'));
 });
 
-test('a chosen passcode is a PIN of 6 digits or more, or a password of 8 characters or more', async () => {
+test('`choosePasscode` accepts a PIN of 6 digits or more, or a password of 8 characters or more', async () => {
   for (const typed of [
     '271828',
     '２７１８２８',
@@ -81,7 +81,7 @@ test.for([
   ['aaaaaaaaaaaa', 'repeats'],
   ['abcdefghijkl', 'count'],
   ['alice.jones', 'common'],
-] as const)('%s is refused when it is chosen: %s', async ([typed, reason]) => {
+] as const)('`choosePasscode` rejects %s: %s', async ([typed, reason]) => {
   await expect(choosePasscode(typed, ['alice.jones'])).rejects.toMatchObject({
     code: 'weak-passcode',
     message: expect.stringContaining(reason),
@@ -93,7 +93,7 @@ test('the reason for a refusal does not quote the passcode', async () => {
   expect(JSON.stringify(error) + String(error)).not.toContain('2012');
 });
 
-test('eight of ten random PINs may be chosen', async () => {
+test('`choosePasscode` accepts at least eight of ten random PINs', async () => {
   let taken = 0;
   for (let i = 0; i < 300; i += 1) {
     const pin = String((i * 618_033 + 271_828) % 1_000_000).padStart(6, '0');
@@ -122,7 +122,12 @@ test.for([
   ['830\u200b947x', 'malformed', 'characters'],
   ['\ud800830947', 'malformed', 'characters'],
   ['x'.repeat(1025), 'too-large', 'too-long'],
-] as const)('a refusal has a reason that the manual lists (%#)', async ([typed, code, reason]) => {
-  await expect(choosePasscode(typed, ['dana'], 4)).rejects.toMatchObject({ code, evidence: { reason } });
-  expect(readFileSync('docs/reference/sdk.md', 'utf8')).toMatch(new RegExp(`^\\|.*\`${reason}\`.*\\|$`, 'm'));
-});
+] as const)(
+  '`choosePasscode` rejects with a reason that the manual lists (%#)',
+  async ([typed, code, reason]) => {
+    await expect(choosePasscode(typed, ['dana'], 4)).rejects.toMatchObject({ code, evidence: { reason } });
+    expect(readFileSync('docs/reference/sdk.md', 'utf8')).toMatch(
+      new RegExp(`^\\|.*\`${reason}\`.*\\|$`, 'm'),
+    );
+  },
+);

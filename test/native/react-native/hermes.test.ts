@@ -12,7 +12,7 @@ const ON_NODE = [process.execPath, join(import.meta.dirname, 'node-program.ts')]
 const bytesOf = (hex: string) => Buffer.from(hex, 'hex');
 
 it.runIf(HAS_HERMES)(
-  'restores what Node backed up, and the other way round',
+  'an app on Hermes restores what Node backed up, and the other way round',
   { timeout: 2_400_000 },
   async () => {
     const code = await bundleWithMetro('hermes-program.ts');

@@ -1,4 +1,7 @@
-/** React Native's sample of release 0.7, and what `openBackupAccount` and `connect` add there. */
+/**
+ * Tests the React Native sample of release 0.7, and what `openBackupAccount` and `connect` add in React
+ * Native.
+ */
 import '../../client/fast-signatures.ts';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -30,7 +33,7 @@ function newHost() {
   return { restoring, setRestoring, ...screen, mayDropDays: vi.fn(async () => false) };
 }
 
-/** The sample of release 0.7, whose app keeps the key itself. */
+/** Unlocks as the sample of release 0.7 does, whose app stores the key itself. */
 async function unlockWithVault(options: Parameters<typeof connect>[0], savedKey?: string) {
   const vault = await connect(options);
   if ((await vault.status()).kind === 'nothing') await vault.store('830947', savedKey ?? generateKey());
@@ -40,7 +43,7 @@ async function unlockWithVault(options: Parameters<typeof connect>[0], savedKey?
   return { ...got, history: vault.openHistory({ key: got.key, url: SERVER, headers }) };
 }
 
-it('restores on a new phone what the old one has backed up', async () => {
+it('the sample restores on a new phone what the old phone has backed up', async () => {
   await using store = await startStore('minio');
   const handler = await handlerFor(store, 'histories', 1e9);
   const route = (url: string, init: RequestInit) => {
@@ -69,7 +72,7 @@ it('restores on a new phone what the old one has backed up', async () => {
   expect([await host.restoring(), readdirSync(after.data)]).toEqual([id, []]);
   for (let count = 0; count < 8; count += 1) await backUp(history, newFolder());
   expect(host.tell).toHaveBeenLastCalledWith(expect.objectContaining({ isDefault: true, gone: [] }));
-  // The default now lacks the photos.
+  // After this backup, the default snapshot lacks the photos.
   await history.backup([], { marks: [...marks, crypto.randomUUID()] });
   await app.restore(history, `file://${after.data}/`, host);
   expect(await host.restoring()).toBeNull();
@@ -98,7 +101,7 @@ async function phonesInMemory() {
   return { bucket, history, backUp, before, after: { data: newFolder() } };
 }
 
-it('keeps the note until the database has arrived, and then minds no change of it', async () => {
+it('the sample remembers a restore until it finishes, and does not restore the database again once it has arrived', async () => {
   const { history, backUp, before, after } = await phonesInMemory();
   const app = await importOldSample();
   const { id } = await backUp();
@@ -118,7 +121,7 @@ it('keeps the note until the database has arrived, and then minds no change of i
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });
 
-it('backs up and restores, with a retry, while Android holds the timers', async () => {
+it('a history backs up and restores, with a retry, while Android has suspended the timers', async () => {
   const { bucket, history, backUp, before, after } = await phonesInMemory();
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
@@ -128,7 +131,7 @@ it('backs up and restores, with a retry, while Android holds the timers', async 
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });
 
-it('gives up the earlier days at a full quota only if the person agrees, and not during a restore', async () => {
+it('at a full quota the sample deletes earlier days only if the user agrees, and never during a restore', async () => {
   const app = await importOldSample();
   const { phone, site } = await usedPhone();
   for (phone.day of [1, 2, 3]) await phone.backUp();
@@ -145,7 +148,7 @@ it('gives up the earlier days at a full quota only if the person agrees, and not
   expect(site.names('snapshots/')).toHaveLength(2);
 });
 
-it('stores the key that the phone has, if the vault has none', async () => {
+it('the sample of 0.7 stores the key that the phone already has if the vault has none', async () => {
   const { login, profile, fetch } = new MemoryFleet().optionsFor('dana');
   const options = { ...newPhone(fetch), login, profile };
   const key = generateKey();
@@ -172,7 +175,7 @@ function accountsInMemory() {
   return { bucket, newDevice };
 }
 
-it("turns on, sees and cancels a thief's reset, unlocks a second device and signs out", async () => {
+it("the sample turns backups on, sees and cancels a thief's reset, unlocks a second device and signs out", async () => {
   const { newDevice } = accountsInMemory();
   const [phone, second] = [newDevice(), newDevice()];
   const { account, host } = phone;
@@ -229,7 +232,7 @@ it('the sample tells the app why a scheduled backup was skipped', async () => {
   expect(await scheduledBackup()).toEqual([true, undefined]);
 });
 
-it('aborts the requests of an aborted connect, and names a missing library', async () => {
+it('`connect` aborts its requests when it is aborted, and names a missing library', async () => {
   const controller = new AbortController();
   const fetch = vi.fn((_url: string, _init: RequestInit) => new Promise(() => controller.abort()));
   const fleet = new MemoryFleet();
@@ -246,11 +249,16 @@ it('aborts the requests of an aborted connect, and names a missing library', asy
   expect(() => openBackupAccount({ ...options, userId: 'dana', libraries })).toThrow('lacks "secureStore"');
 });
 
-it.each(['getItem', 'setItem'])('gives a failure of %s a code, and does not quote it', async (name) => {
-  const options = newPhone(toFleet);
-  const storage = { ...options.libraries.storage, [name]: () => Promise.reject(new Error('hush')) };
-  await expect(connect({ ...options, libraries: { ...options.libraries, storage } })).rejects.toMatchObject({
-    code: 'device-storage',
-    message: expect.not.stringContaining('hush'),
-  });
-});
+it.each(['getItem', 'setItem'])(
+  "`connect` reports a failure of the storage's %s as `device-storage`, without quoting its message",
+  async (name) => {
+    const options = newPhone(toFleet);
+    const storage = { ...options.libraries.storage, [name]: () => Promise.reject(new Error('hush')) };
+    await expect(connect({ ...options, libraries: { ...options.libraries, storage } })).rejects.toMatchObject(
+      {
+        code: 'device-storage',
+        message: expect.not.stringContaining('hush'),
+      },
+    );
+  },
+);
