@@ -1,4 +1,6 @@
-/** No extended attribute is lost in silence: it comes back, or the backup or the restore says that it does not. */
+/**
+ * Tests that no extended attribute is lost silently: it is restored, or the backup or the restore reports it.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -70,7 +72,7 @@ const attribute = fc
     name: fc.string({ unit: fc.constantFrom(...'aZ.=% #"\\\n\rü'), minLength: 1 }),
     value: fc.oneof(fc.constant(new Uint8Array()), fc.uint8Array()),
   })
-  // Linux allows no others.
+  // Linux allows no `user` attributes on symbolic links.
   .filter(({ path, namespace }) => path !== 'link' || namespace !== 'user');
 
 asRoot('any attribute of a file, folder or link comes back with --owners', async () => {
@@ -109,7 +111,7 @@ test.for([
   ['btrfs.unknown', 'others'],
   ['system.nfs4_acl', 'others'],
   ['system.posix_acl_access', 'essential'],
-] as const)('a refused %s is named among the %s', async ([name, kind]) => {
+] as const)('a restore that cannot set %s reports it among the %s', async ([name, kind]) => {
   const attributes = new Map([name, 'user.fine'].map((one) => [one, Uint8Array.of(1)]));
   const entry = {
     kind: 'directory',
@@ -141,7 +143,7 @@ asRoot("a backup names the host's labels that it leaves out", async () => {
 test.for([
   ['is killed', 'kill -9 $$', PATHS.length],
   ['fails for one file', 'for last; do :; done; echo "$last: user.a: Input/output error" >&2; exit 1', 1],
-] as const)('a backup counts what is unknown if getfattr %s', async ([, script, count]) => {
+] as const)('a backup counts the files with unknown attributes if getfattr %s', async ([, script, count]) => {
   writeFileSync(join(root, 'getfattr'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
   expect((await roundTrip(newFolder(), false)).notKept).toEqual(Array(count).fill('unreadableAttributes'));

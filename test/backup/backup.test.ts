@@ -48,7 +48,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const backup = (): Promise<ArchiveResult> => archive(folder, recipient, store, ignore);
 const runRestore = () => restore({ from: store, key }, back, ignore);
-/** As a backup that one of the person's devices vouches for. */
+/** Restores the backup as if one of the user's devices had vouched for it. */
 const restoreVouched = ({ digest: { bytes, sha256 } }: ArchiveResult, how?: RestoreOptions) => {
   const nothing = { count: 0, first: [] };
   const record = {
@@ -64,7 +64,7 @@ const restoreVouched = ({ digest: { bytes, sha256 } }: ArchiveResult, how?: Rest
   return restore({ from: store, key, record }, back, ignore, how);
 };
 
-/** Unpacks the backup with Debian's age and tar alone. @returns where */
+/** Unpacks the backup with only Debian's age and tar, and returns the folder. */
 function tarred(...options: readonly string[]): string {
   const at = join(root, 'tarred');
   mkdirSync(at);
@@ -76,7 +76,10 @@ function tarred(...options: readonly string[]): string {
   return at;
 }
 
-/** Everything that must come back, by path: kind, permissions, microsecond, and content or link text. */
+/**
+ * Lists what a restore must reproduce, by path: kind, permissions, time to the microsecond, and content or
+ * link target.
+ */
 function inventory(at: string): Record<string, unknown> {
   const found: Record<string, unknown> = {};
   for (const path of ['.', ...readdirSync(at, { recursive: true, encoding: 'utf8' })].sort()) {
@@ -205,7 +208,7 @@ describe('a backup of unusual files', () => {
       'sub/out': '../../outside',
       up: '..',
       'sub/top': '..',
-      // As written it stays inside the folder. Followed through `top` it leaves it.
+      // This link's target looks like it is inside the folder, but leads out of it once `top` is followed.
       'sub/through': 'top/..',
     };
     for (const [path, target] of Object.entries(links)) symlinkSync(target, join(folder, path));
@@ -230,7 +233,7 @@ describe('a backup of unusual files', () => {
     writeFileSync(odd(0xe4, 0x2f, 0xc3, 0xa4, 0xfc), 'inside');
     symlinkSync(Buffer.of(0x6c, 0xe9), odd(0xfe));
     linkSync(odd(0x6c, 0xe9), odd(0x6d, 0xe9));
-    // Its bytes as Latin-1, because node:fs lists no such folder to its depth.
+    // Read the names with `find`, as Latin-1, because node:fs cannot list such a folder recursively.
     const names = (at: string) =>
       execFileSync('find', ['.', '-printf', '%P -> %l\\0'], { cwd: at, encoding: 'latin1' })
         .split('\0')
@@ -309,7 +312,7 @@ describe('a backup of unusual files', () => {
 });
 
 describe('a file that changes while it is read', () => {
-  /** Does something once the backup is past its first mebibyte. */
+  /** Backs up the folder, and calls `act` once the backup is past its first mebibyte. */
   const during = (act: () => void) => {
     let done = false;
     return archive(folder, recipient, store, (bytes) => {

@@ -1,4 +1,7 @@
-/** The system reports a failed flush only once, so a later sync that succeeds does not make up for it. */
+/**
+ * Tests that disk errors fail a write. The system reports a failed flush only once, so a later successful
+ * sync proves nothing.
+ */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,14 +20,14 @@ afterAll(() => rmSync(root, { recursive: true }));
 test.for([
   ['the last', 1.5 * MIB],
   ['an earlier', 4 * MIB],
-] as const)('a failure of %s flush behind the writes is reported', async ([name, length]) => {
+] as const)('`writeChunks` reports a failure of %s background flush', async ([name, length]) => {
   const file = await open(join(root, name), 'w');
   vi.spyOn(file, 'datasync').mockRejectedValueOnce(EIO);
   const writing = writeChunks(file, once(new Uint8Array(length)), { flushBytes: MIB });
   await expect(writing.finally(() => file.close())).rejects.toBe(EIO);
 });
 
-test('a file whose sync fails never gets its name', async () => {
+test('a file whose sync fails is never renamed to its final name', async () => {
   const any = await open(root);
   await any.close();
   vi.spyOn(Object.getPrototypeOf(any) as FileHandle, 'sync').mockRejectedValueOnce(EIO);

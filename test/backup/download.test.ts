@@ -38,7 +38,7 @@ it('has the files of one version, for the CLI and for tar', async () => {
   }
 });
 
-it('gives what has arrived if it broke off, and is never written to', async () => {
+it('yields the bytes that have arrived if it was interrupted, and is never written to', async () => {
   const file = await download();
   truncateSync(file, 2_000_000);
   const version = openTarget(file).subfolder(VERSION);

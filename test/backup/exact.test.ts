@@ -1,4 +1,7 @@
-/** Generated trees come back exactly, as root and as a user, wherever they are restored. rsync is the judge. */
+/**
+ * Tests that generated folder trees are restored exactly, as root and as a user, at any target. rsync
+ * compares them.
+ */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

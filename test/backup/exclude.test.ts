@@ -1,4 +1,4 @@
-/** What people leave out of their backups on purpose, and nothing else. */
+/** Tests that a backup leaves out what the user excludes, and nothing else. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

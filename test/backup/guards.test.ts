@@ -1,4 +1,7 @@
-/** No backup is lost in silence: what a version lacks, or why it is skipped or kept, is always said. */
+/**
+ * Tests that no backup is lost silently: the user is told what a version lacks, and why it is skipped or
+ * kept.
+ */
 import {
   cpSync,
   existsSync,

@@ -1,4 +1,7 @@
-/** A restore fills an empty folder that it cannot replace, and never removes or overwrites what is not its own. */
+/**
+ * Tests a restore into an empty folder that it cannot replace. It must never remove or overwrite files that
+ * it did not create.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,7 +41,7 @@ function killAfterMoves(moves: number): void {
 it.for([
   ['a mount point', ['-t', 'tmpfs', 'tmpfs']],
   ['a bind mount on the same disk', ['--bind', 'mounted']],
-] as const)('fills %s', async ([, args], { skip }) => {
+] as const)('an in-place restore fills %s', async ([, args], { skip }) => {
   const target = join(process.cwd(), 'mounted');
   fs.mkdirSync(target);
   skip(spawnSync('mount', [...args, target]).status !== 0, 'this user cannot mount');
@@ -52,7 +55,7 @@ const NOBODY = 65_534;
 it.runIf(process.getuid?.() === 0).for([
   ['read-only', 0o555, NOBODY],
   ['sticky', 0o1777, NOBODY - 1],
-] as const)('fills a folder whose parent is %s', ([, mode, owner]) => {
+] as const)('an in-place restore fills a folder whose parent is %s', ([, mode, owner]) => {
   fs.mkdirSync('target');
   fs.chmodSync('target', 0o777);
   fs.chownSync('target', owner, owner);
@@ -71,7 +74,7 @@ it.runIf(process.getuid?.() === 0).for([
   expect([fs.readdirSync('.'), fs.statSync('target').ino]).toEqual([['target'], ino]);
 });
 
-it('leaves the folder empty if the backup is truncated', async () => {
+it('an in-place restore leaves the folder empty if the backup is truncated', async () => {
   const truncated = join(top, 'truncated');
   fs.cpSync(from, truncated, { recursive: true });
   for (const file of fs.globSync(`${truncated}/*.age`)) fs.truncateSync(file, fs.statSync(file).size - 1);
@@ -79,26 +82,29 @@ it('leaves the folder empty if the backup is truncated', async () => {
   expect(fs.readdirSync('.')).toEqual([]);
 });
 
-it('keeps a file that appears meanwhile', async () => {
+it('an in-place restore keeps a file that appears in the folder meanwhile', async () => {
   await expect(restoreTo('.', () => fs.writeFileSync('b', 'mine'))).rejects.toEqual(
     refused('path', 'no longer empty'),
   );
   expect([fs.readdirSync('.'), fs.readFileSync('b', 'utf8')]).toEqual([['b'], 'mine']);
 });
 
-it('of two at once, one succeeds', async () => {
+it('of two in-place restores at the same time, exactly one succeeds', async () => {
   const results = await Promise.allSettled([restoreTo('.'), restoreTo('.')]);
   expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
   expectRestored('.');
 });
 
-it.each([0, 1, 2])('can be run again after it was killed with %i entries moved', async (moves) => {
-  killAfterMoves(moves);
-  expect(await restoreTo('.')).toEqual([]);
-  expectRestored('.');
-});
+it.each([0, 1, 2])(
+  'an in-place restore can be run again after it was killed with %i entries moved',
+  async (moves) => {
+    killAfterMoves(moves);
+    expect(await restoreTo('.')).toEqual([]);
+    expectRestored('.');
+  },
+);
 
-it('keeps what was edited after it was killed', async () => {
+it('an in-place restore keeps what the user edited after an earlier one was killed', async () => {
   killAfterMoves(2);
   fs.writeFileSync('a/inner', 'mine');
   await expect(restoreTo('.')).rejects.toEqual(refused('path', 'exists'));

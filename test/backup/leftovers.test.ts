@@ -1,6 +1,6 @@
 /**
- * A command recognises what killed commands left, leaves alone what others still write, and removes the rest
- * whatever its permissions are.
+ * Tests the cleanup of temporary files: what killed commands left is removed whatever its permissions, and
+ * what running commands write is kept.
  */
 import { spawnSync } from 'node:child_process';
 import {

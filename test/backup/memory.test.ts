@@ -1,5 +1,6 @@
 /**
- * Memory does not grow with the backup. The deep run measures it with a large file and with many small ones.
+ * Tests that memory use does not grow with the backup. The long run measures it with a large file and with
+ * many small ones.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
@@ -30,7 +31,7 @@ const PRINT_PEAK = `
 /** Left alone, the young generation grows by tens of MiB in any long run, which would hide what the program keeps. */
 const SMALL_HEAP = ['--max-old-space-size=32', '--max-semi-space-size=4'];
 
-/** The peak resident memory, in bytes, of a process of its own with a small heap. */
+/** Runs the program in its own process with a small heap, and returns its peak resident memory in bytes. */
 function peak(program: string): number {
   const imports = `
     import { archive } from '${fromHere('../../src/backup/create/archive.ts')}';

@@ -1,4 +1,7 @@
-/** Whatever another process does to a folder during its backup, each file is stored or a gap is reported. */
+/**
+ * Tests that whatever another process does to a folder during its backup, each file is stored or reported as
+ * missing.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +30,7 @@ afterEach(() => {
 
 /** Runs the script when the first file is stored. @param isListed whether the walk has listed `z` by then */
 async function packDuring(script: string, isListed: boolean): Promise<FileProblem[]> {
-  // The walk is 500 entries ahead.
+  // The walk lists 500 entries ahead, so 500 more files keep it from reaching `z`.
   if (!isListed) shell('cd m; seq 500 | xargs touch');
   const gaps: FileProblem[] = [];
   const file = (name: string) => void (name === 'a/first' && shell(script));
@@ -50,9 +53,12 @@ const MOVES = [
 const eachMoment = (scripts: string[]) =>
   scripts.flatMap((script) => [true, false].map((isListed) => ({ script, isListed })));
 
-it.for(eachMoment(MOVES))('$script is reported (listed before: $isListed)', async ({ script, isListed }) => {
-  expect(await packDuring(script, isListed)).not.toEqual([]);
-});
+it.for(eachMoment(MOVES))(
+  'a backup reports a gap after $script (folder already listed: $isListed)',
+  async ({ script, isListed }) => {
+    expect(await packDuring(script, isListed)).not.toEqual([]);
+  },
+);
 
 it('a listed file that becomes a folder is reported', async () => {
   expect(await packDuring('mv z/photo x; mkdir z/photo; mv x z/photo', true)).toMatchObject([
@@ -61,7 +67,7 @@ it('a listed file that becomes a folder is reported', async () => {
 });
 
 it.for(eachMoment(['mount -t tmpfs none z', 'umount z']))(
-  '$script is reported (listed before: $isListed)',
+  'a backup reports a gap after $script (folder already listed: $isListed)',
   async ({ script, isListed }, { skip }) => {
     skip(
       spawnSync('mount', ['-t', 'tmpfs', 'none', path('src', 'z')]).status !== 0,
@@ -76,7 +82,7 @@ it.for(eachMoment(['mount -t tmpfs none z', 'umount z']))(
 );
 
 it.for(eachMoment(['rm z/photo', 'sleep 0.1; mkdir a/new; touch a/new/file a/file']))(
-  '$script is no gap (listed before: $isListed)',
+  'a backup reports no gap after $script (folder already listed: $isListed)',
   async ({ script, isListed }) => {
     expect(await packDuring(script, isListed)).toEqual([]);
   },

@@ -1,4 +1,6 @@
-/** Reading ahead, writing behind and hashing on a thread change no byte, however a stream is split. */
+/**
+ * Tests that read-ahead, background writes and hashing on a thread change no byte, however a stream is split.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -25,7 +27,7 @@ const nearMultipleOf = (unit: number, max: number): fc.Arbitrary<number> =>
   fc.tuple(fc.nat(max), fc.constantFrom(-1, 0, 1)).map(([times, off]) => Math.max(0, times * unit + off));
 const pieceBytes = fc.integer({ min: 10_000, max: 3 * MIB });
 
-/** Overwrites each piece when the next one is requested. */
+/** Yields the bytes in pieces that share one buffer, so each piece is overwritten by the next. */
 async function* inOneBuffer(bytes: Buffer, size: number): AsyncGenerator<Uint8Array> {
   const buffer = Buffer.alloc(size);
   for (let at = 0; at < bytes.length; at += size) {
@@ -34,7 +36,7 @@ async function* inOneBuffer(bytes: Buffer, size: number): AsyncGenerator<Uint8Ar
   }
 }
 
-test('the hash is SHA-256, with and without its thread', async () => {
+test('`ThreadedSha256` computes SHA-256, with and without its thread', async () => {
   const property = fc.asyncProperty(nearMultipleOf(MIB, 12), pieceBytes, async (length, piece) => {
     const [bytes, hash] = [DATA.subarray(0, length), new ThreadedSha256()];
     for await (const chunk of inOneBuffer(bytes, piece)) await hash.update(chunk);
@@ -45,14 +47,14 @@ test('the hash is SHA-256, with and without its thread', async () => {
   await fc.assert(property, { numRuns: 10, examples });
 });
 
-test('a hash whose thread has ended gives no digest', async () => {
+test('`ThreadedSha256` gives no digest after its thread has ended', async () => {
   const hash = new ThreadedSha256();
   await hash.update(DATA);
   await hash.close();
   await expect(hash.digest()).rejects.toThrow('has ended');
 });
 
-test('a file holds what was written, wherever its zeros are', async () => {
+test('`writeChunks` writes the exact bytes, wherever runs of zeros are', async () => {
   const runs = fc.array(fc.tuple(fc.boolean(), nearMultipleOf(MIB / 4, 3)), { maxLength: 6 });
   const property = fc.asyncProperty(runs, pieceBytes, async (all, piece) => {
     const bytes = Buffer.concat(
@@ -90,7 +92,7 @@ test('a chunk of any range stays valid while the next one is read', async () => 
   await fc.assert(property, { numRuns: 20 }).finally(() => file.close());
 });
 
-test('reading goes on where a short read has ended', async () => {
+test('reading a file continues where a short read ended', async () => {
   writeFileSync(path, DATA.subarray(0, 100));
   const [file, chunks] = [await open(path), [] as Buffer[]];
   let buffers = 0;

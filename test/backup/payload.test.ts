@@ -1,6 +1,6 @@
 /**
- * The age format, tested with the `age` command, the published vectors, and every way to rearrange a stream
- * of chunks.
+ * Tests the age format with the `age` program, the published test vectors, and every way to rearrange a
+ * stream of chunks.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,7 @@
-/** What a file system refuses goes into a folder of its own, and overwrites nothing. Other errors end a restore. */
+/**
+ * Tests that a restore puts entries that the file system refuses into a separate folder, and overwrites
+ * nothing. Other errors end the restore.
+ */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,21 +27,21 @@ const failing =
   };
 
 it.each([[['ENOSPC']], [['EPERM', 'ENOSPC']]])(
-  'a full disk is no refusal of one entry: %s',
+  '`put` fails on a full disk instead of moving the entry aside: %s',
   async (codes) => {
     await expect(placement.put(['a'], failing(...codes))).rejects.toThrow('ENOSPC');
     expect(placement.notRestored).toEqual([]);
   },
 );
 
-it('a name that is refused again gets a plainer one, and an entry that fits nowhere is reported', async () => {
+it('`put` simplifies a name that is refused twice, and reports an entry that fits nowhere', async () => {
   expect(await placement.put(['é:b. .'], failing('EILSEQ'))).toMatch(/\/1 é_b$/);
   expect(await placement.put(['é:b'], failing('EILSEQ', 'EILSEQ'))).toMatch(/\/2 __b$/);
   expect(await placement.put(['c'], failing(...Array(9).fill('EFBIG')))).toBeUndefined();
   expect(placement.notRestored.at(-1)).toEqual({ path: 'c', why: 'it is too large for this file system' });
 });
 
-it("the backup's own folder of that name gets nothing", async () => {
+it('`put` does not use a folder of the backup that has the name of the folder for moved entries', async () => {
   const usual = dirname((await placement.put([LONG], write))!);
   rmSync(usual, { recursive: true });
   mkdirSync(usual);
@@ -46,7 +49,7 @@ it("the backup's own folder of that name gets nothing", async () => {
   expect(readdirSync(usual)).toEqual([]);
 });
 
-it('a hard link finds a file that had to move, and can itself have to move', async () => {
+it('a hard link finds a file that was moved aside, and can itself be moved aside', async () => {
   const file = (await placement.put([LONG], write))!;
   await placement.put(['taken'], (path) => writeFile(path, 'other'));
   for (const name of ['short', `${LONG}y`, 'taken'])

@@ -1,4 +1,6 @@
-/** A backup in a folder is read back past the system's cache where it can. */
+/**
+ * Tests that a backup in a folder is read back from the disk, bypassing the system's cache where possible.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, statfsSync } from 'node:fs';
@@ -9,7 +11,7 @@ import { folderTarget } from '../../src/backup/storage/folder.ts';
 import { all, inPieces } from './streams.ts';
 
 const BLOCK_BYTES = 4 << 20;
-/** statfs(2). */
+/** The magic number of ext4, from statfs(2). */
 const EXT4 = 0xef53;
 const root = mkdtempSync(join(tmpdir(), 'holdfast-direct-'));
 const bytes = randomBytes(3 * BLOCK_BYTES + 1000);

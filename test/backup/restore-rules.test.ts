@@ -1,4 +1,4 @@
-/** The rules of a restore, each by itself: what it trusts, what it resumes, and what it may remove. */
+/** Tests each rule of a restore separately: what it trusts, what it resumes, and what it may remove. */
 import { randomBytes } from 'node:crypto';
 import {
   chownSync,
@@ -105,7 +105,7 @@ describe('of a backup that no device vouches for, a restore', () => {
     expect(await restored(record, { salvage })).toEqual([]);
   });
 
-  it('salvages no such link by a record that does not name the header', async () => {
+  it('salvages no link out of the folder if the record does not cover the header', async () => {
     symlinkSync('/etc', at('folder/link'));
     const { archive: digest, ...rest } = await backUp();
     const record = { ...rest, archive: { bytes: digest.bytes, sha256: digest.sha256 } };
@@ -163,7 +163,7 @@ describe('--only', () => {
     expect(await restored(record, { only: ['a', 'x'] })).toMatchObject([{ path: 'x' }]);
   });
 
-  it('hears of a loss above or below one of its paths, and of no other', () => {
+  it('reports a loss above or below one of its paths, and no other loss', () => {
     expect(['.', 'a', 'a/b/c', 'a/x', 'z'].map((lost) => overlaps(['a/b', 'y'], lost))).toEqual([
       true,
       true,
@@ -182,7 +182,7 @@ describe('--only', () => {
   });
 });
 
-describe('a journal', () => {
+describe('the journal of a restore', () => {
   async function written(): Promise<string> {
     const journal = new RestoreJournal(at('journal'), 'this restore', 100);
     for (const from of [50, 100, 150]) {
@@ -211,7 +211,7 @@ describe('a journal', () => {
     expect(canResume(at('journal'), 'this restore')).toBe(false);
   });
 
-  it('ends at the first file that did not get its place, so that a resumed restore names it too', async () => {
+  it('ends at the first file that could not be put in place, so that a resumed restore reports it too', async () => {
     const journal = new RestoreJournal(at('journal'), 'id', 1);
     const [appended, checkpoints] = [[] as string[], [] as number[]];
     Object.assign(journal, {
@@ -227,7 +227,7 @@ describe('beside its target, a restore', () => {
   const staging = (name: string) => at(`.holdfast-restore-${name}`);
   const dead = () => tempName().replace(/-\d+-\d+-/, '-4194304-1-');
 
-  it('removes what a killed restore left, and nothing that is running, foreign or no folder', async () => {
+  it('removes what a killed restore left, but not what is in use, belongs to another user or is not a folder', async () => {
     const [killed, running, link, foreign, left] = [dead(), tempName(), dead(), dead(), leftoverName()].map(
       staging,
     ) as [string, string, string, string, string];

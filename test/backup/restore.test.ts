@@ -1,4 +1,4 @@
-/** Restores of backups that somebody made by hand, to do harm or with extreme values. */
+/** Tests restores of handmade backups that are malicious or have extreme values. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

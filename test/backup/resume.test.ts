@@ -1,6 +1,6 @@
 /**
- * An interrupted restore resumes where it was, and refuses a backup that was truncated or changed as any
- * restore does.
+ * Tests that an interrupted restore resumes where it stopped, and still rejects a backup that was truncated
+ * or changed.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -55,7 +55,10 @@ async function backUp(compress = false): Promise<BackupRecord> {
   return { device: '', folder: '', ...counts, archive: digest };
 }
 
-/** The folder with the backup. Notes from where it is read, and its connection breaks after so many bytes. */
+/**
+ * Returns the backup's folder as a target that records the offset of each read, and disconnects after this
+ * many bytes.
+ */
 function storeWith(reads: number[], breaksAfter = Number.POSITIVE_INFINITY): Target {
   const target = folderTarget(path('store'));
   return {
@@ -64,7 +67,7 @@ function storeWith(reads: number[], breaksAfter = Number.POSITIVE_INFINITY): Tar
       reads.push(from);
       let bytes = 0;
       for await (const chunk of target.read(name, from)) {
-        // Pieces as a network brings them.
+        // Deliver small pieces, as a network does.
         for (let at = 0; at < chunk.length; at += 100_000) {
           if (bytes > breaksAfter) fail('unreachable', 'the line broke');
           yield chunk.subarray(at, at + 100_000);
@@ -89,7 +92,7 @@ async function interrupted(record: BackupRecord): Promise<void> {
 
 describe('an interrupted restore', () => {
   it.each([false, true])(
-    'resumes from its last mark, and restores everything (compressed: %s)',
+    'resumes from its last checkpoint, and restores everything (compressed: %s)',
     async (compress) => {
       const record = await backUp(compress);
       await interrupted(record);

@@ -1,6 +1,6 @@
 /**
- * A salvage gives back every file whose chunks are authentic, and nothing else. Also: restores of some paths
- * only.
+ * Tests that a salvage restores every file whose chunks are authentic, and nothing else. Also tests restores
+ * of selected paths.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -124,7 +124,7 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     if (lostMax === 0) expect(lost).toEqual([]);
   });
 
-  it('zeros at any place cost no file that lies a chunk away, and no loss goes unreported', async () => {
+  it('zeros at any position lose no file that is a chunk or more away, and every loss is reported', async () => {
     // Small files share chunks, and the last ones lie just before the end of the archive.
     const sizes = [0, 90_000, 1, 300, 140_000, 511, 512, 513, 70_000, 20, 130_000, 70_000, 5, 0];
     const mixed = Object.fromEntries(sizes.map((size, i) => [`f${10 + i}`, randomBytes(size)]));
@@ -165,7 +165,7 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     });
   });
 
-  it('every name of a damaged file is listed as lost, and the links to whole files come back', async () => {
+  it('every name of a damaged file is listed as lost, and the links to intact files are restored', async () => {
     const sizes = { a: 400_000, b: 300_000, c: 10 };
     const folder = write(
       `links-${compress}`,
@@ -213,7 +213,7 @@ describe('a backup with a large file and hard links', () => {
     expect(paths).toHaveLength(8);
   });
 
-  it('gives back a folder whose files have their first name elsewhere', async () => {
+  it('restores a folder whose files are hard links to files outside it', async () => {
     const { to, names, lost } = await runRestore(source, { only: ['b', 'b/z'] });
     expect({ names, lost, top: readdirSync(to) }).toEqual({
       names: ['b/y1', 'b/y2', 'b/z'],

@@ -1,4 +1,6 @@
-/** Exclude patterns do what people mean by them, or the backup says that they have no effect. */
+/**
+ * Tests that exclude patterns do what users mean by them, or that the backup says that they have no effect.
+ */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -59,7 +61,7 @@ it.each<[string[], string[]]>([
   [['Photos*', '!Photos [2019]'], ['Photos 2/b']],
   [['#draft#'], ['#draft#']],
   [['x\\y'], ['x\\y']],
-])('%j leaves out %j', async (patterns, gone) => {
+])('the patterns %j leave out %j', async (patterns, gone) => {
   vi.stubEnv('HOME', top);
   expect(await outcomeOf(patterns)).toEqual({ gone, unused: [] });
 });
@@ -75,7 +77,7 @@ it.each([
   expect((await outcomeOf(patterns)).unused).toEqual(patterns.slice(-1));
 });
 
-it('the size counts what is kept, and not the folder that the backup goes to', async () => {
+it("`scanFolder` counts the size of the included files, without the backup's target folder", async () => {
   const { bytes } = await scanFolder(
     { roots: [root], except: join(root, 'data'), withSize: true },
     { exclude: ['log*'] },
@@ -86,7 +88,7 @@ it('the size counts what is kept, and not the folder that the backup goes to', a
 it.each<[string, Uint8Array]>([
   ['UTF-16', Buffer.from('\ufeff# für mich\r\n\r\n*.iso \r\ncafé\r\n', 'utf16le')],
   ['Latin-1', Buffer.from('# für mich\n*.iso\ncafé', 'latin1')],
-])('a list in %s gives its patterns', (_, content) => {
+])('`patternsOf` reads the patterns of an exclude file in %s', (_, content) => {
   writeFileSync(join(top, 'list'), content);
   expect(patternsOf({ exclude: ['a'], excludeFrom: join(top, 'list') })).toEqual(['a', '*.iso', 'café']);
 });

@@ -1,4 +1,7 @@
-/** A SQLite database restores whole, whatever its program does during the backup, or it is reported. */
+/**
+ * Tests that a SQLite database is restored intact or is reported, whatever its program does during the
+ * backup.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {

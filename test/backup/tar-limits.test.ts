@@ -4,10 +4,13 @@ import { readTar } from '../../src/backup/format/tar/read.ts';
 import { MIB } from '../sizes.ts';
 import { all, inPieces } from './streams.ts';
 
-/** Anybody who can write to the storage can make these streams, because the recipient's key is public. */
+/**
+ * Yields `beginning` and then endless data. Anybody who can write to the storage can forge such a stream,
+ * because the recipient key is public.
+ */
 async function* endless(beginning: Uint8Array, pulled: { mib: number }): AsyncGenerator<Uint8Array> {
   yield beginning;
-  // Far more than the machine has.
+  // The limit is far more than the machine's memory.
   for (; pulled.mib < 100_000; pulled.mib += 1) yield new Uint8Array(MIB).fill(0x61);
 }
 
@@ -29,7 +32,10 @@ async function oneFile(content: Uint8Array): Promise<Buffer> {
   return all(tar as AsyncIterable<Uint8Array>);
 }
 
-/** @param type x: extended, L: a long name (GNU), 2: a symbolic link, which should have no content */
+/**
+ * Builds a tar header of this type that claims this size.
+ * @param type x: extended, L: a long name (GNU), 2: a symbolic link, which should have no content
+ */
 async function headerOf(type: string, size: number): Promise<Buffer> {
   const block = (await oneFile(new Uint8Array())).subarray(0, 512);
   block.write(`${size.toString(8).padStart(11, '0')} `, 124, 'latin1');

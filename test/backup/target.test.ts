@@ -1,4 +1,4 @@
-/** The contract of every place that keeps backups. The folder s3 tests what is special about S3. */
+/** Tests the contract that every backup target must meet. The folder s3 tests what is special about S3. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ import { all, inPieces } from './streams.ts';
 const root = mkdtempSync(join(tmpdir(), 'holdfast-target-'));
 let store: ObjectStore;
 let fresh = 0;
-/** A name that no other test uses. */
+/** Returns a name that no other test uses. */
 const freshName = (): string => {
   fresh += 1;
   return `test ${fresh}`;
@@ -93,7 +93,7 @@ describe.each(kinds)('%s', (_, there, make) => {
   });
 
   it.skipIf(!there).each([0, 1 << 20, 2 * PART_BYTES + 100_000])(
-    'keeps the old backup if the new one breaks off after %i bytes',
+    'keeps the old backup if the new one is interrupted after %i bytes',
     async (length) => {
       const target = make();
       await expect(target.write('new', breaksAfter(length))).rejects.toThrow('the lid was closed');

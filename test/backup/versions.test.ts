@@ -1,6 +1,5 @@
 /**
- * A backup never makes things worse: whatever happens to a folder, its earlier backups stay and can be
- * restored.
+ * Tests that whatever happens to a folder, a new backup leaves its earlier backups in place and restorable.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -34,8 +33,8 @@ import { restoreWithKey64 } from './device/restore.ts';
 import { type ObjectStore, startStore, storeInstalled } from './s3/object-store.ts';
 
 /**
- * A disk that cannot read what lies beyond this place in the film. It must be in place before the product
- * loads.
+ * Simulates a disk that cannot read the film beyond this offset. It must be installed before the code under
+ * test loads.
  */
 const dying = vi.hoisted(() => {
   const [fs, { promisify }] = [process.getBuiltinModule('node:fs'), process.getBuiltinModule('node:util')];
@@ -121,7 +120,7 @@ describe.each(places)('in %s', (_, there, place) => {
       const empty = await backUp('letters');
       expect(await runRestore(to)).toEqual([]);
       expect(await runRestore(to, first.version)).toEqual(['bob.txt', 'eve.txt', 'long.txt']);
-      // One wrong name does not cost the others.
+      // One wrong name does not stop the restore of the others.
       expect(await runRestore(to, first.version, DIGITS, [path('letters/bob.txt'), 'rob.txt'])).toEqual([
         'bob.txt',
       ]);
@@ -199,7 +198,7 @@ describe.each(places)('in %s', (_, there, place) => {
       expect(await runRestore(to)).toContain('bob.txt');
       expect(await runRestore(to, undefined, OTHERS)).toEqual(['cat.jpg']);
       await expect(runRestore(to, undefined, 'c3'.repeat(32))).rejects.toMatchObject({ code: 'malformed' });
-      // A device sees what others store, and not from where.
+      // A device sees the versions of other devices, but not their source folders.
       expect(
         (await listBackups(other, to))
           .map(({ record }) => record?.folder)

@@ -1,5 +1,5 @@
 /**
- * Completion offers what the commands define, and works with the Tab key in the real shells.
+ * Tests that completion offers what the commands define, and works with the Tab key in real shells.
  * @needs shells
  */
 import { spawn } from 'node:child_process';
@@ -52,7 +52,7 @@ const SHELLS = [
   ['fish', 'fish --no-config', ''],
 ] as const;
 
-/** The keys, and the arguments that the command then gets. */
+/** The keys that are typed, and the arguments that the CLI then gets. */
 const TYPED = [
   ['recovery-c\tgen\t--js\t', 'recovery-code generate --json'],
   ['doctor --part=ser\t', 'doctor --part=server'],
@@ -60,14 +60,14 @@ const TYPED = [
   ['backup my\t', 'backup my notes'],
 ] as const;
 
-/** Records every other command instead of running it. */
+/** A stand-in for the CLI that runs `completion`, and records any other command instead of running it. */
 const RECORDER = `#!/bin/sh
 [ "$1" != completion ] || exec '${process.execPath}' '${MAIN}' "$@"
 echo "$*" >>arguments
 `;
 
 test.for(SHELLS)(
-  "Tab completes in %s, after the manual's line",
+  'Tab completes in %s once it is set up as the manual says',
 
   async ([name, start, prepare]) => {
     const home = mkdtempSync(join(tmpdir(), 'holdfast-completion-'));

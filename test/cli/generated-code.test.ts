@@ -1,4 +1,7 @@
-/** The measurement of a release covers its files, and no code that a library generates at run time. */
+/**
+ * Tests that the CLI generates no code at run time, because the measurement of a release covers only its
+ * files.
+ */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Trouble with the output neither stops the work nor hides a failure. */
+/** Tests that a failure to write the output neither stops the work nor hides an error. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,11 +34,11 @@ describe.each([
     ['--help', 1],
     ['status --home home', 1],
     ['fly', 2],
-  ])('%s ends with %i', (args, code) => {
+  ])('%s exits with %i', (args, code) => {
     expect(run(args)).toBe(code);
   });
 
-  it('a device takes no key that nobody saw', () => {
+  it('`key64 generate` saves no key, because the user could not see it', () => {
     expect(run('key64 generate --home new')).toBe(1);
     expect(existsSync(join(root, 'new', 'key64.json'))).toBe(false);
   });

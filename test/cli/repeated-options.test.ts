@@ -1,4 +1,6 @@
-/** In every command, a repeated option adds up, or takes its last value with a warning. */
+/**
+ * Tests that in every command, a repeated option either accumulates or takes its last value with a warning.
+ */
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
@@ -16,7 +18,7 @@ const PAIRS = [
 ];
 
 it.for(Object.values(commands).flatMap((listed) => Object.entries(listed)))(
-  '%s drops no value in silence, and takes the same one twice',
+  '%s drops no value of a repeated option silently, and accepts the same value twice',
   async ([, { load }]) => {
     for (const command of withSubcommands(await load())) {
       const warnings: string[] = [];

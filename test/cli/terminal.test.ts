@@ -1,6 +1,6 @@
 /**
- * Secrets are asked for at the terminal, and nothing typed is shown. With a real pseudo-terminal, by
- * script(1).
+ * Tests that the CLI prompts for secrets at the terminal and does not echo them. Uses a real pseudo-terminal,
+ * through script(1).
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

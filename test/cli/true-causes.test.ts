@@ -1,4 +1,4 @@
-/** A mistake that nobody can see is named where it is made. */
+/** Tests that errors name the real cause of a mistake that is hard to see, such as an invisible character. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ afterAll(() => rmSync(root, { recursive: true }));
 const SPACES = ['\u00a0', '\u202f', '\u3000', '\u200b'];
 
 it.for([' ', '\t', ...SPACES].flatMap((space) => [`${space}acme`, `acme${space}`]))(
-  'the tenant %j is refused',
+  'a profile with the tenant %j is rejected',
   (tenant) => {
     const profile = {
       entryFile: 'entry',
@@ -30,17 +30,20 @@ it.for([' ', '\t', ...SPACES].flatMap((space) => [`${space}acme`, `acme${space}`
 );
 
 it.for(SPACES.flatMap((space) => [`level:${space}pinned`, `${space}${space}level: pinned`]))(
-  'the line %j of a deployment file is named',
+  'the error for a deployment file names the faulty line %j',
   (line) => {
     writeFileSync(join(root, 'holdfast.yaml'), `# a\u00a0comment\nname: a\n${line}\nsites: []\n`);
     expect(() => readDeployment(join(root, 'holdfast.yaml'))).toThrow(':3: this line has a no-break');
   },
 );
 
-it.for(['zürich', 'ZURICH', 'Zu\u0308rich', 'Zürich ', 'Zü-rich'])('%j is the region Zürich', (other) => {
-  const sites = ['Zürich', other, 'Oslo'].map((region) => ({ region, operator: region }));
-  expect(spreadViolation(sites, 2, 'regions')).toMatchObject({ evidence: { region: 'Zürich' } });
-});
+it.for(['zürich', 'ZURICH', 'Zu\u0308rich', 'Zürich ', 'Zü-rich'])(
+  '`spreadViolation` treats %j as the same region as Zürich',
+  (other) => {
+    const sites = ['Zürich', other, 'Oslo'].map((region) => ({ region, operator: region }));
+    expect(spreadViolation(sites, 2, 'regions')).toMatchObject({ evidence: { region: 'Zürich' } });
+  },
+);
 
 it('a backup warns if an earlier one is dated in the future', async () => {
   const home = new DeviceHome(join(root, 'home'));
@@ -56,7 +59,7 @@ it('a backup warns if an earlier one is dated in the future', async () => {
   expect(log).toHaveBeenCalledWith(expect.stringContaining('the clock was wrong'));
 });
 
-it('a name in Latin-1 that the shell completed is understood, or refused as what it is', async () => {
+it('a file name in Latin-1 from shell completion is understood, or the error names its encoding', async () => {
   const at = (name: string) => join(root, 'latin', name);
   await enterKey64(new DeviceHome(at('home')), async () => 'a1'.repeat(32));
   const shell = (line: string) =>

@@ -83,7 +83,7 @@ it('the full help fits into 80 columns, and lists each command under its real na
   }
 });
 
-/** The names of the commands in a help text. */
+/** Returns the names of the commands in a help text. */
 const listedIn = (help: string): string[] => help.match(/(?<=^ {2})[a-z][\w-]*(?=( [[<]\S+)* {2})/gm) ?? [];
 
 it.each(Object.entries(ADVANCED_COMMANDS))('only %s --help-all lists %j', async (path, advanced) => {
@@ -97,7 +97,7 @@ it.each(Object.entries(ADVANCED_COMMANDS))('only %s --help-all lists %j', async 
   for (const name of advanced) expect(short.out).not.toContain(`${path} ${name} `);
 });
 
-it('a command that only --help-all lists has its whole help, and is suggested after a typing error', async () => {
+it('a command that only --help-all lists has its full help, and is suggested after a typing error', async () => {
   const { out } = await holdfast('witness', '--help');
   expect(listedIn(out)).toContain('approve');
   expect((await holdfast('witness', '--help-all')).out).toBe(out);

@@ -1,5 +1,5 @@
 /**
- * What people are told when the disk is full or a path is wrong: the reason and the next step. Nothing is
+ * Tests the errors for a full disk or a wrong path: they give the reason and the next step, and nothing is
  * lost or half done.
  */
 import { execFileSync, spawnSync } from 'node:child_process';

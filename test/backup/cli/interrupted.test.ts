@@ -1,6 +1,6 @@
 /**
- * A ceremony whose command was killed continues when it is run again, or says why it cannot. It replaces
- * nothing.
+ * Tests that a killed ceremony continues when it is run again, or says why it cannot, and never replaces
+ * anything.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ const lines = (): string[] =>
     ? readFileSync(join(folder, 'transcript.jsonl'), 'utf8').split('\n')
     : [];
 
-/** Kills the command once this many steps are on record. */
+/** Starts a ceremony, and kills it once it has recorded this many steps. */
 async function killAfter(steps: number): Promise<void> {
   const command: ChildProcess = spawn(
     process.execPath,
@@ -45,7 +45,7 @@ it.each([1, 9])(
     const recorded = lines().slice(0, -1);
     const { code, err } = await holdfast('ceremony', 'run', 'development-fleet', '--dir', folder);
     if (code !== 0) {
-      // The command was killed while it made a key. What is there is neither used as a key nor replaced.
+      // The ceremony was killed while it created a key. The partial key is neither used nor replaced.
       expect(err).toMatch(
         /^error: (configuration|token-unsuitable): node-\d\/\w+: .*remove .*, and begin the ceremony again/m,
       );

@@ -31,14 +31,14 @@ const KEY = 'b2'.repeat(32);
 const LONG = process.env['HOLDFAST_LONG'] === '1';
 const ROUNDS = LONG ? 24 : 2;
 const FILES = 200;
-/** Two parts of an upload. */
+/** Large enough for an upload in two parts. */
 const FILM_BYTES = 66 << 20;
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-killed-'));
 const path = (...parts: string[]) => join(root, ...parts);
 const device = new Device(path('home'));
 const secrets = { key64: KEY };
-/** Two folders that are backed up in turn. What is stored is one of them as a whole. */
+/** Two folders that are backed up in turn. The newest backup must always match one of them exactly. */
 const VERSIONS = ['monday', 'tuesday'] as const;
 const digests = new Map<string, string>();
 let store: ObjectStore | undefined;
@@ -47,7 +47,7 @@ beforeAll(async () => {
   for (const version of VERSIONS) {
     mkdirSync(path(version, 'letters'), { recursive: true });
     for (let i = 0; i < FILES; i += 1) writeFileSync(path(version, 'letters', `${i}.txt`), `${version} ${i}`);
-    // Comes before the letters in order, and is larger than all of them.
+    // The film sorts before the letters, and is larger than all of them together.
     writeFileSync(path(version, 'film'), Buffer.alloc(FILM_BYTES, systemRandom(65_521)));
     digests.set(version, digestOf(path(version)));
   }
@@ -75,7 +75,7 @@ function digestOf(folder: string): string {
   return hash.digest('hex');
 }
 
-/** The same numbers in every run (Park and Miller). */
+/** Returns a random number generator (Park and Miller) that gives the same numbers in every run. */
 function seeded(seed: number): () => number {
   let state = seed;
   return () => {
@@ -84,7 +84,7 @@ function seeded(seed: number): () => number {
   };
 }
 
-/** Becomes true this long after the first question. */
+/** Returns a function that becomes true after this many milliseconds. */
 function later(ms: number): () => boolean {
   const endMs = performance.now() + ms;
   return () => performance.now() > endMs;
@@ -123,7 +123,7 @@ const inStore = (): Storage => {
     to: 's3://backups/me',
     async stored() {
       const now = await uploads();
-      // Its parts cannot be seen, so it may be anywhere while it runs.
+      // The parts of an upload are not visible, so any upload in progress counts as far enough.
       return now > before ? 1 : 0;
     },
     async litter() {
@@ -133,7 +133,7 @@ const inStore = (): Storage => {
   };
 };
 
-/** Which of the two folders the newest version has, according to a restore. */
+/** Restores the newest version, and returns which of the two folders it holds. */
 async function versionIn(target: Target): Promise<string | undefined> {
   const back = path('looked-at');
   const [newest] = await listVersions(target);
@@ -259,5 +259,5 @@ function testKillsIn(make: () => Storage, there: boolean): void {
 }
 
 describe('in a folder,', () => testKillsIn(inFolder, true));
-// backup/target.test.ts breaks uploads off in any run.
+// This suite is in the long run only. backup/target.test.ts covers interrupted uploads in every run.
 describe('in an S3-compatible store,', { tags: 'long' }, () => testKillsIn(inStore, storeInstalled));

@@ -1,4 +1,7 @@
-/** One command at a time changes a fleet's folder, and a killed one does not lock the others out. */
+/**
+ * Tests that only one command at a time changes a fleet's folder, and that a killed command does not keep the
+ * lock.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Whoever steals the credentials of a store cannot destroy backups that the store has locked. */
+/** Tests that a thief with a store's credentials cannot destroy backups that the store has locked. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,10 +9,10 @@ import { garageInstalled, type ObjectStore, startStore, storeInstalled } from '.
 
 const BUSY_MS = 600_000;
 const KEY = { key64: 'c3'.repeat(32) };
-// Where all tests are skipped, nobody removes it.
+// Create no folder if all tests are skipped, because nothing would remove it.
 const root = storeInstalled ? mkdtempSync(join(tmpdir(), 'holdfast-locked-')) : '';
 const path = (...parts: string[]) => join(root, ...parts);
-/** More than one part of an upload. */
+/** Large enough for an upload in several parts. */
 const film = Buffer.alloc(66 << 20, systemRandom(65_521));
 
 let store: ObjectStore | undefined;

@@ -1,4 +1,4 @@
-/** Passcodes with marks from pasting, on a fleet of three real processes. */
+/** Tests passcodes that contain invisible marks from pasting, on a fleet of three real processes. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { AccountStatus } from '../../../src/backup/device/account/status.ts';
@@ -28,7 +28,7 @@ async function device(user: string): Promise<Device> {
 const PASTED = '\u200e271828\u200b';
 
 it(
-  'a pasted passcode is the plain one, and a wrongly encoded one costs no guess',
+  'a pasted passcode with invisible marks works like the plain one, and a wrongly encoded one costs no guess',
   async () => {
     const grace = await device('grace');
     await grace.json(['passcode', 'set'], { passcode: PASTED });
@@ -60,7 +60,8 @@ it(
       code: 0,
       err: expect.stringContaining('holdfast passcode change'),
     });
-    // Such a registration does not say that it is no code. The count below shows that the hint cost no guess.
+    // An old registration does not record that its passcode is not a recovery code. The count below shows
+    // that the hint cost no guess.
     const made = await heidi.json<{ recoveryCode: string }>(['recovery-code', 'generate'], {
       passcode: PASTED,
     });

@@ -1,5 +1,5 @@
 /**
- * What people do every day, with the commands that they type, on a fleet of three real processes.
+ * Tests users' everyday tasks through the CLI, on a fleet of three real processes.
  * @needs tools
  */
 import { execFileSync } from 'node:child_process';
@@ -44,7 +44,7 @@ async function device(user: string, name: string): Promise<Device> {
 
 const backup = (user: string) => ['backup', path('documents'), '--to', path(`${user}-backup`)];
 let restored = 0;
-/** A new place for each restore. */
+/** Returns the arguments of a restore into a new folder. */
 function restoreTo(user: string): string[] {
   restored += 1;
   return ['restore', path(`${user}-backup`), '--to', path(`restored-${restored}`)];
@@ -111,8 +111,8 @@ describe(
       const password = lines.pop() as string;
       expect(password).toMatch(/^[0-9a-f]{32}$/);
       expect(lines.join()).not.toContain(password);
-      // The laptop kept the key for such programs. It hands on what they end with, and nothing of the session
-      // is left.
+      // The laptop kept the key for such programs. The CLI passes their exit code on, and leaves no temporary
+      // file.
       const again = await sh(laptop, 'restic check >&2; echo "$HOLDFAST_PASSWORD_COMMAND"; exit 7');
       expect(again.code).toBe(7);
       expect(existsSync(again.out.trim())).toBe(false);
@@ -386,7 +386,7 @@ describe(
       await keeper.json(backup('locked'));
       expect((await keeper.run(restoreTo('locked'))).err).toContain('--passcode-fd');
       await keeper.json([...restoreTo('locked'), '--version', version]);
-      // The storage presents the earlier backup as the newest.
+      // Make the storage present the earlier backup as the newest.
       cpSync(path('locked-backup', version), path('locked-backup', version.replace(/^20/, '29')), {
         recursive: true,
       });
@@ -458,7 +458,8 @@ describe(
     it('even if the command that switched keys was killed before it saved the change', async () => {
       const frank = await device('frank', 'laptop');
       const { recipient } = await frank.json<{ recipient: string }>(backup('frank'), { passcode: PIN });
-      // It saves the fleet's keys, the key to come, a note, the deposit twice, and that nothing is left to send.
+      // Kill it at its sixth save. It saves the fleet's keys, the new key, a note, the deposit twice, and
+      // that nothing is left to send.
       await frank.run(['passcode', 'set', '--new-key'], { passcode: NEW_PIN }, [VICTIM, '6']);
       expect(await statusOf(await device('frank', 'other'))).toMatchObject({ generation: 2 });
       expect((await frank.json<{ recipient: string }>(backup('frank'))).recipient).not.toBe(recipient);
@@ -476,8 +477,7 @@ describe(
       await carol.json(backup('carol'), { passcode: PIN });
       await fleet.stop(3);
       expect(await statusOf(carol)).toMatchObject({ silent: ['node-3'], guessesLeft: 10 });
-      // Two of three nodes are a quorum. So a change counts while one is unavailable, and another one after
-      // it.
+      // Two of three nodes are a quorum, so two changes in a row succeed while one node is unavailable.
       await carol.json(['passcode', 'change'], { passcode: PIN, 'new-passcode': NEW_PIN });
       await carol.json(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': '759384' });
       await fleet.stop(2);

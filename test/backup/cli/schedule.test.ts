@@ -19,7 +19,7 @@ import { startStore, storeInstalled } from '../s3/object-store.ts';
 const place = mkdtempSync(join(tmpdir(), 'holdfast-schedule-'));
 afterAll(() => rmSync(place, { recursive: true }));
 
-/** As a person does after `ln -s RELEASE current`. */
+/** Run the CLI as a user does after `ln -s RELEASE current`. */
 const options = {
   encoding: 'utf8',
   env: { ...process.env, XDG_CONFIG_HOME: join(place, 'config'), SQLITE_TMPDIR: place },
@@ -41,7 +41,7 @@ test('scheduled backups run the currently installed release, and stop when the p
   const where = [folder, '--to', target, ...home, '--key64'];
   run(command, ['key64', 'generate', ...home]);
   run(command, ['backup', ...where]);
-  // Nobody answers a scheduled backup whether it may store another folder there.
+  // A scheduled backup cannot ask whether it may store another folder at this target.
   const photos = spawnSync(command, ['schedule', place, ...where.slice(1)], options);
   expect(photos.stderr).toContain('make the first backup of this folder by hand');
 
@@ -85,7 +85,7 @@ test('scheduled backups run the currently installed release, and stop when the p
 });
 
 test.skipIf(!storeInstalled)(
-  "a job for a store gets the shell's S3 settings, and one that could not write there leaves the earlier job as it is",
+  "a scheduled backup to S3 gets the shell's S3 settings, and `schedule` keeps the earlier job if it cannot write to the store",
   async () => {
     await using store = await startStore();
     await store.request('PUT', '/locking', { 'x-amz-bucket-object-lock-enabled': 'true' });

@@ -19,13 +19,13 @@ async function read(option: string, content: string | Uint8Array): Promise<strin
 
 const KEY = '0123456789abcdef'.repeat(4);
 
-it('a wrapped key is joined up to its length, and notes around it are not', async () => {
+it('a 64-digit key that is wrapped over lines is joined, and notes around it are ignored', async () => {
   expect(
     await read('--key64-fd', `# my key\r\n${KEY.slice(0, 40)}\r\n  ${KEY.slice(40)}\r\nin the safe\r\n`),
   ).toBe(KEY);
 });
 
-it('a passcode is one line', async () => {
+it('a passcode is read from the first line only', async () => {
   expect(await read('--passcode-fd', '#604917\nuser: alice\n')).toBe('#604917');
 });
 
@@ -42,7 +42,7 @@ function written(stream: NodeJS.WriteStream, write: () => void): string {
   return spy.mock.calls.map(([text]) => text).join('');
 }
 
-it('results and tables show the characters that a terminal would obey', () => {
+it('results and tables escape control characters instead of sending them to the terminal', () => {
   const shown = written(process.stdout, () => {
     print('Added "\u001b[2Jkey".');
     printTable(['name'], [[{ text: 'blue\u202ekey\ngood' }]]);
@@ -50,7 +50,7 @@ it('results and tables show the characters that a terminal would obey', () => {
   expect(shown).toBe('Added "\\x1b[2Jkey".\nname\nblue\\x202ekey\\ngood\n');
 });
 
-it('an error shows a person no filler and no evidence that the message has, and a program all of it', () => {
+it('`printError` omits repeated and internal evidence for a person, and prints all evidence for a program', () => {
   const error = new HoldfastError('not-allowed', '9 guesses are left', {
     guessesLeft: 9,
     sure: true,

@@ -1,4 +1,4 @@
-/** Commands that run at once lose nothing of the device's state. */
+/** Tests that commands that run at the same time lose nothing of the device's state. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -49,7 +49,7 @@ it('a command that saves the profile keeps what another one added or removed mea
   expect(await one.load()).toEqual({ ...profile, caFile: 'ca', allowSimulated: true });
 });
 
-it('a command that saves a memo keeps what another one added or removed meanwhile', async () => {
+it('a command that saves a pending operation keeps what another one added or removed meanwhile', async () => {
   const [one, other] = [
     pendingStoreIn(new DeviceHome(folder), NO_ID),
     pendingStoreIn(new DeviceHome(folder), NO_ID),
@@ -64,7 +64,7 @@ it('a command that saves a memo keeps what another one added or removed meanwhil
   expect(await one.load(NO_ID)).toEqual({ attempt });
 });
 
-it('a slow command does not set back what the device has seen of the log', async () => {
+it("a slow command does not roll back the device's record of the transparency log", async () => {
   const known = trustStoreIn(new DeviceHome(folder), 'root');
   const at = (sequence: number, size: number, origin = 'log') => ({
     seen: { sequence, size, origin, digest: NO_ID, root: NO_ID, roots: '' },

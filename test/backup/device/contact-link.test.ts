@@ -25,6 +25,6 @@ it("a contact's link carries any name, fits into a list with commas, and serves 
   );
 });
 
-it('a link of release 0.4 still opens', () => {
+it("a contact's link of release 0.4 can still be read", () => {
   expect(contactCardIn(`#contact/${code}`)).toEqual({ code });
 });

@@ -1,4 +1,4 @@
-/** A restore asks one fleet after the other for the backup key. */
+/** Tests `tryFleets`, with which a restore asks one fleet after the other for the backup key. */
 import { expect, test } from 'vitest';
 import { tryFleets } from '../../../src/backup/device/fleet/candidate-fleets.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
@@ -16,7 +16,7 @@ test.each(['not-found', 'no-quorum', 'rate-limited'] as const)(
   },
 );
 
-test('a person hears that there is no key only if every fleet says so', async () => {
+test('`tryFleets` reports a missing key only if every fleet says so', async () => {
   await expect(asking('not-found', 'not-found')).rejects.toMatchObject({ code: 'not-found' });
   await expect(asking('not-found', 'no-quorum')).rejects.toMatchObject({ code: 'no-quorum' });
 });

@@ -1,4 +1,4 @@
-/** `holdfast cancel` names a pending request, gives its dates, and leaves out none of its methods. */
+/** Tests how `holdfast cancel` describes a pending request: its kind, its dates, and all its methods. */
 import { expect, test } from 'vitest';
 import { describeRequest } from '../../../src/backup/device/format-requests.ts';
 import {
@@ -26,13 +26,13 @@ test.each([
   [request('recovery', CONTACTS), 'a recovery with the help of your contacts'],
   [request('unknown', PASSCODE), 'a replacement or deletion of your passcode'],
   [request('unknown', CONTACTS), 'a recovery with the help of your contacts (or their deletion)'],
-])('the CLI names request %#', (pending, name) => {
+])('`describeRequest` names the request and its dates (%#)', (pending, name) => {
   expect(describeRequest(pending, january(5))).toBe(
     `${name} was requested on 2027-01-04 14:05, and can take effect on 2027-01-11 14:05`,
   );
 });
 
-test('it says when the deadline has passed', () => {
+test('`describeRequest` says when the waiting period is over', () => {
   const reset = request('deletion', PASSCODE);
   expect(describeRequest(reset, january(11))).toContain('can take effect at any moment');
 });

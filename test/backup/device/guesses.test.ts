@@ -1,4 +1,7 @@
-/** What people are told of their guesses: after a readmission, and while a lock cannot settle. */
+/**
+ * Tests what users are told about their guesses after a node is readmitted, and while too few nodes are up to
+ * confirm a lock.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { recoverKey } from '../../../src/backup/device/account/recovery.ts';
 import type { Vault } from '../../../src/client/index.ts';
@@ -27,7 +30,10 @@ beforeEach(() => {
 const status = () => phone.run(fetchStatus(phone.client));
 
 describe('the count of guesses', () => {
-  /** @param lines the first number and the count of each line of guesses in the history */
+  /**
+   * Returns the guess counts that a user is shown for this node state.
+   * @param lines the first number and the count of each line of guesses in the history
+   */
   function counted(isStated: boolean, cleared: number, tried: number, lines: readonly (readonly number[])[]) {
     const { slot, generation, digest } = deal.registration;
     for (const member of bench.members)
@@ -87,7 +93,7 @@ describe('the count of guesses', () => {
 });
 
 describe('while only a quorum is up', () => {
-  it('too few nodes are there for a lock', () => {
+  it('`missingForLock` reports that too few nodes are up to confirm a lock', () => {
     expect(missingForLock(bench.fleet, status().reports)).toBeUndefined();
     phone.up = bench.members.slice(1);
     expect(missingForLock(bench.fleet, status().reports)).toEqual({ missing: 1, of: 3 });

@@ -1,4 +1,4 @@
-/** The requests of a person's commands, to servers that misbehave. */
+/** Tests the CLI's HTTP requests against servers that misbehave. */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -27,7 +27,10 @@ beforeAll(async () => {
 });
 afterAll(() => void server.close());
 
-/** @returns the body, or why there is none */
+/**
+ * Fetches the URL, and returns the body or the reason for the failure.
+ * @returns the body, or why there is none
+ */
 async function read(url: string, limitMs = 60_000): Promise<string> {
   const web = openWeb();
   try {
@@ -50,11 +53,11 @@ it('an HTTP answer that is truncated is an error', async () => {
   expect(await read(`${origin}/cut`)).toBe('aborted');
 });
 
-it('a command names itself, as firewalls expect', async () => {
+it('the CLI sends a user agent, as firewalls expect', async () => {
   expect(await read(`${origin}/agent`)).toBe('holdfast');
 });
 
-it('a command follows no redirect', async () => {
+it('the CLI follows no redirect', async () => {
   expect(await read(`${origin}/moved`)).toBe('fetch failed: unexpected redirect');
 });
 
@@ -62,7 +65,7 @@ it('a server that switches protocols does not make a command wait', async () => 
   expect(await read(`${origin}/upgrade`)).toMatch(/^fetch failed: /);
 });
 
-it('a command uses the proxy that the environment names', async () => {
+it('the CLI uses the proxy that the environment names', async () => {
   vi.stubEnv('HTTP_PROXY', origin);
   expect(await read('http://node.example/v1').finally(() => vi.stubEnv('HTTP_PROXY', undefined))).toBe(
     'http://node.example/v1',

@@ -1,4 +1,7 @@
-/** With a locked passcode, a backup is made as long as anything may still open it. The warning says what. */
+/**
+ * Tests that with a locked passcode, a backup is made as long as some method may still open it, and the
+ * warning names that method.
+ */
 import '../../client/fast-signatures.ts';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
@@ -11,10 +14,10 @@ import { PASSCODE } from '../../../src/client/index.ts';
 import { NEW_PIN } from '../../client/device.ts';
 import { invite, plainAccount, SEED } from '../../client/rotation/account.ts';
 
-/** It has no notes. */
+/** A device folder without any saved state. */
 const HOME = new DeviceHome(join(import.meta.dirname, 'missing'));
 
-test('each way to the key gets advice that works', async () => {
+test('`assessKey` gives advice that works for each remaining recovery method', async () => {
   const { vault, key } = await plainAccount();
   const assess = async () =>
     assessKey(await vault.account.health(undefined), { ...vault, vault, profile: {} as Profile }, HOME);
@@ -29,7 +32,7 @@ test('each way to the key gets advice that works', async () => {
   expect(await assess()).toEqual(atRisk('holdfast passcode change --recovery-code'));
 });
 
-test('after a restore that lacks a change, a device is not told that its own key is the stolen one', async () => {
+test('after a fleet was restored without a recent change, a device is not told that its own key is the stolen one', async () => {
   const { vault } = await plainAccount();
   const conflicts = [{ slot: vault.account.id, kind: 'passcode', state: 'missing' }] as const;
   const health = { ...(await vault.account.health(undefined)), conflicts };

@@ -1,6 +1,6 @@
 /**
- * A backup says whatever endangers its key, and nothing destroys a key unasked. On a fleet of three real
- * processes.
+ * Tests that a backup reports every risk to its key, and that no command destroys a key without asking. Uses
+ * a fleet of three real processes.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -84,7 +84,7 @@ it(
     const before = readdirSync(path('alice-usb'));
     await expect(backUpOn(laptop)).rejects.toMatchObject({ code: 'locked' });
     expect(readdirSync(path('alice-usb'))).toEqual(before);
-    // Being offline does not make it forget.
+    // The device remembers the lock while it is offline.
     await laptop.save({ ...(await laptop.load()), accounts: 'http://127.0.0.1:1' });
     expect((await backUpOn(laptop)).risks).toEqual([expect.stringMatching(/last answered.*locked/)]);
   },
@@ -122,7 +122,8 @@ it(
     await backUpOn(await device('carol', 'laptop'));
     writeFileSync(join(newestIn(path('carol-usb')), 'holdfast-backup.json'), '');
     let logins = 0;
-    // Its first pass is refused as an expired one is, without a wait of fifteen minutes.
+    // This service's first access token is refused like an expired one, which saves a wait of fifteen
+    // minutes.
     const service = createServer(async (request, response) => {
       const asked = {
         method: 'POST',

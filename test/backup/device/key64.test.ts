@@ -1,4 +1,4 @@
-/** Backups without a fleet: the key is 64 digits on paper. */
+/** Tests backups without a fleet, where the key is 64 digits on paper. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ describe('a device with a key of 64 digits', () => {
   });
   afterEach(() => rmSync(root, { recursive: true }));
 
-  /** Changes the digit at this place. */
+  /** Returns the digits with the one at this position changed. */
   const mistyped = (digits: string, at: number) =>
     digits.slice(0, at) + (digits[at] === '7' ? '8' : '7') + digits.slice(at + 1);
   const backUp = (options?: BackupOptions) =>

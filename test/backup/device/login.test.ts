@@ -1,6 +1,6 @@
 /**
- * A device signs in at a stock OpenID provider by a code in a browser, and then gets passes without the
- * person. Nodes take them for the key of the device.
+ * Tests that a device signs in at a stock OpenID provider with a code in a browser, and then gets access
+ * tokens without the user. The tokens are bound to the device's key, and nodes accept them.
  */
 
 import { execFile, spawn } from 'node:child_process';
@@ -70,7 +70,7 @@ test('holdfast setup signs in by a code in any browser', async () => {
   expect((await home.load()).user).toBe('alice');
 });
 
-test("after sign-in, commands get passes for this device's key, and concurrent commands renew the login only once", async () => {
+test("after sign-in, commands get access tokens for this device's key, and concurrent commands renew the login only once", async () => {
   const first = await enter();
   const before = await home.login();
   await home.saveLogin({ ...before!, login: { ...before!.login, untilMs: 0 } });

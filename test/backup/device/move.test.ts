@@ -46,7 +46,9 @@ const backup = (user: string) => fleets.path(`${user}-backup`);
 const backUpAt = (home: DeviceHome, user: string) =>
   backUp(home, fleets.path('documents'), backup(user), typing(PIN), progress);
 
-/** A person with a backup whose key is in the old fleet, and who has just heard of the new one. */
+/**
+ * Sets up a user whose backup key is in the old fleet, and whose device has just learned of the new fleet.
+ */
 async function person(user: string): Promise<DeviceHome> {
   await backUpAt(await fleets.home(user, 'laptop', fleets.profiles.before), user);
   return fleets.home(user, 'laptop', fleets.profiles.both);
@@ -365,13 +367,14 @@ it('a move that is killed after any save loses nothing, and the next one finishe
     const { code, err } = await new Device(home.path).run(['move'], { passcode: PIN }, [VICTIM, `${step}`]);
     ended = code === 0;
     if (!ended) expect(err, `step ${step}`).not.toContain('error');
-    // Somebody who restores with the passcode between two steps succeeds.
+    // A restore with the passcode must succeed between any two steps.
     expect(await restoresElsewhere(user, fleets.profiles.both), `step ${step}`).toBe('Dear Bob,');
     await move(home);
     expect(await moveKey(home, { passcode: nothingAsked }, progress.log), `step ${step}`).toEqual([]);
     expect(await restoresElsewhere(user, fleets.profiles.after), `step ${step}`).toBe('Dear Bob,');
     expect(step).toBeLessThan(60);
   }
-  // A move saves little. test/client/rotation/move.test.ts interrupts it after each write to a fleet.
+  // A move saves state only a few times. test/client/rotation/move.test.ts interrupts it after each write to
+  // a fleet.
   expect(step).toBeGreaterThan(4);
 }, 1_500_000);

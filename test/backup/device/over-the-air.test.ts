@@ -1,6 +1,6 @@
 /**
- * A device that pins only a root: what it keeps, what it reports, and when it refuses to make new backups.
- * Web servers stand for the nodes.
+ * Tests a device that pins only a root key: what it stores, what it reports, and when it refuses new backups.
+ * Web servers play the nodes.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

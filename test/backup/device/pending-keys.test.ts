@@ -1,4 +1,6 @@
-/** A device keeps the new key of a rotation for as long as it may be the only copy, and no longer. */
+/**
+ * Tests that a device keeps the new key of a rotation for as long as it may be the only copy, and no longer.
+ */
 import '../../client/fast-signatures.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,7 +58,7 @@ test('a refused rotation saves no key, and an interrupted one saves it until the
   expect(await countKept()).toBe(0);
 });
 
-test('a key that has only votes is kept, and not offered', async () => {
+test('a pending key that nodes have only voted for is kept, but not offered for use', async () => {
   const store = newStore();
   const { fleet, vault, key: first } = await plainAccount();
   const { key } = await vault.rotate(first, NEW_PIN);
@@ -68,7 +70,7 @@ test('a key that has only votes is kept, and not offered', async () => {
   expect(await savedActiveKeys(store, vault)).toEqual([]);
 });
 
-test('the recovery code of an earlier key in a retiring fleet is no second method', async () => {
+test("a pending key is kept if the second method is an earlier key's recovery code in a retiring fleet", async () => {
   const store = newStore();
   const { fleet, vault: old, key: first, device } = await plainAccount();
   const { key: second } = await old.rotate(first, NEW_PIN);
@@ -82,7 +84,7 @@ test('the recovery code of an earlier key in a retiring fleet is no second metho
   expect(await savedActiveKeys(store, await device())).toHaveLength(1);
 });
 
-test('a second passcode is no second method, because a login can lock both', async () => {
+test('a pending key is kept if the second method is another passcode, because one login can lock both', async () => {
   const store = newStore();
   const { fleet, vault: old, key: first, device } = await plainAccount();
   const call = { old: secret(first), newKey: generateBackupKey(), passcode: NEW_PIN };
@@ -107,21 +109,21 @@ async function interruptRotation(writes: number) {
   return { ...account, store, newKey: call.newKey.reveal(), countNextDay };
 }
 
-test('a key that never took effect goes after a day, if all fleets answer', async () => {
+test('a pending key that never took effect is deleted after a day, if all fleets answer', async () => {
   const { fleet, vault, device, countNextDay } = await interruptRotation(1);
   fleet.replace();
   expect(await countNextDay(await connectThrough(fleet, silencing(vault), { fleet: 'active' }))).toBe(1);
   expect(await countNextDay(await device())).toBe(0);
 });
 
-test('a key that took effect stays until the account is deleted', async () => {
+test('a pending key that took effect is kept until the account is deleted', async () => {
   const { vault, newKey, countNextDay } = await interruptRotation(2);
   expect(await countNextDay()).toBe(1);
   await vault.delete(newKey);
   expect(await countNextDay()).toBe(0);
 });
 
-test('neither damage nor a lack of memory is taken for a wrong passcode', async () => {
+test('opening a pending key does not mistake damage or a lack of memory for a wrong passcode', async () => {
   const { store, newKey } = await interruptRotation(2);
   const saved = (await store.load())[0]!;
   const { encrypted } = saved;

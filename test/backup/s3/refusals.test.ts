@@ -1,5 +1,5 @@
 /**
- * What a backup to S3 refuses before it uploads anything. The store is a server on loopback that has an empty
+ * Tests what a backup to S3 rejects before it uploads anything. The store is a local server with an empty
  * bucket.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -33,7 +33,7 @@ function useStore(variables: Record<string, string>): void {
   for (const [name, value] of Object.entries({ ...isolated, ...variables })) vi.stubEnv(name, value);
 }
 
-it('a folder that is too large', async () => {
+it('a backup to S3 rejects a folder that is too large before it uploads anything', async () => {
   const methods = new Set<string | undefined>();
   await using store = await startProxy(new URL('http://127.0.0.1:9'), (_, { method }) => {
     methods.add(method);
@@ -54,7 +54,7 @@ it('a folder that is too large', async () => {
   expect([...methods].filter((method) => method !== 'GET' && method !== 'HEAD')).toEqual([]);
 });
 
-it('missing credentials, before anybody is asked for a passcode', async () => {
+it('a backup to S3 reports missing credentials before it asks for a passcode', async () => {
   useStore({ AWS_ENDPOINT_URL: 'http://127.0.0.1:9' });
   await expect(checkBackupPaths(folder, 's3://bucket/me')).rejects.toThrow(
     refused('configuration', /S3 needs credentials/),

@@ -1,6 +1,6 @@
 /**
- * What real stores do besides storing (backup/target.test.ts): trouble, regions, addressing, retention and
- * size.
+ * Tests how real S3 stores behave on errors, regions, addressing, retention and size. backup/target.test.ts
+ * tests plain storage.
  */
 import { createHash } from 'node:crypto';
 import type { HttpRequest } from '@smithy/core/protocols';
@@ -47,7 +47,7 @@ async function expectStored(at: S3Location, bytes = SHORT): Promise<void> {
   expect((await all(s3Target(at).read('name'))).equals(bytes)).toBe(true);
 }
 
-describe.skipIf(!installed)('a transfer', () => {
+describe.skipIf(!installed)('an S3 transfer', () => {
   it.each<[string, Meddling]>([
     ['lost connections', 'request lost'],
     ['SlowDown', [503, document('SlowDown')]],
@@ -146,7 +146,7 @@ describe.skipIf(!installed)('a transfer', () => {
   });
 });
 
-describe.skipIf(!installed)('a store is found', () => {
+describe.skipIf(!installed)('an S3 store is reached', () => {
   /** Sends every request to Garage on loopback, whatever host it names. */
   function viaLoopback(seen: HttpRequest[], endpoint: URL = garage.settings.endpoint): Partial<S3Settings> {
     const handle = (request: HttpRequest, options?: object) => {
@@ -212,7 +212,7 @@ describe.skipIf(!installed)('a store is found', () => {
     }
   });
 
-  it('or the error tells a wrong secret and a wrong key id from a missing bucket', async () => {
+  it('or else the error distinguishes a wrong secret and a wrong key id from a missing bucket', async () => {
     const stranger = locationIn({ ...minio.settings, secretAccessKey: new Secret('guessed') });
     await expect(write(stranger)).rejects.toThrow(refused('configuration', /SignatureDoesNotMatch/));
     await expect(s3Target(stranger).stat('name')).rejects.toThrow(
@@ -277,7 +277,7 @@ describe.skipIf(!installed)('retention:', () => {
   });
 });
 
-it('parts grow with the backup, so that 10,000 are enough', () => {
+it('`partBytesFor` grows the parts with the backup, so that 10,000 parts are enough', () => {
   const at = { prefix: '' } as S3Location;
   expect(partBytesFor(at, 400 * 2 ** 30)).toBe(64 << 20);
   for (const gib of [626, 2_000, 5_000])

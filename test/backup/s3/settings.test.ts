@@ -1,6 +1,6 @@
 /**
- * Where the settings and credentials of S3 come from. Nothing here opens a connection: the request handler is
- * replaced, so a wrong endpoint could reach nobody.
+ * Tests where the settings and credentials of S3 come from. Nothing here opens a connection: the request
+ * handler is replaced, so a wrong endpoint could reach nobody.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -128,10 +128,10 @@ describe('an endpoint in the configuration file', () => {
   });
 });
 
-describe('credentials', () => {
+describe('S3 credentials', () => {
   beforeEach(() => void setEnvironment({ AWS_ENDPOINT_URL: ENDPOINT }));
   const keys = (id: string) => `aws_access_key_id = ${id}\naws_secret_access_key=a/+=\n`;
-  /** As in the API reference of STS. */
+  /** Builds a response as the API reference of STS describes it. */
   const issued = (action: string) => (request: HttpRequest) => {
     const fields = `<AccessKeyId>ROLE</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>
       <Expiration>2100-01-01T00:00:00Z</Expiration>`;

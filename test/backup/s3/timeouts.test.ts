@@ -1,6 +1,6 @@
 /**
- * A backup to a store that hangs ends with the reason, wherever in a conversation the store falls silent. A
- * slow store gets the time that it needs.
+ * Tests that a backup fails with the cause if a store hangs at any point of an exchange, and that a slow
+ * store gets the time that it needs.
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -18,7 +18,10 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-/** @param serve what the store does with each connection @returns a target at this store */
+/**
+ * Starts a fake store.
+ * @param serve what the store does with each connection @returns a target at this store
+ */
 async function store(serve: (socket: Socket) => void, stallMs = STALL_MS, partBytes = 5 << 20) {
   const server = createServer((socket) => {
     sockets.add(socket.on('error', () => undefined));
@@ -149,7 +152,7 @@ it('a backup waits for a store that takes a part slowly, and sends the part once
   expect([requests, reported.at(-1)]).toEqual([1, total]);
 });
 
-it('an endless document is not read to its end', async () => {
+it('an endless error response of a store is not read to its end', async () => {
   const target = await store((socket) => {
     socket.once('data', () => {
       socket.write('HTTP/1.1 400 Bad Request\r\ntransfer-encoding: chunked\r\n\r\n');

@@ -1,4 +1,4 @@
-/** What an owner reads of guesses. */
+/** Tests how the web client shows guesses in the account's history. */
 import { expect, it } from 'vitest';
 import { type AccountEvent, readableEvents } from '../../../src/backup/device/account/events.ts';
 

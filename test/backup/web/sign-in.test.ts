@@ -1,7 +1,6 @@
 /**
- * The web client signs in at an OpenID Connect provider that others wrote and had certified (oidc-provider),
- * and nodes take the access token as an access token. docs/integrate/exchange.md says what such a provider must
- * be told.
+ * Tests that the web client signs in at an independent, certified OpenID Connect provider (oidc-provider),
+ * and that nodes accept its access token. docs/integrate/exchange.md says how to configure such a provider.
  */
 import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';

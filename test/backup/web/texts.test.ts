@@ -5,7 +5,7 @@ import { parseSync } from '@swc/core';
 import { expect, test } from 'vitest';
 
 const WEB = join(import.meta.dirname, '../../../src/backup/web');
-/** Two words, or one with a capital letter. */
+/** Matches text that looks like English: two words, or one capitalised word. */
 const ENGLISH = /[A-Za-z]{2} [A-Za-z]{2}|^\s*[A-Z][a-z]+[.:!?]?\s*$/;
 /** The modules with the CLI's sentences. */
 const WORDING = /\/device\/format(-history)?\.ts$/;
@@ -22,7 +22,7 @@ interface Node {
   readonly source?: Node;
 }
 
-/** People read no CSS class, and a plain `Error` is for developers. */
+/** Skips strings that users never see: CSS classes, and plain `Error`s, which are for developers. */
 const isHidden = ({ type, name, callee }: Node): boolean =>
   (type === 'JSXAttribute' && name?.value === 'class') ||
   (type === 'NewExpression' && callee?.value === 'Error');
@@ -55,6 +55,6 @@ test.each([
   "throw new UserError('try again')",
   'say(`try again`)',
   "import { methodName } from '../../device/format.ts'",
-])('the search finds the words in %s', (code) => {
+])('`wordsOf` finds the English in %s', (code) => {
   expect(wordsOf(code)).toHaveLength(1);
 });
