@@ -5,7 +5,10 @@ import { developmentCommands, operatorCommands, snapshotCommands } from '#operat
 import type { Commands } from '#platform/output';
 import { auditCommands, witnessCommands } from '#transparency/commands';
 
-/** For commands that verify roots and logs. A person's commands do that through the SDK, with WebCrypto. */
+/**
+ * Wraps the commands that verify roots and logs, which use OpenSSL. The users' commands verify through the
+ * SDK, with WebCrypto.
+ */
 const withOpenSsl = (listed: Commands): Commands =>
   Object.fromEntries(
     Object.entries(listed).map(([name, { about, load }]) => [

@@ -8,14 +8,14 @@ import { type Command, Help } from 'commander';
 export const ADVANCED_COMMANDS: Readonly<Record<string, readonly string[]>> = {
   holdfast: [
     ...['move', 'key', 'key64', 'accounts'],
-    // The public log, and appliances.
+    // Commands for the public log and for appliances.
     ...['log', 'witness', 'appliance'],
     // The files that `deploy` generates run these.
     ...['node', 'release'],
   ],
   'holdfast deploy': ['root', 'enrol', 'handover', 'build', 'observe', 'up', 'upgrade'],
   'holdfast operator': [
-    // The public log.
+    // Commands for the public log.
     ...['publish', 'refresh', 'recover-state', 'retire', 'evidence'],
     // The steps of `deploy snapshot`, `deploy drill` and `deploy restore`.
     ...['snapshot', 'report-drill', 'propose-restore', 'restore'],
@@ -37,7 +37,7 @@ function formatShortHelp(command: Command, helper: Help): string {
   return Help.prototype.formatHelp.call(shortHelper, command, shortHelper);
 }
 
-/** For the program. Its commands inherit this. */
+/** The help settings of the program. Its commands inherit them. */
 export const SHORT_HELP: Partial<Help> = { formatHelp: formatShortHelp };
 
 /** Adds `--help-all` to the program or to one of its commands, if that has subcommands. */

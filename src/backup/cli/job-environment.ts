@@ -52,13 +52,16 @@ export function bareEnvironment(): Variables {
   return { HOME: homedir(), PATH: '/usr/local/bin:/usr/bin:/bin' };
 }
 
-/** @throws `configuration`, `path` */
+/**
+ * Loads the variables that `holdfast schedule` saved into this process's environment.
+ * @throws `configuration`, `path`
+ */
 export function loadVariables(file: string): void {
   const text = readText(file, { key: '--environment' });
   try {
     Object.assign(process.env, v.parse(v.record(v.string(), v.string()), JSON.parse(text)));
   } catch {
-    // Without the cause, which may quote a credential.
+    // Leave out the cause, because it may quote a credential.
     fail('configuration', `${file} is not a JSON object of strings: run holdfast schedule again`);
   }
 }

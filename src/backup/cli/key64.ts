@@ -35,7 +35,10 @@ const confirmReplacement = ({ replace, ...options }: Options) =>
 
 const askForKey = (fd: number | undefined) => askFor('64-digit key', fd, '--key64-fd');
 
-/** @throws if the output could not be written, as to a full disk */
+/**
+ * Waits until standard output has been written.
+ * @throws if the output could not be written, as to a full disk
+ */
 const flushed = (): Promise<void> =>
   new Promise((resolve, reject) => process.stdout.write('', (error) => (error ? reject(error) : resolve())));
 

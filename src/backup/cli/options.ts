@@ -1,4 +1,4 @@
-/** What the commands for people share: the folder of the device's state, secret input and progress output. */
+/** Provides what the users' commands share: the device's state folder, secret input and progress output. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Policy } from '#client';
@@ -15,7 +15,10 @@ export interface CommonOptions {
   readonly json?: true;
 }
 
-/** @param examples complete command lines */
+/**
+ * Creates a command with a description and examples.
+ * @param examples complete command lines
+ */
 export function command(name: string, description: string, ...examples: readonly string[]): Command {
   return new Command(name)
     .description(description)
@@ -144,7 +147,7 @@ export function warnOfProblems(
     say(`warning: ${what}: ${problems.length - PROBLEMS_SHOWN} more (--json names all)`);
 }
 
-/** Of the commands that open a backup. */
+/** The options of the commands that open a backup. */
 export interface OpenOptions extends CommonOptions, UnlockOptions {
   readonly version?: string;
   readonly key64?: true;

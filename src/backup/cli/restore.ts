@@ -47,7 +47,7 @@ interface RestoreOptions extends OpenOptions {
   readonly list?: true;
 }
 
-/** Only those who have an app's history wait for its code. */
+/** Loads the history code on demand, so that only users with an app's history wait for it. */
 const histories = () => import('./restore-history.ts');
 
 export function restore(): Command {

@@ -66,7 +66,7 @@ export function rotate(): Command {
     });
 }
 
-/** A script answers no. */
+/** Asks a yes-or-no question. In a script, the answer is always no. */
 const agrees = async (options: Options, question: string): Promise<boolean> =>
   !isScript(options) && (await confirmed(question)) === true;
 

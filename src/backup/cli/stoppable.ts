@@ -3,6 +3,7 @@ import { say } from '#platform/output';
 import { Stopped } from '#platform/prompts';
 
 /**
+ * Starts listening for SIGINT, SIGTERM and SIGHUP.
  * @returns a function that throws `Stopped` after a signal. A second signal ends the process at once, as
  * usual.
  */

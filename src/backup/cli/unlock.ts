@@ -25,7 +25,7 @@ export function unlockOf({
   };
 }
 
-/** What a command asks for in an account that has no passcode to remember. */
+/** Returns the recovery methods to ask for if the account has no passcode that the user knows. */
 export const insteadOfPasscode = (common: CommonOptions): readonly Unlock[] => [
   byRecoveryCode(undefined),
   byPasskey(common),

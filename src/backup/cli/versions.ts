@@ -70,7 +70,7 @@ function cellsOf(listed: ListedVersion): string[] {
   ];
 }
 
-/** Such as `/home/alice/Documents of laptop, 2026-12-18 16:52`. */
+/** Describes a version, such as `/home/alice/Documents of laptop, 2026-12-18 16:52`. */
 export function describeVersion(
   { name, startedMs }: OpenedBackup['version'],
   record: OpenedBackup['record'],

@@ -21,6 +21,7 @@ const WAIT_MS = 15 * 60_000;
 const ANSWER_BYTES_MAX = 4096;
 
 /**
+ * Opens the web client in a browser, and waits for its answer.
  * @returns the page's answer, whose meaning depends on `does`
  * @throws `configuration` if the fleet has no web client, `timeout` if nobody answers
  */
@@ -61,7 +62,10 @@ export async function askWebClient(home: DeviceHome, does: Handoff['does']): Pro
   }
 }
 
-/** @throws `configuration` if the fleet has no web client */
+/**
+ * Returns the address of the fleet's web client.
+ * @throws `configuration` if the fleet has no web client
+ */
 export async function webClientOf(home: DeviceHome): Promise<string> {
   const { webClient } = await home.load();
   return (

@@ -48,7 +48,10 @@ while ($at < $end) {
   print $from + 0, " ", $at, "\\n" if $from < $end;
 }`;
 
-/** @returns where data begins and ends; undefined if the system cannot tell */
+/**
+ * Asks the system which ranges of a file hold data.
+ * @returns where data begins and ends; undefined if the system cannot tell
+ */
 async function seekExtents(
   fd: number,
   end: number,

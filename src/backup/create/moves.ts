@@ -14,7 +14,7 @@ import { type FileProblem, GONE, isWithin, namesIn, SILENT, walk } from '../file
 interface Listing {
   readonly inode: string;
   readonly ctimeNs: bigint;
-  /** As `namesIn` returns them. One string takes less memory than an array. */
+  /** The folder's names, as `namesIn` returns them. One string takes less memory than an array. */
   readonly names: string;
 }
 

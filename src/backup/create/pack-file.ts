@@ -57,6 +57,7 @@ interface OpenFile {
 }
 
 /**
+ * Yields the tar entry of one file.
  * @param databases undefined for a file that is part of a database
  * @returns whether the file was stored
  */

@@ -35,7 +35,10 @@ export interface PackOptions extends ExcludeOptions {
   readonly scratch?: string;
 }
 
-/** @param except absolute path of a folder to skip, because the backup is written there */
+/**
+ * Turns the folder `root` into a tar stream.
+ * @param except absolute path of a folder to skip, because the backup is written there
+ */
 export function pack(
   root: string,
   except: string | undefined,

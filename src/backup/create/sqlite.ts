@@ -40,7 +40,7 @@ const SNAPSHOT_PREFIX = 'holdfast-snapshot-';
 /** One file of a database. */
 export interface DatabaseFile {
   readonly suffix: string;
-  /** Of the original. */
+  /** The status of the original file. */
   readonly stat: BigIntStats;
 }
 
@@ -54,7 +54,7 @@ export function databaseFiles(
       const found = lstatSync(fsPath(path + suffix), { bigint: true, throwIfNoEntry: false });
       return found?.isFile() ? [{ suffix, stat: found }] : [];
     } catch {
-      // Such as a name that is too long with the suffix.
+      // The file cannot be examined, for example because the suffix makes its name too long.
       return [];
     }
   });
@@ -74,7 +74,7 @@ export function isDatabase(path: string, fd: number, { size }: BigIntStats): boo
   try {
     readSync(fd, start, { position: 0 });
   } catch {
-    // Whoever stores the file reports that it cannot be read.
+    // The code that stores the file will report that it cannot be read.
     return false;
   }
   return start.equals(MAGIC) || databaseFiles(path, JOURNALS).length > 0;
@@ -82,7 +82,7 @@ export function isDatabase(path: string, fd: number, { size }: BigIntStats): boo
 
 /** Copies a database that other programs may be writing into one new file. @throws errors of SQLite */
 async function onlineBackup(path: string | Buffer, copy: string): Promise<void> {
-  // Most backups have no database.
+  // Load SQLite on demand, because most backups have no database.
   const { backup, DatabaseSync } = await import('node:sqlite');
   // Read-only, so that SQLite neither rolls back a journal nor checkpoints the log of somebody else's
   // database.
@@ -99,6 +99,7 @@ async function onlineBackup(path: string | Buffer, copy: string): Promise<void> 
 export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })[];
 
 /**
+ * Takes a consistent snapshot of the database at `path`.
  * @param scratch a folder for temporary files
  * @returns open files, which the caller closes; undefined if the database is dormant, or no snapshot could be
  *   made
@@ -137,7 +138,10 @@ async function copyOnline(path: string, copy: string): Promise<readonly Database
   return databaseFiles(path, ['']).filter(({ stat: now }) => now.ino === before?.stat.ino);
 }
 
-/** @returns nothing if a file changed meanwhile */
+/**
+ * Copies the files of a database without opening it in SQLite.
+ * @returns nothing if a file changed meanwhile
+ */
 async function copyAtRest(path: string, copy: string): Promise<readonly DatabaseFile[]> {
   const parts = databaseFiles(path);
   // A write in the same tick of the file system's clock would not show. FAT counts two seconds, Linux

@@ -3,7 +3,7 @@ import { CONTACTS, SECRETS } from '#client';
 import type { AccountEvent } from './account/events.ts';
 import { methodName } from './format.ts';
 
-/** For the slots about which the general sentences would be wrong. */
+/** Texts for the recovery methods for which the general sentences would be wrong. */
 const OWN_TEXTS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
   [methodName(CONTACTS)]: {
     registered: 'A recovery contact was added.',
@@ -60,7 +60,10 @@ export function describeEvent({
 
 export const TIME_UNKNOWN = 'time unknown';
 
-/** @returns a note if the history may lack events, because some of it is only known from later proofs */
+/**
+ * Describes gaps in the account's history.
+ * @returns a note if the history may lack events, because some of it is only known from later proofs
+ */
 export function describeEventGaps(events: readonly AccountEvent[]): string | undefined {
   return events.some(({ timeMs }) => timeMs === 0)
     ? 'The nodes that recorded some of this are unavailable, or were replaced. Earlier events may be missing.'

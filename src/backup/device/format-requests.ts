@@ -4,7 +4,9 @@ import { formatDate, methodName } from './format.ts';
 
 const list = new Intl.ListFormat('en');
 
-/** Such as `a replacement of your passcode`. It names the recovery method of each announcement. */
+/**
+ * Names a request with the recovery method of each announcement, such as `a replacement of your passcode`.
+ */
 export function nameRequest({ kind, changes }: Pick<PendingRequest, 'kind' | 'changes'>): string {
   const methods = list.format(new Set(changes.map(({ method }) => methodName(method)).sort()));
   const isAt = (wanted: string): boolean => changes.some(({ method }) => method.kind === wanted);
@@ -22,7 +24,7 @@ export function nameRequest({ kind, changes }: Pick<PendingRequest, 'kind' | 'ch
   }
 }
 
-/** Says it without a full stop. */
+/** Describes a request and its dates in one sentence, without a full stop. */
 export function describeRequest(request: PendingRequest, nowMs: number): string {
   const when = request.earliestMs > nowMs ? `on ${formatDate(request.earliestMs)}` : 'at any moment';
   return `${nameRequest(request)} was requested on ${formatDate(request.announcedMs)}, and can take effect ${when}`;

@@ -1,4 +1,4 @@
-/** What the CLI says after the fleet was restored from a snapshot. */
+/** Formats the messages that the CLI prints after the fleet was restored from a snapshot. */
 import type { Conflict, FromSnapshot } from '#client';
 
 const time = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

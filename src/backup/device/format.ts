@@ -14,7 +14,7 @@ export function methodName({ kind }: Pick<RecoveryMethodId, 'kind'>): string {
   return NAMES[kind];
 }
 
-/** Such as `passkey “phone”`. */
+/** Names an item of the account, such as `passkey “phone”`. */
 export function describeItem({ kind, name }: Omit<AccountItem, 'fleet'>): string {
   if (name === undefined) return methodName({ kind });
   return `${kind === 'contacts' ? 'recovery contact' : methodName({ kind })} “${name}”`;
@@ -25,7 +25,7 @@ const SHORT_WAIT_SECONDS = 120;
 
 const twoDigits = (value: number): string => String(value).padStart(2, '0');
 
-/** Such as `in 4 minutes, at 14:05`, by this device's clock and time zone. */
+/** Describes a wait by this device's clock and time zone, such as `in 4 minutes, at 14:05`. */
 export function describeWait(seconds: number, nowMs: number): string {
   const at = new Date(nowMs + seconds * 1000);
   const [date, minute] = formatDate(at.getTime()).split(' ');
@@ -50,7 +50,10 @@ export function describeSeconds(seconds: number): string {
 /** A recipient as people see it: enough to tell two apart. */
 export const shortRecipient = (recipient: string): string => recipient.slice(0, 16);
 
-/** Such as `INCOMPLETE: 2 left out, 1 changed while read`. @returns the empty string for a complete backup */
+/**
+ * Describes what a backup lacks, such as `INCOMPLETE: 2 left out, 1 changed while read`. @returns the empty
+ * string for a complete backup
+ */
 export function describeGaps(leftOut: number, changed: number): string {
   const gaps = [
     ...(leftOut > 0 ? [`${leftOut} left out`] : []),

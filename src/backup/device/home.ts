@@ -135,7 +135,10 @@ export class DeviceHome {
     return this.#read('backups.json', backupIndexSchema);
   }
 
-  /** @param first the index to change if there is none yet; without it, none is made */
+  /**
+   * Updates the index of this device's last backups.
+   * @param first the index to change if there is none yet; without it, none is made
+   */
   async updateBackupIndex(
     change: (last: BackupIndex['last']) => BackupIndex['last'],
     first?: BackupIndex,

@@ -9,7 +9,10 @@ const RETRY_MS = 25;
 /** Renewing a login takes less time. */
 const PATIENCE_MS = 120_000;
 
-/** @throws `overloaded` if another command keeps the lock, as one that was suspended does */
+/**
+ * Runs `run` while holding the lock of the device's folder.
+ * @throws `overloaded` if another command keeps the lock, as one that was suspended does
+ */
 export async function withLock<T>(folder: string, run: () => Promise<T>): Promise<T> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += RETRY_MS) {

@@ -33,5 +33,5 @@ export interface Progress {
  */
 export type ConfirmLoss = (loss: string) => Promise<void>;
 
-/** For callers that have asked already. */
+/** Agrees without asking, for callers that have asked already. */
 export const CONFIRMED: ConfirmLoss = async () => undefined;

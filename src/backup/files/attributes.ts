@@ -75,7 +75,10 @@ interface Listing {
   isIncomplete(path: string): boolean;
 }
 
-/** @returns undefined if the program is missing */
+/**
+ * Reads the extended attributes of these files with getfattr.
+ * @returns undefined if the program is missing
+ */
 function readAttributes(paths: readonly string[]): Promise<Listing | undefined> {
   // Node can pass only UTF-8 arguments. `xargs` passes any bytes, and stays within the system's length limit.
   const args = ['-0', 'getfattr', '-h', '-d', '-e', 'base64', '-m', '-', '--absolute-names', '--'];
@@ -94,7 +97,10 @@ function readAttributes(paths: readonly string[]): Promise<Listing | undefined> 
   });
 }
 
-/** @param errors lines of `getfattr: PATH: REASON` or `PATH: NAME: REASON` */
+/**
+ * Builds the listing from getfattr's output and its errors.
+ * @param errors lines of `getfattr: PATH: REASON` or `PATH: NAME: REASON`
+ */
 function completeListing(output: string, errors: string): Listing {
   const failures = errors
     .split('\n')
@@ -138,7 +144,10 @@ const attributeName = (latin1: string): string => fromLatin1(latin1).replace(/[\
 
 const fromLatin1 = (latin1: string): string => decodeName(Buffer.from(latin1, 'latin1'));
 
-/** @returns why some attributes could not be set; undefined if all were set */
+/**
+ * Sets the extended attributes of these files with setfattr.
+ * @returns why some attributes could not be set; undefined if all were set
+ */
 export async function writeAttributes(
   files: readonly { readonly path: string; readonly attributes: Attributes }[],
 ): Promise<string | undefined> {
@@ -160,7 +169,7 @@ export async function writeAttributes(
   const stderr = await text(program.stderr);
   // Keep only the reason: the message begins with a path in the temporary folder.
   const reason = /^setfattr: .*: (.+)$/m.exec(stderr)?.[1];
-  // Its exit code tells only of the last attribute, so a message counts even after a success.
+  // setfattr's exit code covers only the last attribute, so an error message counts even after a success.
   if (await ended) return reason;
   return reason ?? (stderr.trim() || 'the program setfattr is missing (Debian: apt install attr)');
 }

@@ -22,7 +22,7 @@ const UNCACHED_READS_AHEAD = 6;
 const EARLY_FLUSH_BYTES = 1 << 23;
 /** Files are written in blocks of this size. */
 const WRITE_BYTES = 1 << 19;
-/** So many aligned zeros become a hole. */
+/** An aligned run of zeros of this size becomes a hole. */
 const ZEROS = Buffer.alloc(1 << 18);
 
 /** Returns a path as node:fs takes it: as bytes, if it is not UTF-8. */
@@ -77,7 +77,7 @@ export async function writeChunks(
     await Promise.all([writing, flushing]);
     if (holes) await file.truncate(position);
   } finally {
-    // The caller closes the file next.
+    // Wait for operations in progress, because the caller closes the file next.
     await Promise.allSettled([writing, flushing]);
   }
 }
@@ -170,7 +170,7 @@ export async function* readChunks(
       free.push(buffer);
     }
   } finally {
-    // The caller closes the file next.
+    // Wait for operations in progress, because the caller closes the file next.
     await Promise.allSettled(reading);
   }
 }
@@ -209,7 +209,10 @@ export async function* readUncached(file: FileHandle, from = 0): AsyncGenerator<
   }
 }
 
-/** @param chunks at most SMALL_BYTES in total */
+/**
+ * Writes a small file with synchronous calls.
+ * @param chunks at most SMALL_BYTES in total
+ */
 export async function writeSmall(fd: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const chunk of chunks) for (let at = 0; at < chunk.length; ) at += writeSync(fd, chunk, at);
 }

@@ -57,11 +57,11 @@ export function matcherOf(patterns: readonly string[]): (path: string) => boolea
   };
 }
 
-/** As `matcherOf`, for the paths below `root`. */
+/** Like `matcherOf`, but for the paths below `root`. */
 export function createExcluder(root: string, patterns: readonly string[] = []): (path: string) => boolean {
   if (patterns.length === 0) return () => false;
   const matches = matcherOf(patterns);
-  // Only a pattern that brings folders back tells them from files.
+  // Folders must be told from files only if a pattern re-includes folders.
   if (!patterns.some((pattern) => pattern.startsWith('!') && pattern.endsWith('/'))) return matches;
   return (path) => matches(isFolder(join(root, path)) ? `${path}/` : path);
 }

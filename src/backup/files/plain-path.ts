@@ -1,4 +1,4 @@
-/** Paths in messages. */
+/** Formats paths for messages. */
 import { plainLine } from '#platform/output';
 
 const SHOWN = 160;

@@ -31,6 +31,7 @@ export const leftoverName = (random: Random = systemRandom): string => `${machin
 export const isLeftover = (name: string): boolean => name.split('-')[1] === '0';
 
 /**
+ * Checks whether no process is still writing a temporary file.
  * @param name from `tempName` or `leftoverName`, or any other name
  * @param touchedMs when the file was last changed
  */
@@ -70,7 +71,7 @@ function machine(): string {
 function identify(): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-    // Not imported: every command loads this file, and node:crypto is slow to load.
+    // Load node:crypto on demand: every command loads this file, and node:crypto is slow to load.
     const { createHash } = process.getBuiltinModule('node:crypto');
     return createHash('sha256')
       .update(`${boot} ${readlinkSync('/proc/self/ns/pid')}`)

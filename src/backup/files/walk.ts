@@ -19,7 +19,7 @@ export interface WalkEntry {
 
 /** Something that is missing in the backup, or differs from the folder. */
 export interface FileProblem {
-  /** Relative to the folder. */
+  /** The path, relative to the folder. */
   readonly path: string;
   readonly why: string;
 }
@@ -30,7 +30,7 @@ export interface FileProblem {
  */
 export type SkipReason = 'excluded' | 'caches' | 'mounts';
 
-/** What a walk reports. */
+/** Receives what a walk leaves out or skips. */
 export interface WalkObserver {
   leftOut(problem: FileProblem): void;
   skipped(kind: SkipReason): void;

@@ -5,8 +5,8 @@ import { type BackupKey, decrypterWith } from './key.ts';
 import type { BackupRecord } from './record.ts';
 
 /**
- * Much more than a header for one recipient, which has at most 1,700 bytes, and little enough to hold in
- * memory.
+ * The size limit of a header. One for a single recipient has at most 1,700 bytes, and this much is safe to
+ * hold in memory.
  */
 const HEADER_BYTES_MAX = 65_536;
 
@@ -25,7 +25,10 @@ export function readStart(file: AsyncIterable<Uint8Array>): Promise<AgeStart> {
   return readHeader(chunks).finally(() => chunks.return?.());
 }
 
-/** @throws `malformed`, also if the record names another header */
+/**
+ * Decrypts the file key in an age header.
+ * @throws `malformed`, also if the record names another header
+ */
 export async function unwrapFileKey(
   key: BackupKey,
   header: Uint8Array,

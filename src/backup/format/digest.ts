@@ -51,7 +51,7 @@ export class ArchiveDigest {
     this.#hash = hash;
   }
 
-  /** Passes the archive on. */
+  /** Passes the archive through, counting and hashing its bytes. */
   async *through(archive: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of archive) {
       this.bytes += chunk.length;

@@ -60,7 +60,10 @@ export class ThreadedSha256 implements Sha256 {
     this.#key = withChecksum ? randomBytes(32) : undefined;
   }
 
-  /** @param bytes are copied */
+  /**
+   * Adds bytes to the hash.
+   * @param bytes are copied
+   */
   async update(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
       if (this.#filled === BLOCK_BYTES) {

@@ -10,7 +10,7 @@
 import { fail, type Id, isId, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 
-/** The backup itself. */
+/** The name of the encrypted archive. */
 export const ARCHIVE_FILE = 'backup.tar.age';
 export const HEADER_FILE = 'holdfast-backup.json';
 /** Reports by its first bytes whether a tar stream is compressed with zstd (compress.ts). */
@@ -23,7 +23,7 @@ const id = v.custom<Id>(
   (value) => typeof value === 'string' && isId(value),
   'expected 64 lower-case hex digits',
 );
-/** For ML-KEM-768 with X25519, or for X25519 alone (key.ts). */
+/** An age recipient for ML-KEM-768 with X25519, or for X25519 alone (key.ts). */
 export const recipient = v.pipe(v.string(), v.regex(/^age1(pq1[a-z0-9]{1952}|[a-z0-9]{58})$/));
 export const headerFields = v.strictObject({
   fleet: id,
@@ -67,7 +67,10 @@ export function serializeHeader(value: BackupHeader): string {
   return jsonText({ type: HEADER_TYPE, ...value });
 }
 
-/** @throws `malformed` */
+/**
+ * Parses a backup's header file.
+ * @throws `malformed`
+ */
 export function parseHeader(text: string): BackupHeader {
   const { type: _, ...rest } = v.decodeJson(header, v.parseJson(text, HEADER_FILE), HEADER_FILE);
   return rest;

@@ -33,22 +33,37 @@ function encodeIdentity(prefix: string, bytes: Uint8Array): Secret<string> {
   return new Secret(bech32.encodeFromBytes(prefix, bytes).toUpperCase());
 }
 
-/** @returns "AGE-SECRET-KEY-PQ-1...", which opens hybrid backups in any tool that reads such age files */
+/**
+ * Encodes the backup key as a hybrid age identity.
+ * @returns "AGE-SECRET-KEY-PQ-1...", which opens hybrid backups in any tool that reads such age files
+ */
 export const identityOf = (key: BackupKey): Secret<string> => encodeIdentity(HYBRID, key.reveal());
 
-/** @returns "AGE-SECRET-KEY-1...", which opens only backups for the X25519 recipient */
+/**
+ * Derives the X25519 age identity of the backup key.
+ * @returns "AGE-SECRET-KEY-1...", which opens only backups for the X25519 recipient
+ */
 export const x25519IdentityOf = (key: BackupKey): Secret<string> =>
   encodeIdentity(X25519, derivedKey(key, 'holdfast/v1/backup-x25519').reveal());
 
-/** @returns "AGE-SECRET-KEY-1...", which opens only backups of earlier releases */
+/**
+ * Encodes the backup key itself as an X25519 age identity.
+ * @returns "AGE-SECRET-KEY-1...", which opens only backups of earlier releases
+ */
 export const legacyIdentityOf = (key: BackupKey): Secret<string> => encodeIdentity(X25519, key.reveal());
 
 const allIdentities = [identityOf, x25519IdentityOf, legacyIdentityOf];
 
-/** @returns "age1pq1...", the public recipient for new backups: 1959 characters */
+/**
+ * Derives the hybrid age recipient of the backup key.
+ * @returns "age1pq1...", the public recipient for new backups: 1959 characters
+ */
 export const recipientOf = (key: BackupKey): Promise<string> => identityToRecipient(identityOf(key).reveal());
 
-/** @returns "age1...", for backups that `age` before 1.3 opens */
+/**
+ * Derives the X25519 age recipient of the backup key.
+ * @returns "age1...", for backups that `age` before 1.3 opens
+ */
 export const x25519RecipientOf = (key: BackupKey): Promise<string> =>
   identityToRecipient(x25519IdentityOf(key).reveal());
 

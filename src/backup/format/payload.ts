@@ -20,7 +20,10 @@ export const CHUNK_BYTES = 65_536;
 export const TAG_BYTES = 16;
 export const ENCRYPTED_CHUNK_BYTES = CHUNK_BYTES + TAG_BYTES;
 
-/** @param fileKey 16 bytes; use it for one file only */
+/**
+ * Encrypts a stream as the payload of an age file.
+ * @param fileKey 16 bytes; use it for one file only
+ */
 export async function* encryptPayload(
   fileKey: Uint8Array,
   plaintext: AsyncIterable<Uint8Array>,

@@ -71,7 +71,10 @@ export function summarizeProblems(
   return { count: all.length, first: all.slice(0, PROBLEMS_MAX) };
 }
 
-/** @param scalar of the owner key */
+/**
+ * Derives the key for backup records from the owner key.
+ * @param scalar of the owner key
+ */
 export function recordKeyOfOwner(scalar: Secret<Uint8Array>): RecordKey {
   return derive(scalar, '', 'holdfast/v1/backup-records');
 }
@@ -98,7 +101,10 @@ export function sealRecord(
   return concatBytes(Uint8Array.of(VERSION), nonce, ciphertext);
 }
 
-/** @returns undefined if it was made with another key or for another version, or was changed */
+/**
+ * Decrypts and parses the record of a version.
+ * @returns undefined if it was made with another key or for another version, or was changed
+ */
 export function openRecord(key: RecordKey, version: string, sealed: Uint8Array): BackupRecord | undefined {
   if (sealed[0] !== VERSION) return undefined;
   const nonce = sealed.subarray(1, 1 + NONCE_BYTES);

@@ -17,7 +17,10 @@ import type { Entry } from '../format/tar/entry.ts';
 /** The minimum number of archive bytes between two checkpoints. */
 const CHECKPOINT_BYTES = 32 << 20;
 
-/** How `sync` says that data did not reach the disk. It also fails where it is missing, or lacks `-f`. */
+/**
+ * The messages by which `sync` says that data did not reach the disk. It also fails where it is missing, or
+ * lacks `-f`.
+ */
 const WRITE_FAILURES = [
   /Input\/output error|I\/O error|needs cleaning|Read-only/i,
   /No space left|quota exceeded/i,
@@ -25,7 +28,7 @@ const WRITE_FAILURES = [
 ];
 
 function writeFailureIn(stderr: string): string | undefined {
-  // What comes before the cause has the path, which may say anything.
+  // Match only the cause, because the text before it holds the path, which may contain anything.
   const causes = stderr.split('\n').map((line) => line.split(': ').at(-1) ?? '');
   return causes.find((cause) => WRITE_FAILURES.some((failure) => failure.test(cause)));
 }
@@ -40,7 +43,7 @@ interface Checkpoint {
 const START: Checkpoint = { from: 0, entries: 0, refused: 0 };
 
 export class RestoreJournal {
-  /** What an earlier restore has done already. */
+  /** The entries that an earlier restore has already written. */
   readonly done: readonly Entry[];
   readonly #path: string;
   readonly #checkpointBytes: number;
@@ -106,7 +109,10 @@ export class RestoreJournal {
     await this.#flushing;
   }
 
-  /** @throws `path` if a checkpoint has found that the disk did not take all that was written */
+  /**
+   * Checks that no checkpoint has found a write failure.
+   * @throws `path` if a checkpoint has found that the disk did not take all that was written
+   */
   requireWritten(): void {
     if (this.#writeFailure !== undefined)
       fail('path', `the disk did not take all restored files: ${this.#writeFailure}`);
@@ -126,7 +132,7 @@ function readJournal(
   const [first, ...all] = textOf(path).split('\n');
   const lines: string[] = [];
   let checkpoint = START;
-  // The last line may be torn.
+  // Skip the last line, which may be incomplete.
   for (const line of first === restoreId ? all.slice(0, -1) : []) {
     if (line.startsWith('{"from"')) checkpoint = JSON.parse(line) as Checkpoint;
     else lines.push(line);

@@ -5,7 +5,10 @@ import { JOURNALS } from '../create/sqlite.ts';
 import type { Entry } from '../format/tar/entry.ts';
 
 export interface PathFilter {
-  /** @param names the components of the path, relative to the backup's folder */
+  /**
+   * Checks whether an entry is to be restored.
+   * @param names the components of the path, relative to the backup's folder
+   */
   matches(entry: Entry, names: readonly string[]): boolean;
   /**
    * Call it when all entries were seen.

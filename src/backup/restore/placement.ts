@@ -38,7 +38,10 @@ const REASONS: Readonly<Record<string, string>> = {
   EFBIG: 'it is too large for this file system',
 };
 
-/** @returns why the file system refuses this entry; undefined if the error concerns the whole restore */
+/**
+ * Explains a file system error that concerns one entry.
+ * @returns why the file system refuses this entry; undefined if the error concerns the whole restore
+ */
 export function whyRefused(error: unknown): string | undefined {
   return REASONS[(error as NodeJS.ErrnoException).code ?? ''];
 }

@@ -54,11 +54,12 @@ export interface RestoreOptions extends Pick<UnpackOptions, 'onAttributesNotSet'
    * backup any more.
    */
   onLeftover?(folder: string): void;
-  /** For tests. */
+  /** The distance between checkpoints. Only tests set it. */
   readonly checkpointBytes?: number;
 }
 
 /**
+ * Restores an archive into a folder.
  * @param target must not exist, or be an empty folder
  * @param progress called with the number of bytes of the age file read so far; if it throws, the restore ends
  * @returns the entries that could not be restored exactly
@@ -89,7 +90,8 @@ export async function restore(
   await reclaimStaging(parent, staging, restoreId, { inPlace, onLeftover });
   await mkdir(staging, { recursive: true, mode: 0o700 });
   removeInheritedAcls(staging);
-  // Without the setgid bit of its parent. Some file systems have no permissions.
+  // Clear the setgid bit inherited from the parent. Errors are ignored, because some file systems have no
+  // permissions.
   await chmod(staging, 0o700).catch(() => undefined);
   // Shows other machines that the folder is in use.
   const touching = setInterval(

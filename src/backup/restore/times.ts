@@ -21,7 +21,10 @@ const ROUNDING_NS = 2n * SECOND_NS;
 export class Times {
   #inexact: string[] = [];
 
-  /** @returns false if the time is outside the range of the file system */
+  /**
+   * Sets the modification time of a file.
+   * @returns false if the time is outside the range of the file system
+   */
   set(path: string, timeNs: bigint): boolean {
     const ns = ((timeNs % SECOND_NS) + SECOND_NS) % SECOND_NS;
     const seconds = (timeNs - ns) / SECOND_NS;

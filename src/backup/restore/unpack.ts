@@ -58,6 +58,7 @@ export interface UnpackOptions {
 }
 
 /**
+ * Unpacks a tar stream into `root`.
  * @param root must exist, and hold only what the journal says is done
  * @returns the entries that could not be restored exactly
  * @throws `malformed`; the folder then has what was unpacked before
@@ -79,7 +80,7 @@ export async function unpack(
   const metadata = new Metadata(owners && vouched, journal?.checkpoint.refused);
   const placement = new Placement(root);
   const context = { root, placement, metadata, vouched, onAttributesNotSet };
-  /** What gets its permissions and times last: folders, and files with extended attributes. */
+  /** The entries whose permissions and times are set last: folders, and files with extended attributes. */
   const deferred: Placed[] = [];
   const links: { names: string[]; entry: Entry }[] = [];
   /**
@@ -196,7 +197,10 @@ async function finishDeferred(
   for (const { path, entry } of deferred) if (entry.kind !== 'symlink') metadata.setMode(path, entry);
 }
 
-/** @returns where the entry is, or will be if it is a link; undefined if it was not created */
+/**
+ * Creates one entry of the archive on disk.
+ * @returns where the entry is, or will be if it is a link; undefined if it was not created
+ */
 async function createEntry(
   placement: Placement,
   names: readonly string[],

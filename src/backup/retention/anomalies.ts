@@ -10,7 +10,7 @@ import { isWithin, SILENT, walk } from '../files/walk.ts';
 import type { BackupRecord } from '../format/record.ts';
 import { inBatches, loadRecord, type Version } from '../storage/versions.ts';
 
-/** What a guard compares a folder with. */
+/** The facts of an earlier version that a folder is compared with. */
 export type Summary = Pick<BackupRecord, 'folder' | 'files' | 'bytes'>;
 
 export interface PreviousVersion {
@@ -59,6 +59,7 @@ export async function previousVersions(
 }
 
 /**
+ * Checks whether a backup looks like an accident, compared with the earlier versions.
  * @param folder an absolute path without links
  * @param except what the backup skips
  * @returns undefined if the backup looks like the ones before

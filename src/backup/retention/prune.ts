@@ -52,7 +52,10 @@ function isAmong({ count, first }: Gaps['leftOut'], others: readonly Gaps['leftO
   );
 }
 
-/** @returns undefined if the version may go @param covered the subfolders that newer versions hold */
+/**
+ * Returns the reason to keep a version that the retention rule would remove.
+ * @returns undefined if the version may go @param covered the subfolders that newer versions hold
+ */
 function whySpared(
   { record, isOwn }: PreviousVersion,
   newest: NewestVersion,

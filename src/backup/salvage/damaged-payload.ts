@@ -28,14 +28,17 @@ class RangeReader {
   readonly #target: Target;
   #stream: AsyncIterator<Uint8Array> | undefined;
   #held: Uint8Array = new Uint8Array(0);
-  /** The offset of what is held. */
+  /** The file offset of the buffered bytes. */
   #at = 0;
 
   constructor(target: Target) {
     this.#target = target;
   }
 
-  /** @returns zeros for what the disk cannot read */
+  /**
+   * Reads a range of the file.
+   * @returns zeros for what the disk cannot read
+   */
   async read(from: number, length: number): Promise<Uint8Array<ArrayBuffer>> {
     if (from < this.#at || from > this.#at + SKIP_BYTES_MAX) await this.close();
     if (this.#stream === undefined) [this.#at, this.#held] = [from, new Uint8Array(0)];
@@ -79,7 +82,10 @@ export interface DamagedPayload {
   close(): Promise<void>;
 }
 
-/** @throws `malformed` if the age header does not open, or is not the one in the record; `path` */
+/**
+ * Opens the payload of a damaged archive for random access.
+ * @throws `malformed` if the age header does not open, or is not the one in the record; `path`
+ */
 export async function openDamagedPayload(
   { from, key, record }: ArchiveSource,
   progress: (bytes: number) => void,

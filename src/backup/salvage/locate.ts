@@ -93,7 +93,10 @@ async function seemsCompressed(payload: DamagedPayload): Promise<boolean> {
   return false;
 }
 
-/** @returns the first offset from `from` on at which an entry may begin; else the end of what was searched */
+/**
+ * Searches the payload for the next possible entry.
+ * @returns the first offset from `from` on at which an entry may begin; else the end of what was searched
+ */
 async function search(
   payload: DamagedPayload,
   from: number,
@@ -122,7 +125,10 @@ interface Candidate {
   readonly isTrusted: boolean;
 }
 
-/** @returns undefined if no header can be read here */
+/**
+ * Tries to read a tar entry at this offset.
+ * @returns undefined if no header can be read here
+ */
 async function entryAt(
   payload: DamagedPayload,
   at: number,

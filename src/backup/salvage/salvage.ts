@@ -21,7 +21,10 @@ export interface Salvaged {
 
 const pathOf = (path: string): string => path.replace(/^\.\/|\/$/g, '');
 
-/** @throws errors of `openDamagedPayload` */
+/**
+ * Reads what is still authentic in a damaged archive.
+ * @throws errors of `openDamagedPayload`
+ */
 export async function salvage(source: ArchiveSource, progress: (bytes: number) => void): Promise<Salvaged> {
   const payload = await openDamagedPayload(source, progress);
   const layout = await locateEntries(payload).catch(async (error: unknown) => {

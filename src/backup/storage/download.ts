@@ -24,6 +24,7 @@ export interface ReadableFile extends ObjectInfo {
 }
 
 /**
+ * Packs the files of one version into a tar file for download.
  * @param contentOf returns the file at a path; it is not copied
  * @returns the parts of the download, for `new Blob`
  */
@@ -56,7 +57,10 @@ export async function openDownload(download: ReadableFile): Promise<Target> {
   return readOnlyTarget(files);
 }
 
-/** @param files by their paths, such as "VERSION/record" */
+/**
+ * Presents a set of files as a target that cannot be written.
+ * @param files by their paths, such as "VERSION/record"
+ */
 export function readOnlyTarget(files: ReadonlyMap<string, ReadableFile>, prefix = ''): Target {
   const refuse = async () => fail('path', 'this is a file, and backups are written to a folder');
   return {

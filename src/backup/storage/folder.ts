@@ -8,10 +8,11 @@ import { tap } from '../format/streams.ts';
 import type { ObjectInfo, Target } from './target.ts';
 
 const PARTIAL = '.partial';
-/** So the progress that people see is never far ahead of a slow disk. */
+/** Flush after this many bytes, so that the progress shown is never far ahead of a slow disk. */
 const FLUSH_BYTES = 1 << 26;
 
 /**
+ * Returns a target that stores backups in a local folder.
  * @param folder an absolute path; created if missing
  * @param top where unfinished files go, on the same disk: the outermost folder, so that the next backup finds
  *   them
@@ -119,7 +120,10 @@ async function removeAbandoned(folder: string, name: string, clock: Clock): Prom
   }
 }
 
-/** Without this, a power cut may lose the rename, and on some file systems the old backup too. */
+/**
+ * Syncs a folder after a rename. Otherwise a power cut may lose the rename, and on some file systems the old
+ * backup too.
+ */
 async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder);
   try {

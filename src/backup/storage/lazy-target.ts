@@ -1,7 +1,10 @@
 /** An S3 target whose code loads at its first use, so that only those who use S3 wait for the AWS SDK. */
 import type { Target } from './target.ts';
 
-/** @param open is called once */
+/**
+ * Returns a target that is opened on first use.
+ * @param open is called once
+ */
 export function lazyTarget(open: () => Promise<Target>): Target {
   let opening: Promise<Target> | undefined;
   const target = (): Promise<Target> => {

@@ -17,6 +17,7 @@ export const isS3Address = (text: string): boolean => text.startsWith('s3:');
 export const absoluteTarget = (text: string): string => (isS3Address(text) ? text : resolve(text));
 
 /**
+ * Opens the target at a path or an `s3://` address.
  * @param text a folder, a download of the web client, `s3://BUCKET/PREFIX`, or `s3://BUCKET/PREFIX?deleted`
  *   for what the store keeps of deleted backups
  * @throws `path` for an invalid s3: address
@@ -27,7 +28,10 @@ export function openTarget(text: string): Target {
   return lazyTarget(async () => (await import('./s3/open-bucket.ts')).openS3(bucket, prefix, isDeleted));
 }
 
-/** @returns a prefix that is empty or ends with a slash @throws `path` */
+/**
+ * Parses an `s3://` address.
+ * @returns a prefix that is empty or ends with a slash @throws `path`
+ */
 export function parseAddress(text: string): { bucket: string; prefix: string; isDeleted: boolean } {
   if (!isS3Address(text))
     return fail(

@@ -32,7 +32,10 @@ export interface Target {
    * @throws `path`
    */
   read(name: string, from?: number, uncached?: 'uncached'): AsyncIterable<Uint8Array>;
-  /** @returns undefined if there is no such object */
+  /**
+   * Returns the metadata of an object.
+   * @returns undefined if there is no such object
+   */
   stat(name: string): Promise<ObjectInfo | undefined>;
   /**
    * Returns the same target with new objects locked against deletion and change until `untilMs`. Absent if

@@ -30,13 +30,19 @@ export interface VersionName {
   readonly device: string;
 }
 
-/** @param device 8 hexadecimal digits */
+/**
+ * Creates the name of a new version.
+ * @param device 8 hexadecimal digits
+ */
 export function newVersionName(nowMs: number, device: string, random: Random): string {
   const at = new Date(nowMs).toISOString().replace(/[-:]/g, '');
   return `${at}-${device}-${toHex(random(4))}`;
 }
 
-/** @returns undefined for any other name */
+/**
+ * Parses the name of a version.
+ * @returns undefined for any other name
+ */
 export function parseVersionName(name: string): VersionName | undefined {
   const match = NAME.exec(name);
   if (match === null) return undefined;

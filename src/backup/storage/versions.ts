@@ -21,7 +21,7 @@ const BATCH_SIZE = 8;
 export interface Version extends Partial<VersionName> {
   readonly name: string;
   readonly at: Target;
-  /** Undefined if it is damaged. */
+  /** The version's header. Undefined if it is damaged. */
   readonly header: BackupHeader | undefined;
   /** What is wrong with the header file. */
   readonly damage?: string;
@@ -32,9 +32,9 @@ export interface Commit {
   readonly version: string;
   readonly header: BackupHeader;
   readonly record: BackupRecord;
-  /** Without it, the version gets no record. */
+  /** The key for the version's record. Without it, the version gets no record. */
   readonly recordKey: RecordKey | undefined;
-  /** For the read-back. By default the SHA-256 in the record. */
+  /** The checksum that the read-back must match. By default the SHA-256 in the record. */
   readonly checksum?: Checksum | undefined;
 }
 
@@ -90,7 +90,10 @@ export function saveHeader(at: Target, header: BackupHeader): Promise<void> {
   return at.write(HEADER_FILE, once(utf8(serializeHeader(header))));
 }
 
-/** @throws `path`, `malformed` */
+/**
+ * Reads the header file of a version.
+ * @throws `path`, `malformed`
+ */
 export async function loadHeader(at: Target): Promise<BackupHeader> {
   return parseHeader(fromUtf8(await readSmall(at, HEADER_FILE, HEADER_BYTES_MAX)));
 }
@@ -130,7 +133,10 @@ export async function inBatches<T, R>(all: readonly T[], read: (item: T) => Prom
   return results;
 }
 
-/** @returns undefined if no version was finished there */
+/**
+ * Reads the header of a version, or describes its damage.
+ * @returns undefined if no version was finished there
+ */
 async function headerOf(at: Target): Promise<Pick<Version, 'header' | 'damage'> | undefined> {
   try {
     return { header: await loadHeader(at) };
@@ -155,7 +161,10 @@ export function describeFault(error: unknown): string {
   throw error;
 }
 
-/** @returns undefined if the version has no record, or one that none of these keys opens */
+/**
+ * Reads and decrypts the record of a version.
+ * @returns undefined if the version has no record, or one that none of these keys opens
+ */
 export async function loadRecord(
   { name, at }: Pick<Version, 'name' | 'at'>,
   ...keys: readonly RecordKey[]

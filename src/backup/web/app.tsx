@@ -52,7 +52,7 @@ function pageAt(hash: string): keyof typeof PAGES {
 function pageFor({ screen, isRecordLost }: AccountDetails, hash: string): () => JSX.Element {
   if (pageAt(hash) === 'security') return Security;
   if (isRecordLost) return hash === '#change/object' ? LinkedChange : RecordLost;
-  // Whoever has no key yet can do nothing else.
+  // A user without a key sees only the setup page.
   return screen === 'off' ? Setup : PAGES[pageAt(hash)];
 }
 
@@ -90,7 +90,7 @@ async function start(): Promise<Startup> {
     throw new UserError(texts.failed.browser, { cause });
   });
   const settings = await loadSettings();
-  // What another program still reads goes the next time.
+  // A download that another program is still reading is removed next time.
   void clearDownloads().catch(() => undefined);
   // A sign-in that failed leaves the person where they began, and says why.
   return resume(settings).then(
@@ -115,7 +115,7 @@ const Brand = () => (
 
 interface SignedInProps {
   readonly session: Session;
-  /** The person must sign in again. */
+  /** Called when the user must sign in again. */
   readonly onEnded: (why: unknown) => void;
 }
 
@@ -140,7 +140,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
       setHash(location.hash);
       announce(undefined);
       session.forgetKeys();
-      // They show the account's status, and guesses elsewhere on the page change that.
+      // Reload for these pages: they show the account's status, which guesses on other pages change.
       if (to === 'overview' || to === 'account') void reload();
     };
     session.onUnreached = () => setPartial(true);
@@ -150,7 +150,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     void reload();
     return () => window.removeEventListener('hashchange', turned);
   }, []);
-  // Not before the first reading, which first finishes what a closed tab began.
+  // Subscribe only after the first load, which finishes what a closed tab began.
   useEffect(() => details && account.subscribe(setState), [details !== undefined]);
   if (details === undefined || state.checkedAtMs === undefined)
     return <Loading failed={failed} again={reload} />;

@@ -10,7 +10,10 @@ let skewMs = 0;
 
 export const now = (): number => Date.now() + skewMs;
 
-/** @param headers of an answer that has just arrived @returns how many seconds the device's clock is behind */
+/**
+ * Corrects the page's clock from a server's response.
+ * @param headers of an answer that has just arrived @returns how many seconds the device's clock is behind
+ */
 export function setClock(headers: Headers): number {
   // A cache keeps the date of the original answer, and says how old that is (RFC 9111, section 5.1).
   const serverMs = Date.parse(headers.get('date') ?? '') + 1000 * Number(headers.get('age'));

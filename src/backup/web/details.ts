@@ -1,4 +1,7 @@
-/** What the pages show besides the state of the `BackupAccount`: the history, and the details of each method. */
+/**
+ * Loads what the pages show besides the state of the `BackupAccount`: the history, and the details of each
+ * method.
+ */
 
 import type { AccountScreen, Registration, Vault } from '#client';
 import { HoldfastError } from '#protocol/base';
@@ -8,17 +11,19 @@ import { pendingKeysOf, setupWithoutPasscode } from './notes.ts';
 import type { Session } from './session.ts';
 
 export interface AccountDetails {
-  /** As it was when this was read. It chooses the page, which must not change in the middle of a task. */
+  /**
+   * The screen at the time of loading. It selects the page, which must not change in the middle of a task.
+   */
   readonly screen: AccountScreen;
   readonly vault: Vault;
   readonly status: AccountStatus;
   /** The account has a passcode, although `status` shows none: the nodes have lost its record. */
   readonly isRecordLost: boolean;
-  /** Of the reset that this browser has requested. */
+  /** The handle of the reset that this browser has requested. */
   readonly resetHandle: string | undefined;
   /** The domain whose passkeys this page may ask for; undefined if there are none for this page. */
   readonly relyingParty: string | undefined;
-  /** Of the passcode: active, locked, or a stand-in. */
+  /** The passcode's registration: active, locked, or a placeholder. */
   readonly registration: Registration | undefined;
 }
 

@@ -1,8 +1,11 @@
-/** What a person began in this browser and has not finished. None of it opens anything without a passcode. */
+/**
+ * Stores what a user began in this browser and has not finished. None of it opens anything without a
+ * passcode.
+ */
 
 import type { PendingKey, PendingKeyStore } from '../device/rotation/pending-keys.ts';
 
-/** Who is signed in. */
+/** The signed-in user. */
 interface Person {
   readonly name: string;
 }

@@ -4,10 +4,10 @@
  */
 import { options } from 'preact';
 
-/** Not the joiners, which emoji and many scripts need. */
+/** Matches control characters, except the joiners that emoji and many scripts need. */
 const CONTROL = /[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}]/gu;
 
-/** It leaves a mark, so that two names never look alike. */
+/** Replaces control characters with a visible mark, so that two names never look alike. */
 export const plainText = (text: string): string => text.replace(CONTROL, '\ufffd');
 
 function clean(value: unknown): unknown {

@@ -1,4 +1,4 @@
-/** What this browser remembers for each backup key. None of it opens a backup. */
+/** Stores what this browser remembers for each backup key. None of it opens a backup. */
 
 import { ownerOf, type Vault } from '#client';
 import { fromBase64url, Secret, toBase64url } from '#protocol/base';

@@ -8,7 +8,10 @@ import { texts } from './texts.ts';
 
 export type Done = Extract<ActionResult, { kind: 'done' }>;
 
-/** @param isChange whether the action may have changed the account although it failed */
+/**
+ * Converts the result of a failed action to an error.
+ * @param isChange whether the action may have changed the account although it failed
+ */
 export function errorOf(result: ActionResult, isChange = false): Error {
   if (result.kind === 'unavailable')
     return new HoldfastError(result.code, result.detail, { mayBeInForce: isChange });
@@ -20,7 +23,10 @@ export function errorOf(result: ActionResult, isChange = false): Error {
   return new UserError(result.message);
 }
 
-/** @throws unless the change is done */
+/**
+ * Returns the result of a change that succeeded.
+ * @throws unless the change is done
+ */
 export function requireDone(result: ActionResult): Done {
   if (result.kind !== 'done') throw errorOf(result, true);
   return result;
@@ -33,7 +39,7 @@ export async function unlockedKey(account: BackupAccount): Promise<BackupKey> {
   return keyOfDigits(key);
 }
 
-/** As `unlockedKey`. @throws unless it is the account's key */
+/** Returns the unlocked key, like `unlockedKey`. @throws unless it is the account's key */
 export async function currentKey(account: BackupAccount): Promise<BackupKey> {
   if (account.state.screen !== 'on') throw new UserError(texts.failed.changed);
   return unlockedKey(account);

@@ -97,7 +97,7 @@ export class Session {
     });
   }
 
-  /** What to call the person. */
+  /** The user's display name. */
   get name(): string {
     return this.#login.name;
   }

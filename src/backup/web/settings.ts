@@ -44,7 +44,10 @@ const settings = v.union([
 
 export type Settings = v.Output<typeof settings> & { readonly clockSkewSeconds: number };
 
-/** @throws when the page's server has none, or another */
+/**
+ * Fetches the web client's settings, vault.json.
+ * @throws when the page's server has none, or another
+ */
 export async function loadSettings(): Promise<Settings> {
   const response = await fetch('vault.json', { cache: 'no-store' });
   if (!response.ok) throw new Error(`vault.json: the server answers with status ${response.status}`);

@@ -14,7 +14,7 @@ import {
   withNonce,
 } from '../device/login/openid.ts';
 
-/** What must outlast the redirect to the provider. */
+/** The state of a sign-in that must survive the redirect to the provider. */
 export interface Pending {
   readonly verifier: string;
   readonly state: string;
@@ -22,7 +22,10 @@ export interface Pending {
   readonly redirectUri: string;
 }
 
-/** @returns the provider's address to go to, and what to keep meanwhile */
+/**
+ * Begins a sign-in at the OpenID provider.
+ * @returns the provider's address to go to, and what to keep meanwhile
+ */
 export async function beginSignIn(
   provider: Provider,
   key: CryptoKeyPair,
@@ -52,6 +55,7 @@ export async function beginSignIn(
 }
 
 /**
+ * Finishes a sign-in after the provider has redirected back.
  * @param back the address to which the provider sent the browser
  * @throws the error of oauth4webapi if the provider's answer is wrong
  */

@@ -63,6 +63,7 @@ function allowedAt({ command, operands, option, isLiteral }: Position, typed: st
 }
 
 /**
+ * Returns the completions for the word that is being typed.
  * @param words those after the name of `command`; the last is being typed, and may be empty
  * @returns nothing where any text may follow, such as a path
  */

@@ -5,7 +5,10 @@ import { withHelpAll } from '../short-help.ts';
 import { type Candidate, candidatesFor } from './candidates.ts';
 import { SCRIPTS } from './scripts.ts';
 
-/** @param groups all commands of the program */
+/**
+ * Creates the command `holdfast completion`.
+ * @param groups all commands of the program
+ */
 export function completion(groups: readonly Commands[]): Command {
   const command = new Command('completion').description(
     'Print a script with which the Tab key completes commands, options and their values',

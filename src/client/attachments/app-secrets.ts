@@ -24,14 +24,20 @@ const totalBytes = (secrets: AppSecrets): number =>
 const fits = (secrets: AppSecrets): boolean =>
   secrets.size <= SECRETS_MAX && totalBytes(secrets) <= VALUE_BYTES_MAX;
 
-/** @returns the secrets of both; undefined if a name has two values, or they do not fit into one slot */
+/**
+ * Merges two sets of app secrets.
+ * @returns the secrets of both; undefined if a name has two values, or they do not fit into one slot
+ */
 export function mergeAppSecrets(some: AppSecrets, others: AppSecrets): AppSecrets | undefined {
   const agree = [...some].every(([name, value]) => equalBytes(value, others.get(name) ?? value));
   const all = new Map([...some, ...others]);
   return agree && fits(all) ? all : undefined;
 }
 
-/** @throws `too-large`; `malformed` for a name that is empty or too long */
+/**
+ * Encrypts the app secrets for a slot.
+ * @throws `too-large`; `malformed` for a name that is empty or too long
+ */
 export function sealAppSecrets(
   backupKeys: readonly Secret<Uint8Array>[],
   slot: Id,
@@ -50,7 +56,10 @@ export function sealAppSecrets(
   return sealAttachment(backupKeys, slot, data, BLOCK_BYTES, random);
 }
 
-/** @returns undefined if none of these backup keys opens them */
+/**
+ * Decrypts the app secrets of a registration.
+ * @returns undefined if none of these backup keys opens them
+ */
 export function openAppSecrets(
   backupKeys: readonly Secret<Uint8Array>[],
   { slot, core }: Registration,

@@ -12,9 +12,9 @@ import { tryVerify } from '#protocol/statements';
 
 type BackupKey = Secret<Uint8Array>;
 
-/** What fits into the field `credential` of the slot `key-history`. */
+/** The number of keys that fit into the field `credential` of the slot `key-history`. */
 export const EARLIER_KEYS_MAX = 150;
-/** What fits into that of a passcode. */
+/** The number of keys that fit into the field `credential` of a passcode's slot. */
 export const LATEST_KEYS_MAX = 50;
 const KEY_BYTES = 32;
 const OWNER_KEY_BYTES = 33;
@@ -66,7 +66,7 @@ export function withEarlierKeys(
   registrations: readonly Registration[],
 ): readonly BackupKey[] {
   for (const registration of registrations) {
-    // Whoever had an earlier key may have written anything.
+    // The content is untrusted: whoever had an earlier key may have written anything.
     const found = tryVerify(() => keysIn(registration, keys));
     if (found === undefined) continue;
     const others = registrations.filter((other) => other !== registration);

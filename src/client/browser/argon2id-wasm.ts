@@ -6,7 +6,7 @@ import { type Argon2id, HARDENED_BYTES, portableArgon2id } from '#protocol/clien
 
 type Given = Parameters<Argon2id>;
 
-/** What the module exports of the reference implementation (argon2.h). */
+/** The functions of the reference implementation (argon2.h) that the module exports. */
 interface Reference {
   readonly memory: WebAssembly.Memory;
   _initialize(): void;

@@ -94,7 +94,7 @@ async function openDatabase(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1);
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);
   const database = await resultOf(opening);
-  // Otherwise an open page would keep a later release from opening its stores.
+  // Close on a version change, or an open page would keep a later release from opening its stores.
   database.onversionchange = () => database.close();
   return database;
 }

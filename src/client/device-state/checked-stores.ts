@@ -4,7 +4,10 @@ import type { PendingOperations } from '#protocol/client';
 import type { PendingStore } from './pending-store.ts';
 import type { DeviceStores } from './stores.ts';
 
-/** @throws `device-storage`, with the evidence `errno` for the error of a file */
+/**
+ * Runs a storage call, and converts its errors.
+ * @throws `device-storage`, with the evidence `errno` for the error of a file
+ */
 export async function inStorage<T>(use: () => T): Promise<Awaited<T>> {
   try {
     return await use();
@@ -16,7 +19,10 @@ export async function inStorage<T>(use: () => T): Promise<Awaited<T>> {
   }
 }
 
-/** @param instead is taken for what is damaged, if the app allows that */
+/**
+ * Runs a storage call, and handles a damaged record.
+ * @param instead is taken for what is damaged, if the app allows that
+ */
 async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Promise<T> {
   try {
     return await inStorage(use);
@@ -29,7 +35,10 @@ async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Prom
   }
 }
 
-/** @param reset whether to replace what is damaged */
+/**
+ * Wraps the stores so that their failures have error codes.
+ * @param reset whether to replace what is damaged
+ */
 export function checkedStores(stores: DeviceStores, reset: boolean): DeviceStores {
   const ifReset = <T>(instead: () => Promise<T>) => (reset ? instead : undefined);
   return {

@@ -27,7 +27,10 @@ export async function loadKept(pendingStore: PendingStore, slot: Id): Promise<Pe
   return record;
 }
 
-/** @param deposit must have been active, because any read may send it to the nodes */
+/**
+ * Saves this device's copy of a slot's registration.
+ * @param deposit must have been active, because any read may send it to the nodes
+ */
 export async function saveKept(
   pendingStore: PendingStore,
   slot: Id,

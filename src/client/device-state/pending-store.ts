@@ -57,7 +57,10 @@ export function serialisePending(value: PendingOperations): string {
   return serialiseRecord<PendingOperations>(pendingSchema, value);
 }
 
-/** @param prefix of the names, which end with the id of the slot */
+/**
+ * Returns a store for pending operations on top of a text storage.
+ * @param prefix of the names, which end with the id of the slot
+ */
 export function pendingStoreIn(storage: TextStorage, prefix: string): PendingStore {
   return {
     load: async (slot) => {

@@ -20,7 +20,10 @@ export interface DeviceStores {
   readonly accounts?: TextStorage | undefined;
 }
 
-/** @param reset whether to replace a damaged client key */
+/**
+ * Returns the device's stores on top of a text storage.
+ * @param reset whether to replace a damaged client key
+ */
 export function storesIn(storage: TextStorage, reset = false): DeviceStores {
   return {
     // An app that connects twice at once must get one key.

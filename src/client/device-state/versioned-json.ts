@@ -16,6 +16,7 @@ export function serialiseRecord<T>(schema: v.Schema<T>, value: T): string {
 }
 
 /**
+ * Parses a versioned JSON record.
  * @param what names the record in messages
  * @param unversioned reads a record without a version
  * @throws `malformed`; `unrecognised` if a later release wrote it

@@ -16,7 +16,10 @@ import type { StateReporter } from './state-reporter.ts';
 export interface CallParams {
   /** The object to call. */
   readonly target?: number;
-  /** For the object that the call creates. The host chooses it, so that it can close it whatever became of the call. */
+  /**
+   * The handle for the object that the call creates. The host chooses it, so that it can close the object
+   * even if the call fails.
+   */
   readonly handle?: number;
   readonly args?: unknown;
 }
@@ -31,17 +34,17 @@ interface Handle {
   backups?: HostedBackups;
   vault?: MobileVault;
   history?: FileHistory;
-  /** Of a history: its vault. Of an account's backups or vault: the account. */
+  /** The parent handle: the vault of a history, or the account of a `Backups` or a vault. */
   readonly parent: Handle | undefined;
   /** HTTP requests and syncs. An object shares those of its parent. */
   readonly requests: OpenRequests;
-  /** Nothing waits for these to stop, because the app may ignore an abort. */
+  /** The app's open callbacks. Nothing waits for them to stop, because the app may ignore an abort. */
   readonly callbacks: OpenRequests;
-  /** Also those of its descendants. */
+  /** The running calls of this handle and of its descendants. */
   readonly calls: Set<Call>;
 }
 
-/** What a function of the app threw. The host has kept the original. */
+/** An error that a callback of the app threw. The host has kept the original. */
 export class CallbackError extends Error {
   readonly callback: number;
 
@@ -136,7 +139,10 @@ function callBackThrough(callbacks: OpenRequests): CallBack {
   };
 }
 
-/** @param handle the one that the call creates, or else its target */
+/**
+ * Returns the objects that a call can use through its handle.
+ * @param handle the one that the call creates, or else its target
+ */
 function targetOf(id: number, handle: Handle): HandleTarget {
   return {
     get reporter() {
@@ -217,7 +223,8 @@ export async function callByHandle(
     try {
       return await method.run(targetOf(params.handle ?? 0, handle), { ...args, signal: controller.signal });
     } finally {
-      // So an app that reads the state after a call sees what that call has done, also without observing.
+      // Report the state before returning, so that an app that reads it after a call sees the call's effect
+      // without observing.
       await reportStates(handle);
     }
   };

@@ -6,7 +6,10 @@ export type FileFunctions = Readonly<Record<string, (...args: unknown[]) => unkn
 interface Host {
   /** Absent in hosts that were written for release 0.4 or 0.5. */
   readonly version?: number;
-  /** @returns strong random bytes, as they are or in hex */
+  /**
+   * Generates random bytes.
+   * @returns strong random bytes, as they are or in hex
+   */
   random(length: number): Uint8Array | string;
   /** Takes a message. The host must not call `receive` before this has returned. */
   send(message: string, payload?: Uint8Array): void;
@@ -75,7 +78,10 @@ export function noteMessage(isAbort: boolean): void {
   isHostAborting = isAbort;
 }
 
-/** @throws what the host answers as an error */
+/**
+ * Sends a request to the host, and returns its result.
+ * @throws what the host answers as an error
+ */
 export async function ask<T>(method: string, ...params: readonly unknown[]): Promise<T> {
   return (await request<T>(method, params).answer).result;
 }

@@ -27,7 +27,10 @@ export class HostedAccount {
   readonly #options: MobileAccountOptions & { passkeys?: Passkeys };
   readonly #stores: readonly ClosableStorage[];
 
-  /** @throws `configuration` and `path` now, where a subscription would only show them in the state */
+  /**
+   * Opens the account.
+   * @throws `configuration` and `path` now, where a subscription would only show them in the state
+   */
   constructor(platform: MobilePlatform, { onState, keyStore: given, ...options }: HostedAccountOptions) {
     const { folder, profile } = options;
     parseProfile(profile);

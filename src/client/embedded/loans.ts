@@ -9,7 +9,7 @@ import type { HostDatabase, LoanKind } from './api/describe.ts';
 
 type Rows = readonly (readonly (string | null)[])[];
 
-/** What the last statement gave. The first call of a loan has neither member. */
+/** The result of the last SQL statement. The first call of a loan has neither member. */
 interface Outcome {
   readonly rows?: Rows;
   readonly error?: string;
@@ -71,7 +71,10 @@ class Loan {
 export const continueLoan = async (id: string, outcome: Outcome): Promise<string | null> =>
   loans.get(id)?.next(outcome) ?? null;
 
-/** @param closed ends the wait for the app's lock. A loan that has begun always runs to its end. */
+/**
+ * Returns an `AppDatabase` that borrows the host's database for each use.
+ * @param closed ends the wait for the app's lock. A loan that has begun always runs to its end.
+ */
 export async function borrowFrom(database: HostDatabase, closed: AbortSignal): Promise<AppDatabase> {
   async function borrow(kind: LoanKind, use: (query: Query) => Promise<void>): Promise<void> {
     const id = toHex(systemRandom(12));

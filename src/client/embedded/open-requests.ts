@@ -13,7 +13,10 @@ export class OpenRequests {
   readonly #stopping = new Set<Promise<void>>();
   #isClosed = false;
 
-  /** @throws `aborted`, or what the host answers as an error */
+  /**
+   * Sends a request to the host, and tracks it until it is answered.
+   * @throws `aborted`, or what the host answers as an error
+   */
   async ask<T>(
     method: string,
     params: readonly unknown[],
@@ -41,7 +44,7 @@ export class OpenRequests {
     for (const abort of this.#open) abort();
   }
 
-  /** Also refuses later requests. */
+  /** Aborts all open requests, and refuses later ones. */
   close(): void {
     this.#isClosed = true;
     this.abortAll();

@@ -14,7 +14,7 @@ export interface ResponseHead {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Has only what the SDK reads. */
+/** Builds a minimal `Response` with only the members that the SDK reads. */
 export function responseOf({ status, headers }: ResponseHead, body: Uint8Array): Response {
   const steps = [{ done: false, value: body }];
   const reader = { read: async () => steps.pop() ?? { done: true }, cancel: async () => undefined };
@@ -74,7 +74,10 @@ function filesOf(functions: FileFunctions, requests: OpenRequests): DeviceFiles 
   };
 }
 
-/** @param vault its handle, by which the host chooses the HTTP client */
+/**
+ * Returns the mobile platform that is backed by the host.
+ * @param vault its handle, by which the host chooses the HTTP client
+ */
 export function platformFor(vault: number, requests: OpenRequests): MobilePlatform {
   const { primitives, files } = host();
   if (!isVersion2() || !primitives || !files)

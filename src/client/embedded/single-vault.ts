@@ -139,7 +139,7 @@ function asJson(result: unknown): unknown {
     return Object.fromEntries([...result].map(([name, bytes]) => [name, toBase64url(bytes)]));
   if (Array.isArray(result)) return result.map((item) => (item.method ? { way: item.method.kind } : item));
   if (typeof result !== 'object') return result ?? null;
-  // These are for the low-level client, which a host cannot reach.
+  // Drop the members for the low-level client, which a host cannot reach.
   const { opened: _, registration: __, refusals: ___, ...rest } = propertiesOf(result);
   return rest;
 }

@@ -11,14 +11,17 @@ import { parseBundle } from '#protocol/trust';
 export const refuseUnloaded = (): never =>
   fail('unreachable', 'the code that verifies ML-DSA-44 did not load');
 
-/** @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone */
+/**
+ * Loads ML-DSA if the bundle needs it.
+ * @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone
+ */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {
   if (!needsMlDsa(bundle)) return () => false;
   try {
     return (await import('#protocol/ml-dsa')).verifyMlDsa44;
   } catch {
-    // Only this bundle fails. Otherwise one node could add such a line, and keep the client from the other
-    // bundles.
+    // Fail only this bundle. Otherwise one node could add an ML-DSA line, and keep the client from using the
+    // other bundles.
     return refuseUnloaded;
   }
 }

@@ -53,7 +53,10 @@ const schema = v.object({
   passkeyOrigins: v.exactOptional(v.list(v.nonEmptyText(255), 0, 7)),
 });
 
-/** @throws `configuration` unless the text is JSON */
+/**
+ * Returns the members of a profile, given as JSON or as an object.
+ * @throws `configuration` unless the text is JSON
+ */
 export function membersOf(profile: string | object): Readonly<Record<string, unknown>> {
   // Members that are undefined count as missing, as they would in a file.
   return propertiesOf(
@@ -61,11 +64,14 @@ export function membersOf(profile: string | object): Readonly<Record<string, unk
   );
 }
 
-/** @throws `configuration` */
+/**
+ * Parses and validates a profile.
+ * @throws `configuration`
+ */
 export function parseProfile(profile: string | object): Profile {
   const members = membersOf(profile);
   const { exchange, subjectClaim } = propertiesOf(members['accounts']);
-  // Otherwise each address would count as invalid.
+  // Without `URL`, every address would count as invalid.
   requireGlobal('URL');
   const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);

@@ -22,6 +22,7 @@ const indexIn = (checks: readonly SignatureCheck[], [key, message, signature]: S
   checks.findIndex(([k, m, s]) => equalBytes(s, signature) && equalBytes(k, key) && equalBytes(m, message));
 
 /**
+ * Verifies a bundle's signatures with WebCrypto in advance.
  * @param bundle from anyone
  * @returns the algorithms to verify this bundle with these roots, for any purpose, with `seen` or without it.
  *   They accept no signature that was not verified.

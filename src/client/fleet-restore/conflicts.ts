@@ -4,12 +4,18 @@ import type { Conflict, Reconciled } from '#protocol/client';
 import { hash } from '#protocol/statements';
 import type { PendingStore } from '../device-state/pending-store.ts';
 
-/** @param account the slot of its passcode */
+/**
+ * Returns the store key of an account's reconciliation record.
+ * @param account the slot of its passcode
+ */
 export const reconciledKeyOf = (account: Id): Id => hash(utf8(`reconciled ${account}`));
 
 export const NOT_RECONCILED: Reconciled = { tokens: [], conflicts: [] };
 
-/** @throws if the store fails: an app that hears of no conflict may discard a key */
+/**
+ * Loads the account's reconciliation record.
+ * @throws if the store fails: an app that hears of no conflict may discard a key
+ */
 export async function loadReconciled(pendingStore: PendingStore, account: Id): Promise<Reconciled> {
   const pending = await pendingStore.load(reconciledKeyOf(account));
   return pending.reconciled ?? NOT_RECONCILED;

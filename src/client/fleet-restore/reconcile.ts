@@ -47,7 +47,10 @@ interface Outcome extends Kept {
 /** A call may read all slots at once. They share one run. */
 const running = new WeakMap<PendingStore, { readonly account: Id; readonly done: Promise<boolean> }>();
 
-/** @returns whether the status may be outdated now */
+/**
+ * Reconciles this device's records with the fleet, if that is due.
+ * @returns whether the status may be outdated now
+ */
 export async function reconcileIfDue(reader: Reader, status: SlotStatus): Promise<boolean> {
   if (!(await isDue(reader, status))) return false;
   if (status.restored !== undefined || (await isBehind(reader, status))) return reconcileOnce(reader, status);

@@ -20,7 +20,7 @@ import { loadReconciled, NOT_RECONCILED, reconciledKeyOf } from './conflicts.ts'
 
 export interface Reader {
   readonly pendingStore: PendingStore;
-  /** Its place is the slot that the caller reads. */
+  /** The client, whose `place` is the slot that the caller reads. */
   readonly client: Client;
   readonly run: RunAt;
 }
@@ -73,7 +73,10 @@ export async function endConflict(pendingStore: PendingStore, account: Id, slot:
     await saveReconciled(pendingStore, account, { tokens, conflicts: others });
 }
 
-/** Also forgets the missing records, or the next read would report them again. It replaces an unreadable list. */
+/**
+ * Dismisses the account's conflicts. It also forgets the missing records, or the next read would report them
+ * again, and it replaces an unreadable list.
+ */
 export async function dismissConflicts(pendingStore: PendingStore, account: Id): Promise<void> {
   const stored = await loadReconciled(pendingStore, account).catch(() => undefined);
   const { tokens, conflicts } = stored ?? NOT_RECONCILED;

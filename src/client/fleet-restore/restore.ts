@@ -14,7 +14,10 @@ import type { Reader } from './records.ts';
 
 const confirmed = new WeakMap<Fleet, Restore>();
 
-/** @returns the restore that a status names, if it came after this record */
+/**
+ * Checks whether the fleet was restored after this record was saved.
+ * @returns the restore that a status names, if it came after this record
+ */
 export async function restoreAfter(
   { client, run }: Reader,
   record: KeptRecord,

@@ -1,4 +1,4 @@
-/** What a device does with each status of a fleet that has spares (docs/spec/restore.md, "Devices"). */
+/** Handles each status from a fleet that has spares, on the device (docs/spec/restore.md, "Devices"). */
 import { fetchStatus, type SlotStatus } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { isAfterSnapshot } from '#protocol/votes';

@@ -64,7 +64,10 @@ export class AppLogin {
     return this.#bind(await this.#logIn(refused.reveal()));
   }
 
-  /** @throws `account-service-away` for a failure of the network; all else as the app threw it */
+  /**
+   * Calls the app's `login`.
+   * @throws `account-service-away` for a failure of the network; all else as the app threw it
+   */
   async #logIn(refused?: string): Promise<string> {
     const {
       login,

@@ -11,7 +11,7 @@ const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
 /** The key of a device. It signs every request, and the access token names it. */
 export interface ClientKey {
-  /** 33 bytes, compressed. */
+  /** The public key: 33 bytes, compressed. */
   readonly publicKey: Uint8Array;
   /**
    * Signs with ECDSA P-256 over SHA-256.

@@ -32,7 +32,7 @@ export interface AccessTokenOptions {
 }
 
 const LIMIT_MS = 15_000;
-/** Much more than an access token. */
+/** The size limit of a reply. It is far more than an access token needs. */
 const REPLY_BYTES_MAX = 1 << 16;
 
 /** RFC 8693, sections 2.2.1 and 2.2.2. */
@@ -46,7 +46,10 @@ export function nonceFor(publicKey: Uint8Array): string {
   return toBase64url(idToBytes(clientKeyId(publicKey)));
 }
 
-/** @throws `pass-refused`, `account-service-away` */
+/**
+ * Returns the access token for a token of the app's login.
+ * @throws `pass-refused`, `account-service-away`
+ */
 export async function accessTokenFor(
   token: string,
   { clientKey, fetch, exchange }: AccessTokenOptions,
@@ -114,7 +117,7 @@ function jsonOrNothing(bytes: Uint8Array): unknown {
   }
 }
 
-/** RFC 9449, section 4.2. */
+/** Creates a DPoP proof (RFC 9449, section 4.2). */
 async function dpopProof(key: ClientKey, url: string, nowMs: number): Promise<string> {
   const header = { typ: 'dpop+jwt', alg: 'ES256', jwk: clientKeyJwk(key.publicKey) };
   const claims = { jti: newRequestId(), htm: 'POST', htu: url, iat: Math.floor(nowMs / 1000) };

@@ -18,7 +18,7 @@ import type { Session } from './session.ts';
 
 type State = Exclude<EntryFleet['state'], 'retired'>;
 
-/** For one fleet. If it is gone, the key may still be in another one. */
+/** How long to wait for one fleet. If it is gone, the key may still be in another one. */
 const PATIENCE_MS = 10_000;
 
 /** Puts the active fleets first, and then the one that began to retire last: it has the latest passcode. */

@@ -21,7 +21,7 @@ import { type AnyClientOptions, renamedOptions } from './old-options.ts';
 import type { Session } from './session.ts';
 
 const PATIENCE_MS = 45_000;
-/** For another fleet. The client only asks it who owns the account, and it may be gone. */
+/** How long to wait for another fleet. The client only asks it who owns the account, and it may be gone. */
 const ELSEWHERE_PATIENCE_MS = 10_000;
 
 type Account = Omit<SlotAddress, 'method'>;
@@ -29,7 +29,7 @@ type Account = Omit<SlotAddress, 'method'>;
 export interface OpenedSession {
   readonly session: Session;
   readonly account: Account;
-  /** As `VaultClient.requireRegistering`. */
+  /** Works like `VaultClient.requireRegistering`. */
   readonly requireRegistering: () => void;
 }
 
@@ -47,6 +47,7 @@ export function accountIn(options: AnyClientOptions): {
 }
 
 /**
+ * Chooses the fleet, and creates the session of a client.
  * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no such fleet;
  *   `untrusted-answer` for simulated tokens that `allowSimulated` does not accept
  */

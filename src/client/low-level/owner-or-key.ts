@@ -8,7 +8,10 @@ export type OwnerOrKey = Owner | KeyOrSecret;
 /** The same options, whose `owner` may also be the backup key. */
 export type WithOwnerOrKey<T> = { [Name in keyof T]: Name extends 'owner' ? T[Name] | KeyOrSecret : T[Name] };
 
-/** @throws `malformed` for a key that is none */
+/**
+ * Returns the owner key, given either that key or the backup key.
+ * @throws `malformed` for a key that is none
+ */
 export const asOwner = <T>(given: T | KeyOrSecret): T | Owner =>
   isKeyOrSecret(given) ? ownerOf(given) : given;
 

@@ -44,7 +44,7 @@ export type PendingKind = ChangeKind | 'unknown';
  * the optional ones in a value that you pass in.
  */
 export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> {
-  /** What it does. */
+  /** The kind of change. */
   readonly kind?: PendingKind;
   /** When it was announced, in milliseconds since 1970. */
   readonly announcedMs?: number;
@@ -165,6 +165,7 @@ async function wasAnswered(client: AccountClient, { method, generation }: Pendin
 }
 
 /**
+ * Fails if any of the changes took effect before it could be cancelled.
  * @throws `stale-generation` if a cancellation came too late; with the evidence `keyGivenOut` for contacts
  */
 export function failIfLate(done: readonly Cancellation[], more = ''): void {

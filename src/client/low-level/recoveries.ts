@@ -16,7 +16,7 @@ import type { RecoverOptions } from './options.ts';
 import { statusWithRepair, takeStatus } from './read-slot.ts';
 import type { Inputs, RunAt, Session } from './session.ts';
 
-/** What these need of the client, for one slot. */
+/** The parts of the client that a recovery needs, for one slot. */
 export interface SlotClient {
   readonly id: Id;
   readonly session: Session;
@@ -45,7 +45,10 @@ const PREPARED_MS = 300_000;
 
 /** All clients of one session share it. */
 export class Recoveries {
-  /** What `confirmLater` left. Other operations wait for it, because they share its record. */
+  /**
+   * The confirmation that `confirmLater` left running. Other operations wait for it, because they share its
+   * record.
+   */
   confirming = Promise.resolve(true);
   readonly #prepared = new Map<Id, { readonly status: Promise<SlotStatus>; readonly untilMs: number }>();
 

@@ -30,7 +30,10 @@ import type { Inputs, Session } from './session.ts';
 const loadVersion1 = () => loadScript(() => import('#protocol/v1'));
 const version1Fleets = new WeakMap<Session, Version1Fleet>();
 
-/** @returns undefined unless the session's fleet has proven a registration of format version 1 */
+/**
+ * Returns the support for format version 1 in this session.
+ * @returns undefined unless the session's fleet has proven a registration of format version 1
+ */
 export const version1Of = (session: Session): Version1Fleet | undefined => version1Fleets.get(session);
 
 /**

@@ -1,4 +1,4 @@
-/** What a client's machines run with (run-machine.ts). */
+/** Defines the session in which a client's state machines run (run-machine.ts). */
 import type { Client, ClientCrypto, ClientMachine, Input, NewRegistration } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
 import type { Spares } from '#protocol/spares';
@@ -22,7 +22,7 @@ export interface Session extends Sender {
 export interface Inputs {
   readonly input?: Input;
   readonly blind?: Uint8Array | undefined;
-  /** In place of the session's. */
+  /** Replaces the session's store. */
   readonly pendingStore?: PendingStore;
   /** @deprecated Use `pendingStore`. */
   readonly memos?: PendingStore;

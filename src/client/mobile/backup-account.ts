@@ -12,7 +12,7 @@ import type { MobilePlatform } from './platform.ts';
 
 /** Options of `openBackupAccount` on a phone. */
 export interface MobileAccountOptions extends Omit<BackupAccountOptions, 'fetch' | 'primitives' | 'storage'> {
-  /** For this device's state. Keep it out of the system's cloud backup. */
+  /** The folder for this device's state. Keep it out of the system's cloud backup. */
   readonly folder: string;
 }
 

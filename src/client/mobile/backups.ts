@@ -19,7 +19,10 @@ function locate(path: string, base?: string): string {
   return parts.join('/');
 }
 
-/** @param root the folder of the SDK's state */
+/**
+ * Opens `Backups` on a phone.
+ * @param root the folder of the SDK's state
+ */
 export function openMobileBackups(
   platform: MobilePlatform,
   account: BackupAccount,

@@ -12,12 +12,12 @@ import { absolutePath, type DeviceFiles } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { textsIn } from './state-folder.ts';
 
-/** As in the defaults, so that one option adapts all calls to a slow network. */
+/** The same ratio as in the defaults, so that one option adapts all calls to a slow network. */
 const BUNDLE_LIMITS_IN_PATIENCE = 9;
 
 /** Options of `connect` on a phone. */
 export interface MobileConnectOptions extends Omit<ConnectOptions, 'fetch' | 'primitives' | 'storage'> {
-  /** For this device's state. Keep it out of the system's cloud backup. */
+  /** The folder for this device's state. Keep it out of the system's cloud backup. */
   readonly folder: string;
 }
 

@@ -40,7 +40,7 @@ export interface RestoredFiles {
   readonly snapshot: SnapshotInfo;
   /** The items that are damaged, or whose place is taken. All others were restored. */
   readonly failed: readonly FailedItem[];
-  /** These may have data that this snapshot lacks. */
+  /** Other snapshots that may have data that this one lacks. */
   readonly rivals: readonly SnapshotInfo[];
 }
 
@@ -100,7 +100,10 @@ async function restore(
   return { snapshot: snapshot.info, failed: [...failed, ...absent], rivals: snapshot.rivals };
 }
 
-/** @param root the folder of the SDK's state */
+/**
+ * Opens a history that backs up and restores a phone's files.
+ * @param root the folder of the SDK's state
+ */
 export function openFileHistory(
   platform: MobilePlatform,
   vault: Vault,

@@ -9,17 +9,17 @@ import { abortable, sleep } from '../transport/abort.ts';
 export interface DeviceFiles {
   stat(path: string, followsLinks: boolean): FileInfo;
   list(folder: string): readonly string[];
-  /** Its parent exists. */
+  /** Creates a folder whose parent exists. */
   makeFolder(path: string): void;
   /** Gives fewer bytes only at the end of the file. They may come later, but an error is thrown at once. */
   read(path: string, offset: number, length: number): Uint8Array | Promise<Uint8Array>;
   /** Makes the file only if the offset is 0, and never shortens it. */
   write(path: string, offset: number, bytes: Uint8Array): void;
-  /** Replaces what has the new name. */
+  /** Renames a file, replacing any that has the new name. */
   rename(from: string, to: string): void;
-  /** Takes a file or an empty folder. */
+  /** Removes a file or an empty folder. */
   remove(path: string): void;
-  /** Takes a file or a folder. */
+  /** Syncs a file or a folder to disk. */
   sync(path: string): Promise<void>;
 }
 
@@ -36,7 +36,7 @@ function pathOfUrl(url: string): string {
   }
 }
 
-/** A JVM also runs on Windows. */
+/** Checks whether a path is absolute. It accepts drive letters, because a JVM also runs on Windows. */
 const isAbsolute = (path: string): boolean => /^(\/+[^/]|[a-z]:[\\/])/i.test(path);
 
 /**
@@ -76,11 +76,14 @@ export function makeFolders(device: DeviceFiles, path: string): string[] {
   return changed;
 }
 
-/** Not every system can sync a folder. */
+/** Syncs a folder if the system can. Not every system does. */
 export const syncFolder = (device: DeviceFiles, path: string): Promise<void> =>
   device.sync(path).catch((error) => (error instanceof HoldfastError ? Promise.reject(error) : undefined));
 
-/** @param signal that of the call. An aborted call does not wait for its readers, so they must stop by themselves. */
+/**
+ * Adapts the device's files to the SDK's `FileSystem`.
+ * @param signal that of the call. An aborted call does not wait for its readers, so they must stop by themselves.
+ */
 export function fileSystemOf(
   device: DeviceFiles,
   sha256: (data: Uint8Array) => Uint8Array,
@@ -106,7 +109,7 @@ export function fileSystemOf(
       if (kind !== 'file') fail('path', `${path} is not a regular file`);
       for (let offset = 0; offset < bytes; ) {
         const piece = await device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));
-        // It has shrunk, which its fingerprint shows.
+        // The file has shrunk, which its fingerprint will show.
         if (piece.length === 0) return;
         offset += piece.length;
         yield piece;

@@ -16,7 +16,10 @@ export function serverStorageOn(platform: MobilePlatform, options: ServerOptions
   });
 }
 
-/** @param root the folder of the SDK's state */
+/**
+ * Returns the options that keep a history's state on a phone.
+ * @param root the folder of the SDK's state
+ */
 export function historyStateOn(
   platform: MobilePlatform,
   root: string,

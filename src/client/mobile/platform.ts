@@ -1,4 +1,4 @@
-/** What the SDK needs of a phone. The embedded script and React Native each provide it. */
+/** Defines what the SDK needs of a phone. The embedded script and React Native each provide it. */
 import type { Argon2id } from '#protocol/client';
 import type { VaultPrimitives } from '#protocol/native';
 import type { TextStorage } from '../device-state/versioned-json.ts';
@@ -13,9 +13,13 @@ export interface MobilePlatform {
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   /** Makes a `fetch` that trusts only the certificates in this PEM text. */
   readonly fetchTrusting?: (ca: string) => MobilePlatform['fetch'];
-  /** Its `fetch` returns only whole downloads, and gives up a silent connection by itself. */
+  /**
+   * Set if the platform's `fetch` returns only complete downloads, and ends a silent connection by itself.
+   */
   readonly watchesSilence?: boolean;
-  /** Its `deflate` is JavaScript, so `Backups` compresses only the database by default. */
+  /**
+   * Set if the platform's `deflate` is JavaScript. `Backups` then compresses only the database by default.
+   */
   readonly deflatesSlowly?: boolean;
   readonly files: DeviceFiles;
   /** Takes the state where `files` can neither sync nor replace a file atomically. */

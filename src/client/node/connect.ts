@@ -36,7 +36,10 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
   return connectOn({ stores, argon2id: nativeArgon2id }, { ...web, ...options, profile });
 }
 
-/** @returns the profile with the files that it names, and the certificates of its own authorities */
+/**
+ * Reads a profile in Node.
+ * @returns the profile with the files that it names, and the certificates of its own authorities
+ */
 export async function readProfile(
   given: ConnectOptions['profile'],
 ): Promise<{ readonly profile: object; readonly own: readonly (string | undefined)[] }> {

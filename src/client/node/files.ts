@@ -26,12 +26,15 @@ export function stateFolder(): string {
 
 export const defaultFolder = (): string => join(stateFolder(), 'holdfast-client');
 
-/** For `catch`: turns "no such file" into undefined. */
+/** A `catch` handler that turns "no such file" into undefined. */
 export function unlessAbsent(error: { readonly code?: string }): undefined {
   if (error.code !== 'ENOENT') throw error;
 }
 
-/** Only the user can read the file, and the folders that it makes for it. */
+/**
+ * Replaces a file through a temporary one. Only the user can read the file and the folders that are created
+ * for it.
+ */
 export async function replaceFile(
   path: string,
   content: string | Uint8Array,

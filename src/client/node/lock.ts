@@ -29,7 +29,10 @@ export async function withFileLock<T>(
   }
 }
 
-/** @returns undefined before Node 22.13, and in a folder that cannot be written. Reading the keys must still work then. */
+/**
+ * Tries to take the lock, which is a SQLite database.
+ * @returns undefined before Node 22.13, and in a folder that cannot be written. Reading the keys must still work then.
+ */
 function tryLock(file: string): DatabaseSync | 'busy' | undefined {
   let database: DatabaseSync | undefined;
   try {

@@ -52,6 +52,7 @@ export function hasQuorum({ id, fleet, quorum }: Notice, notices: readonly Notic
 }
 
 /**
+ * Returns the kind of message that a notice calls for.
  * @param nearby the notices of its account from about the same time, including this one
  * @returns undefined if it needs no message, or if it is a step of a request that another notice stands for
  */
@@ -65,7 +66,10 @@ export function kindOf(notice: Notice, nearby: readonly Notice[]): MessageKind |
   return isWrite(notice) ? kindOfWrite(notice, own, elsewhere) : PLAIN_EVENTS.get(notice.event);
 }
 
-/** @param own the nearby notices of its node @param elsewhere those of other fleets */
+/**
+ * Returns the kind of message for a notice of a write.
+ * @param own the nearby notices of its node @param elsewhere those of other fleets
+ */
 function kindOfWrite(
   write: Notice,
   own: readonly Notice[],
@@ -94,7 +98,7 @@ function kindOfDeletion(
     ? own.some((other) => isReset(deletion, other))
     : own.some(endsAccount) || hasRotation(own);
   if (isStep) return undefined;
-  // It is never silent: the device that deletes chooses `movedTo`.
+  // A move always gets a message, because the device that deletes chooses `movedTo`.
   if (deletion.movedTo !== undefined) return 'account-moved';
   return isOfPasscode(deletion) ? 'account-deleted' : 'method-removed';
 }

@@ -43,12 +43,12 @@ const SPANS_SLOTS: readonly MessageKind[] = [
   'account-moved',
 ];
 const URGENT_EVENTS = ['announced', 'freeing', 'locked', 'copied'];
-/** Of one node and account. A rotation of the fullest account has about 30. */
+/** The limit for one node and account. A rotation of the fullest account causes about 30 notices. */
 const NOTICES_PER_MINUTE_MAX = 100;
 const METHODS = ['passcode', 'recovery-code', 'passkey', 'contacts'];
 
 const dueMsOf = ({ receivedMs }: Notice): number => receivedMs + GATHER_MS;
-/** A node's clock may be ahead. */
+/** Returns a notice's time, but no later than its arrival, because a node's clock may be ahead. */
 const timeMsOf = ({ time, receivedMs }: Notice): number => Math.min(time, receivedMs);
 
 /**
@@ -89,7 +89,10 @@ function withoutFloods(notices: readonly Notice[]): readonly Notice[] {
   });
 }
 
-/** @param notices of one account, in the order of their arrival */
+/**
+ * Groups notices by the request that caused them.
+ * @param notices of one account, in the order of their arrival
+ */
 function groupsOf(notices: readonly Notice[]): readonly Group[] {
   const groups: Group[] = [];
   for (const [at, notice] of notices.entries()) {
@@ -140,7 +143,7 @@ function messageOf({ kind, first, notices }: Group): NoticeMessage {
     account,
     kind,
     isUrgent: kind.endsWith('-requested') || kind === 'locked' || kind === 'passkey-copied',
-    // Only known names, because a backend puts them into its texts.
+    // Include only known method names, because a backend puts them into its messages.
     methods: METHODS.filter((method) => notices.some(({ way }) => way === method)),
     timeMs: timeMsOf(first),
   };

@@ -17,7 +17,7 @@ import { refuseWeak } from './strength.ts';
 
 export const PIN_DIGITS_MIN = 6;
 const PASSWORD_LENGTH_MIN = 8;
-/** Nobody types more. The limit keeps a pasted file out of the hash. */
+/** The size limit of a passcode. Nobody types more, and it keeps a pasted file out of the hash. */
 const PASSCODE_BYTES_MAX = 1024;
 
 /**
@@ -63,12 +63,18 @@ const refuseCharacters = (message: string): never => fail('malformed', message, 
 
 const isPin = (text: string): boolean => /^\d+$/.test(text);
 
-/** @param text normalised */
+/**
+ * Checks whether a passcode is below the minimum length.
+ * @param text normalised
+ */
 export function isShort(text: string, pinDigits = PIN_DIGITS_MIN): boolean {
   return [...text].length < (isPin(text) ? pinDigits : PASSWORD_LENGTH_MIN);
 }
 
-/** @param text normalised @throws `malformed` */
+/**
+ * Rejects a passcode that is below the minimum length.
+ * @param text normalised @throws `malformed`
+ */
 export function refuseShort(text: string, pinDigits: number): void {
   if (!isShort(text, pinDigits)) return;
   fail('malformed', `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`, {

@@ -2,7 +2,7 @@
 
 /** When to ask for the passcode next. Keep it as JSON. */
 export interface Reminder {
-  /** Milliseconds since 1970. */
+  /** When the reminder is due, in milliseconds since 1970. */
   readonly dueMs: number;
   /** The days from the last reminder to this one. */
   readonly days: number;

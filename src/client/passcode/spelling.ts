@@ -15,7 +15,10 @@ export function plainSpelling(text: string): string {
   return /^[ .'"-]*\d[\d .'"-]*$/.test(folded) ? folded.replace(/\D/g, '') : folded;
 }
 
-/** @param quotes the opening and closing double quote, and then the single ones */
+/**
+ * Returns a function that rewrites a passcode with typographic quotes.
+ * @param quotes the opening and closing double quote, and then the single ones
+ */
 const typographic =
   ([open = '', close = '', openSingle = '', closeSingle = '']: string) =>
   (text: string): string =>

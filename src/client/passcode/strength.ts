@@ -51,6 +51,7 @@ const WEAKNESSES: Partial<Readonly<Record<Pattern, Weakness>>> = {
 const COMPOSED: Weakness = ['predictable', 'it is made of parts that attackers try first'];
 
 /**
+ * Rejects a passcode that is too easy to guess.
  * @param text normalised
  * @param about what an attacker may know of the person, such as their name at the account service
  * @throws `weak-passcode` with the evidence `reason`, without the passcode

@@ -41,12 +41,15 @@ interface Wanted {
 }
 
 export interface CreatedPasskey {
-  /** Encoded for a registration. */
+  /** The credential, encoded for a registration. */
   readonly credential: Uint8Array;
   readonly value: Secret<Uint8Array>;
 }
 
-/** @throws `passkey-unsuitable`, `passkey-refused` */
+/**
+ * Creates a passkey with the platform's authenticator.
+ * @throws `passkey-unsuitable`, `passkey-refused`
+ */
 export async function createPasskey(
   authenticators: Authenticators,
   { rp, user, name, origins, existing }: Wanted,

@@ -59,7 +59,7 @@ export interface Passkey
 export interface ActiveMethod extends AboutMethod<RecoveryMethodId> {
   /** The passkey's active registration. */
   readonly registration: Registration;
-  /** Only if it is a passkey. */
+  /** Set only if the method is a passkey. */
   readonly passkey?: Passkey;
 }
 
@@ -175,7 +175,7 @@ export class PasskeyClient extends VaultClient {
     const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, created, ...permission } =
       withOwner(options);
     this.requireRegistering();
-    // Before the person is asked.
+    // Convert the key first, so that an invalid one fails before the user is asked for a passkey.
     const secret = asSecret(key);
     const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(secret);
     const others = await this.#otherMethods();
@@ -200,7 +200,7 @@ export class PasskeyClient extends VaultClient {
     const { method, replaces } = await this.#unusedSlot();
     const { credential, value } = created ?? (await this.createPasskey(options, existing));
     const { withinLimits } = await loadOnDemand();
-    // It waits as long as the passcode does, like a recovery code.
+    // A passkey gets the passcode's waiting period, as a recovery code does.
     return withinLimits({ ...own.registration.core.policy, guesses: UNLIMITED_GUESSES }, (policy) =>
       this.deposit(method, secret, value, {
         ...permission,
@@ -269,7 +269,8 @@ export class PasskeyClient extends VaultClient {
     const got = await this.run(method, (client) => recoverWithAssertion(client, registration, assertion), {
       input: value,
     });
-    // Not before: earlier releases added passkeys with a value of any length, and these must still open.
+    // Check the length only after a failure: earlier releases added passkeys with a value of any length, and
+    // these must still open.
     if (got.kind === 'another-value') requireWholeValue(value);
     return got;
   }

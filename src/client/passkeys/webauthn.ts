@@ -49,7 +49,10 @@ export const prfExtension = () => ({
   prf: { eval: { first: Uint8Array.from(utf8('holdfast/v1/passkey')) } },
 });
 
-/** @throws `passkey-unsuitable` unless the value has 32 bytes. Text in its place reads as none. */
+/**
+ * Checks the length of a passkey's PRF value.
+ * @throws `passkey-unsuitable` unless the value has 32 bytes. Text in its place reads as none.
+ */
 export function requireWholeValue(value: Secret<Uint8Array>): void {
   const { length } = value.reveal();
   if (length !== 32)
@@ -60,7 +63,10 @@ export function requireWholeValue(value: Secret<Uint8Array>): void {
     );
 }
 
-/** @throws `passkey-unsuitable` where there is no WebAuthn */
+/**
+ * Returns the browser's WebAuthn interface.
+ * @throws `passkey-unsuitable` where there is no WebAuthn
+ */
 export const browserAuthenticators = (): Authenticators =>
   globalThis.navigator?.credentials ??
   fail('passkey-unsuitable', 'this platform has no passkeys of its own: pass `authenticators`');
@@ -78,7 +84,10 @@ export async function forgetPasskey(relyingParty: string, id: Uint8Array): Promi
   }
 }
 
-/** @param ids of the passkeys that the person may choose from */
+/**
+ * Asks the user for one of these passkeys.
+ * @param ids of the passkeys that the person may choose from
+ */
 export async function getAssertion(
   authenticators: Authenticators,
   relyingParty: string,

@@ -10,7 +10,7 @@ import { type ExpoSecureStore, secureKeyStore } from './secure-store.ts';
 
 /** Options of `openBackupAccount` in React Native. */
 export interface ReactNativeAccountOptions extends MobileAccountOptions {
-  /** Those of `connect`. Unless you pass a `keyStore`, also all exports of expo-secure-store. */
+  /** The libraries of `connect`. Unless you pass a `keyStore`, add all exports of expo-secure-store. */
   readonly libraries: Libraries & { readonly secureStore?: ExpoSecureStore };
 }
 

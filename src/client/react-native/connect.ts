@@ -14,7 +14,7 @@ export interface Libraries {
   readonly crypto: QuickCrypto;
   /** All exports of expo-file-system. */
   readonly files: ExpoFileSystem;
-  /** For the state of this device, such as AsyncStorage. */
+  /** The storage for this device's state, such as AsyncStorage. */
   readonly storage: TextStorage;
   /** From `expo/fetch`. React Native's own sends each body through base64, which is far slower. */
   readonly fetch: (url: string, init: never) => Promise<unknown>;
@@ -58,7 +58,10 @@ function useLibraries(libraries: Libraries): void {
     Object.assign(globalThis, { crypto: { ...globalThis.crypto, getRandomValues } });
 }
 
-/** Also makes the SDK's pauses use a timer that Android does not hold. @param signalNow also aborts each request */
+/**
+ * Builds the mobile platform from the app's libraries. Also makes the SDK's pauses use a timer that Android
+ * does not hold. @param signalNow also aborts each request
+ */
 export function platformOf(libraries: Libraries, signalNow?: () => AbortSignal | undefined): MobilePlatform {
   useLibraries(libraries);
   const { crypto, files, storage, fetch } = libraries;

@@ -28,7 +28,7 @@ interface File extends Entry {
   moveSync(destination: Entry, options: { overwrite: boolean }): void;
 }
 
-/** What is used of expo-file-system 57 to 59. */
+/** The parts of expo-file-system 57 to 59 that the SDK uses. */
 export interface ExpoFileSystem {
   readonly File: new (uri: string) => File;
   readonly Directory: new (uri: string) => Entry & { list(): readonly { readonly name: string }[] };

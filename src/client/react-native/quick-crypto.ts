@@ -19,7 +19,7 @@ interface Argon2Input extends Record<'memory' | 'passes' | 'parallelism' | 'tagL
   readonly nonce: Uint8Array;
 }
 
-/** What is used of the default export of react-native-quick-crypto 1.1. */
+/** The parts of the default export of react-native-quick-crypto 1.1 that the SDK uses. */
 export interface QuickCrypto {
   readonly Buffer: { from(bytes: Uint8Array): Uint8Array };
   getRandomValues(bytes: Uint8Array): unknown;
@@ -48,7 +48,7 @@ export interface QuickCrypto {
   ): void;
 }
 
-/** What comes before a point of P-256 in a SubjectPublicKeyInfo (RFC 5480). */
+/** The bytes that precede a P-256 point in a SubjectPublicKeyInfo (RFC 5480). */
 const SPKI_HEADER = fromBase64url('MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgA');
 
 /** The `slice` of a Buffer makes no copy, unlike that of the arrays which the SDK expects. */
@@ -71,7 +71,7 @@ export function primitivesOf(crypto: QuickCrypto): NativePrimitives {
     sha256: (data) => plain(crypto.createHash('sha256').update(data).digest()),
     hmac: (key, data) => plain(crypto.createHmac('sha256', key).update(data).digest()),
     publicKey: (scalar) => plain(ecdhOf(scalar).getPublicKey() as Uint8Array),
-    // It takes only its own kind of Buffer here.
+    // `computeSecret` accepts only the library's own Buffer.
     ecdh: (scalar, point) => plain(ecdhOf(scalar).computeSecret(crypto.Buffer.from(point))),
     verify(point, message, signature) {
       const key = {
@@ -87,7 +87,7 @@ export function primitivesOf(crypto: QuickCrypto): NativePrimitives {
       return concatBytes(cipher.update(data), cipher.final(), cipher.getAuthTag());
     },
     decrypt(key, nonce, data) {
-      // OpenSSL accepts shorter tags.
+      // Check the length here, because OpenSSL accepts shorter tags.
       if (data.length < TAG_BYTES) throw new RangeError('the tag is missing');
       const cipher = crypto.createDecipheriv('aes-256-gcm', key, nonce);
       cipher.setAuthTag(data.subarray(-TAG_BYTES));

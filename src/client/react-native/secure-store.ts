@@ -66,7 +66,10 @@ class SecureRecord {
     for (const each of ['a', 'b']) await this.#deleteParts(each, each === bank ? parts.length : 0);
   }
 
-  /** @returns the bank that has them */
+  /**
+   * Writes the parts of a record into the bank that is not in use.
+   * @returns the bank that has them
+   */
   async #writeParts(parts: readonly string[]): Promise<string> {
     const bank = (await this.#get('head'))?.startsWith('a') ? 'b' : 'a';
     for (const [at, part] of parts.entries()) await this.#set(`${bank}.${at}`, part);

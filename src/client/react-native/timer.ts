@@ -30,7 +30,7 @@ export function timerWith(argon2id: Argon2id): Timer {
       while (isWatching && Math.abs(Date.now() - beganMs) < ms);
       if (isWatching) wake();
     }
-    // The system's timer remains.
+    // If watching the clock fails, the system's timer still fires.
     watchClock().catch(() => undefined);
     return () => {
       for (const cancel of cancels) cancel();

@@ -118,7 +118,7 @@ export class Coordinator {
     return this.#converse(coordinateQuorum(fleet, verify, request, TIMEOUTS));
   }
 
-  /** For operations whose answer is not one statement. */
+  /** Runs an operation on every node, for operations whose answer is not a single statement. */
   #everyone<T>(start: (member: Member) => Machine<T | Refusal>) {
     const done: { node: Id; got: T }[] = [];
     const refused: Replies['refused'][number][] = [];

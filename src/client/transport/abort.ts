@@ -1,7 +1,10 @@
 /** Ends a wait when the app's `AbortSignal` fires. */
 import { HoldfastError } from '#protocol/base';
 
-/** @throws `aborted`, without starting the work if the signal has fired already */
+/**
+ * Runs `work`, and stops waiting for it when the signal fires.
+ * @throws `aborted`, without starting the work if the signal has fired already
+ */
 export function abortable<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work();
   return new Promise((resolve, reject) => {
@@ -29,7 +32,10 @@ export function useTimer(timer: Timer): void {
   startTimer = timer;
 }
 
-/** @throws `aborted` */
+/**
+ * Waits for `ms` milliseconds.
+ * @throws `aborted`
+ */
 export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   let cancel: (() => void) | undefined;
   const passed = () =>

@@ -36,12 +36,15 @@ export const expiryAt = ({ clock, nodeClock }: Sender): bigint =>
   BigInt(Math.floor((clock() + nodeClock.aheadMs) / 1000) + REQUEST_LIFETIME_SECONDS);
 
 interface Limits {
-  /** For all tries together. */
+  /** The time left for all attempts together. */
   readonly leftMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** @throws `overloaded` if the nodes stay so; `aborted`; what `post` throws */
+/**
+ * Sends a call, and retries while the nodes are overloaded.
+ * @throws `overloaded` if the nodes stay so; `aborted`; what `post` throws
+ */
 export async function sendPatiently(
   sender: Sender,
   first: Call,

@@ -6,7 +6,9 @@ export const isFleetFailure = (error: unknown): error is HoldfastError =>
   error instanceof HoldfastError &&
   !['alarm', 'aborted', 'device-storage', 'device-storage-damaged'].includes(error.code);
 
-/** For a call that goes on without this answer. @throws every other error */
+/**
+ * Ignores a failure of the fleet, for a call that can continue without the answer. @throws every other error
+ */
 export function ignoreFleetFailure(error: unknown): undefined {
   if (isFleetFailure(error)) return undefined;
   throw error;

@@ -54,7 +54,7 @@ export interface Transport {
 
 export interface Credentials {
   readonly accessToken: Secret<string>;
-  /** 33 bytes. */
+  /** The public client key: 33 bytes. */
   readonly clientKey: Uint8Array;
   readonly method: RecoveryMethodId;
 }

@@ -1,7 +1,10 @@
-/** What each request needs of the platform. */
+/** Provides what each request needs of the platform. */
 import { requireGlobal } from '#protocol/base';
 
-/** @throws `configuration` unless the platform can check addresses, and limit the time of a request */
+/**
+ * Checks that the platform has the globals that requests need.
+ * @throws `configuration` unless the platform can check addresses, and limit the time of a request
+ */
 export function requireRequestGlobals(): void {
   for (const name of ['URL', 'AbortController', 'setTimeout', 'clearTimeout']) requireGlobal(name);
 }

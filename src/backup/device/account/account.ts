@@ -48,9 +48,9 @@ export interface AccountStatus extends GuessCounts, Pick<VaultStatus, 'fromSnaps
   }[];
   /** Names of the nodes that did not answer. */
   readonly unreachable: readonly string[];
-  /** What is announced, and not active yet. */
+  /** The changes that are announced and not yet active. */
   readonly waiting: readonly PendingChange[];
-  /** The newest first. */
+  /** The account's events, the newest first. */
   readonly history: readonly AccountEvent[];
 }
 
@@ -82,7 +82,10 @@ export function describeAccount(session: AccountSession, overview: Overview): Ac
   };
 }
 
-/** @param events of the account, the newest first */
+/**
+ * Converts the nodes' events to the form that the CLI and the web client show.
+ * @param events of the account, the newest first
+ */
 function toAccountEvents(
   { fleet }: AccountSession,
   events: Overview['events'],

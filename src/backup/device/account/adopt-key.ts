@@ -38,7 +38,7 @@ export async function isEarlierKey(session: DeviceSession, found: RecoveredKey):
   return isReplacedKey(session, found);
 }
 
-/** As `isEarlierKey`, by the fleets' word alone. */
+/** Checks whether a recovered key was replaced, like `isEarlierKey`, but only by what the fleets report. */
 export async function isReplacedKey(session: DeviceSession, found: RecoveredKey): Promise<boolean> {
   const { registration } = found.authority;
   if (isV1Registration(registration)) return false;

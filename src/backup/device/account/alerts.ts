@@ -15,7 +15,7 @@ import { ownerIn } from './local-keys.ts';
 import { countOwnGuesses } from './own-guesses.ts';
 
 export type Alert = AccountAlert & {
-  /** What resolves it. Absent if no command does. */
+  /** The command that resolves the alert. Absent if there is none. */
   readonly command?: string;
 };
 

@@ -27,7 +27,10 @@ const HANDOFF = /^terminal\/(key|passkey)\/(\d{1,5})\/(age1[02-9ac-hj-np-z]{58})
 export const formatHandoff = ({ does, port, recipient }: Handoff): string =>
   `terminal/${does}/${port}/${recipient}`;
 
-/** @returns undefined if the text is not a handoff request */
+/**
+ * Parses the request that the CLI puts into the web client's address.
+ * @returns undefined if the text is not a handoff request
+ */
 export function parseHandoff(text: string): Handoff | undefined {
   const [, does, port, recipient] = HANDOFF.exec(text) ?? [];
   return recipient === undefined

@@ -12,6 +12,7 @@ import { earlierKeysIn } from './local-keys.ts';
 import { askOnce, obtainOwner, recoverKey, type Unlock } from './recovery.ts';
 
 /**
+ * Cancels every announced change of the account.
  * @param list called with what is announced, before the person is asked for anything
  * @returns what became of each change; empty if nothing is announced, and then nobody is asked
  * @throws `wrong-passcode`, `locked`, `not-found`; as `cancelChanges`
@@ -43,7 +44,10 @@ export function cancelAnnounced(
   });
 }
 
-/** @returns the owner keys of the key that the person opens, and of those before it */
+/**
+ * Recovers the backup key to derive owner keys from it.
+ * @returns the owner keys of the key that the person opens, and of those before it
+ */
 async function recoverOwners(vault: Vault, unlock: Unlock, log: Log): Promise<readonly Owner[]> {
   const { key } = await recoverKey(vault, unlock, log);
   return [key, ...(await earlierKeysOf(vault, key))].map(ownerOf);

@@ -8,7 +8,10 @@ const HELD_ELSEWHERE =
 export const describeHold = (secondsLeft: number): string =>
   `changes are on hold, because the service was restored or this key is being replaced: repeat yours in ${describeSeconds(secondsLeft)}`;
 
-/** @throws the same code */
+/**
+ * Rethrows the error of a change with the CLI's own message.
+ * @throws the same code
+ */
 export function explainChange(error: unknown): never {
   if (!(error instanceof HoldfastError)) throw error;
   const { code, evidence } = error;

@@ -27,7 +27,10 @@ export interface ContactChange extends ContactRules {
   readonly confirm: ConfirmLoss;
 }
 
-/** Only the backup key opens the list. @returns the contacts, after the change if there is one */
+/**
+ * Lists the recovery contacts, or adds or removes one. Only the backup key opens the list. @returns the
+ * contacts, after the change if there is one
+ */
 export function manageContacts(
   home: DeviceHome,
   unlock: Unlock,
@@ -49,7 +52,10 @@ export function manageContacts(
   });
 }
 
-/** @throws `not-allowed` if too few would be left, before the person is asked in vain */
+/**
+ * Describes what the user loses by this change of the contacts.
+ * @throws `not-allowed` if too few would be left, before the person is asked in vain
+ */
 function describeLoss(before: Contacts, { show, needed = before.needed }: ContactChange): string {
   const left = before.names.length - (show ? 0 : 1);
   if (left > 0 && needed > left)

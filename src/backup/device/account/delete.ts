@@ -14,7 +14,7 @@ import { askEachOnce, type Prompts, recoverKey, unlockFor } from './recovery.ts'
 export interface Deletion {
   readonly method: RecoveryMethodId['kind'];
   readonly done: boolean;
-  /** For a deletion that must wait. */
+  /** The time left, if the deletion must wait. */
   readonly secondsLeft?: number;
   /** Set if it waits without being announced, as after a restore. */
   readonly onHold?: true;

@@ -39,7 +39,10 @@ export interface ExportedKey {
   readonly recipient: string;
 }
 
-/** @throws errors of recovering, unless this device keeps a key */
+/**
+ * Returns the backup key in the forms that other tools accept.
+ * @throws errors of recovering, unless this device keeps a key
+ */
 export async function exportKey(home: DeviceHome, unlock: Unlock, log: Log): Promise<ExportedKey> {
   const recovering = withSession(home, log, async ({ vault }) => (await recoverKey(vault, unlock, log)).key);
   const key = await recovering.catch(async (error) => {
@@ -53,7 +56,10 @@ export async function exportKey(home: DeviceHome, unlock: Unlock, log: Log): Pro
   return formatsOf(key);
 }
 
-/** @returns the current key, the earlier ones in the fleet, and those that only this device keeps */
+/**
+ * Returns all backup keys of the account, in the forms that other tools accept.
+ * @returns the current key, the earlier ones in the fleet, and those that only this device keeps
+ */
 export async function exportAllKeys(
   home: DeviceHome,
   unlock: Unlock,
@@ -94,6 +100,7 @@ export function storeKeyLocally(home: DeviceHome, unlock: Unlock, log: Log): Pro
 }
 
 /**
+ * Deletes the backup keys and tools keys that this device keeps.
  * @param confirm called if this device keeps a key
  * @returns whether there was one
  */

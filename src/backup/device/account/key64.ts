@@ -42,7 +42,10 @@ import type { ConfirmLoss, Progress } from '../ui.ts';
 const DIGITS = 64;
 const GROUP = 4;
 
-/** @returns sixteen groups of four hexadecimal digits */
+/**
+ * Formats a backup key as 64 digits.
+ * @returns sixteen groups of four hexadecimal digits
+ */
 export function formatKey64(key: BackupKey): Secret<string> {
   return new Secret((toHex(key.reveal()).match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-'));
 }
@@ -61,7 +64,10 @@ export function parseKey64(typed: string): BackupKey {
   return new Secret(idToBytes(toId(text)));
 }
 
-/** @throws `not-allowed` */
+/**
+ * Refuses to replace the device's key, and names the option that allows it.
+ * @throws `not-allowed`
+ */
 export const refuseReplacement: ConfirmLoss = async (loss) =>
   fail('not-allowed', `${loss} If you mean to replace it, pass --replace`);
 
@@ -136,6 +142,7 @@ async function useKey64(home: DeviceHome, key: BackupKey): Promise<string> {
 }
 
 /**
+ * Asks for the 64 digits, and checks that they are the expected key.
  * @param from backups to compare with; by default the key of this device, if it has one
  * @returns whether there was something to compare with
  * @throws `malformed` if it is another key
@@ -157,7 +164,10 @@ export async function checkKey64(
   return { recipient: await recipientOf(key), compared: expected !== undefined };
 }
 
-/** @throws `configuration` if this device has no 64-digit key */
+/**
+ * Returns the recipient for new backups under this device's 64-digit key.
+ * @throws `configuration` if this device has no 64-digit key
+ */
 export async function recipientOfKey64(home: DeviceHome, target: string, x25519 = false): Promise<Recipient> {
   const existing = await home.key64();
   if (existing === undefined)
@@ -184,7 +194,10 @@ export async function recipientOfKey64(home: DeviceHome, target: string, x25519 
 const MISTYPED =
   'earlier backups there have another key than the one that was typed on this device: perhaps a digit is wrong. Compare it with your paper: holdfast key64 check';
 
-/** @throws `configuration` if this device has no 64-digit key; errors of `runBackup` */
+/**
+ * Backs up a folder under this device's 64-digit key.
+ * @throws `configuration` if this device has no 64-digit key; errors of `runBackup`
+ */
 export async function backUpWithKey64(
   home: DeviceHome,
   folder: string,

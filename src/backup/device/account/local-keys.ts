@@ -58,7 +58,10 @@ export function ownerIn({ owner }: Profile): Owner | undefined {
   return owner === undefined ? undefined : ownerOfScalar(owner);
 }
 
-/** @param scalar as the profile has it */
+/**
+ * Builds the owner key from its stored scalar.
+ * @param scalar as the profile has it
+ */
 export function ownerOfScalar(scalar: string): Owner {
   return ownerFrom(new Secret(fromBase64url(scalar)));
 }
@@ -78,13 +81,19 @@ export function earlierKeysIn({ earlierKeys = [] }: Profile): readonly BackupKey
   return earlierKeys.map(decodeKey);
 }
 
-/** @returns undefined if no active registration names this device's owner key */
+/**
+ * Returns this device's owner key if it controls the account.
+ * @returns undefined if no active registration names this device's owner key
+ */
 export async function controllingOwner(profile: Profile, vault: Vault): Promise<Owner | undefined> {
   const owner = ownerIn(profile);
   return owner && (await registrationOf(owner, vault)) && owner;
 }
 
-/** @returns an active registration that names this owner key */
+/**
+ * Looks up the registration of an owner key.
+ * @returns an active registration that names this owner key
+ */
 export async function registrationOf({ publicKey }: Owner, vault: Vault): Promise<Registration | undefined> {
   const registrations = (await vault.account.methods()).map(({ registration }) => registration);
   return registrations.find(({ core }) => equalBytes(core.ownerKey, publicKey));

@@ -196,7 +196,10 @@ export async function depositKey(
   return backup;
 }
 
-/** @throws `weak-passcode` */
+/**
+ * Asks for a new passcode, and checks its strength.
+ * @throws `weak-passcode`
+ */
 export async function askNewPasscode(askNew: NewSecretPrompt, user: string): Promise<string> {
   const check = (typed: string) => choosePasscode(typed, [user]);
   const passcode = await askNew(check);

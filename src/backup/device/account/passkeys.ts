@@ -11,7 +11,10 @@ import { opensKeyOf, passkeysOf } from './account.ts';
 import { explainChange } from './change-errors.ts';
 import { obtainOwner, type Unlock } from './recovery.ts';
 
-/** @throws `no-quorum` */
+/**
+ * Lists the passkeys that open the account.
+ * @throws `no-quorum`
+ */
 export function listPasskeys(home: DeviceHome, log: Log): Promise<readonly Passkey[]> {
   return withSession(home, log, async ({ vault }) => passkeysOf(await vault.account.methods()));
 }

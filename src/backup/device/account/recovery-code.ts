@@ -18,6 +18,7 @@ const REPLACED =
 const EARLIER_KEY = 'It opens an earlier backup key, so the backups made with that key may be lost for good.';
 
 /**
+ * Creates a recovery code, shows it, and deposits the backup key under it.
  * @param unlock the recovery method that opens the key now
  * @param show called with the new code before it is deposited, so that no code becomes active that nobody has
  *   seen

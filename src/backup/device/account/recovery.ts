@@ -46,7 +46,7 @@ export interface Prompts {
   readonly instead?: Unlock['instead'];
 }
 
-/** For a command that asks several fleets: each recovery method is asked for only once. */
+/** Wraps the prompts so that each asks only once, for commands that try several fleets. */
 export function askEachOnce({ passcode, recoveryCode, instead = [] }: Prompts): Prompts {
   return {
     instead: instead.map(({ method, ask }) => ({ method, ask: askOnce(ask) })),
@@ -55,7 +55,10 @@ export function askEachOnce({ passcode, recoveryCode, instead = [] }: Prompts): 
   };
 }
 
-/** @returns undefined if the person does not have this recovery method, or cannot type it */
+/**
+ * Returns the prompt for a recovery method.
+ * @returns undefined if the person does not have this recovery method, or cannot type it
+ */
 export const promptFor = (method: RecoveryMethodId, prompts: Prompts): Prompt | undefined =>
   method.kind === 'passcode'
     ? prompts.passcode
@@ -63,7 +66,7 @@ export const promptFor = (method: RecoveryMethodId, prompts: Prompts): Prompt | 
       ? prompts.recoveryCode
       : undefined;
 
-/** As `promptFor`, with what takes the place of a passcode that nobody knows. */
+/** Like `promptFor`, but substitutes another method if the user does not know the passcode. */
 export function unlockFor(method: RecoveryMethodId, prompts: Prompts): Unlock | undefined {
   const { recoveryCode, instead = [] } = prompts;
   const ask = promptFor(method, prompts);
@@ -91,7 +94,7 @@ export interface RecoveredKey {
   readonly recipient: string;
   /** Lets a replacement of this recovery method take effect without waiting. */
   readonly authority: Authority & Pick<Opened, 'liars'>;
-  /** What opened it, if the person typed something. */
+  /** The input that opened the key, if the user typed something. */
   readonly input?: Input;
 }
 
@@ -108,7 +111,7 @@ export async function recoverKey(
   const known = local && (await currentKey(vault, local));
   if (known) return known;
   if (method.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
-  // Before the prompt, because a restore changes which passcode is the right one.
+  // Check the fleet before the prompt, because a fleet restore changes which passcode is the right one.
   if (method.kind === 'passcode') {
     const [isUnknown] = await Promise.all([
       hasStandIn(vault),
@@ -125,7 +128,10 @@ export async function recoverKey(
   return { key, recipient: await recipientOf(key), authority, input };
 }
 
-/** @throws the fleet's failure, because the guess would only wait for the same status a second time */
+/**
+ * Checks whether the account's passcode is a placeholder that nobody knows.
+ * @throws the fleet's failure, because the guess would only wait for the same status a second time
+ */
 async function hasStandIn({ account }: Vault): Promise<boolean> {
   const passcode = await account.registration(PASSCODE).catch(unlessLost);
   return passcode !== undefined && isStandIn(passcode);
@@ -165,6 +171,7 @@ async function recoveredElsewhere(vault: Vault, key: BackupKey): Promise<Recover
 }
 
 /**
+ * Checks that `key` is the account's current key, and returns it as a recovered key.
  * @returns undefined if the passcode opens another key, even if an earlier recovery code or passkey still
  *   opens this one. (Otherwise `passcode change` would put the earlier key in place of the current one, which
  *   is then lost.)
@@ -175,7 +182,10 @@ async function currentKey(vault: Vault, key: BackupKey): Promise<RecoveredKey | 
   return opensKeyOf(passcode, ownerOf(key).publicKey) ? asRecovered(key, passcode) : undefined;
 }
 
-/** @returns undefined if this fleet keeps another key for the account, or none */
+/**
+ * Checks that `key` is one that this fleet keeps for the account, and returns it as a recovered key.
+ * @returns undefined if this fleet keeps another key for the account, or none
+ */
 async function knownKey(vault: Vault, key: BackupKey): Promise<RecoveredKey | undefined> {
   const registration = await registrationOf(ownerOf(key), vault);
   return registration && asRecovered(key, registration);

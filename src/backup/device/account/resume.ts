@@ -17,7 +17,10 @@ import { describeHold } from './change-errors.ts';
 /** Few commands find a pending operation, and this module loads the code of age. */
 const loadOwner = () => import('./local-keys.ts');
 
-/** @returns the updated profile */
+/**
+ * Resumes this device's pending operations.
+ * @returns the updated profile
+ */
 export async function resumePending(
   home: DeviceHome,
   profile: Profile,

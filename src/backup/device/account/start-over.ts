@@ -25,6 +25,7 @@ export function announceStartOver(
 }
 
 /**
+ * Finishes an announced reset with a new key and a new passcode.
  * @param handle of a reset that another device has announced
  * @throws `not-allowed` unless it is announced; `cooling-off`; `weak-passcode`
  */

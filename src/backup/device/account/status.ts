@@ -14,7 +14,10 @@ export type DeviceStatus = AccountStatus & Pick<DeviceState, 'screen' | 'alerts'
 const ANNOUNCED =
   'warning: somebody has announced a change of this account. To see and stop it: holdfast cancel';
 
-/** @throws `no-quorum`, `record-lost` */
+/**
+ * Reads the account's status from the fleet.
+ * @throws `no-quorum`, `record-lost`
+ */
 export function readStatus(home: DeviceHome, log: Log): Promise<DeviceStatus> {
   return withSession(home, log, async (session) => {
     const overview = await session.vault.account.overview();

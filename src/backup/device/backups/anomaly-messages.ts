@@ -3,7 +3,10 @@
 import { fail } from '#protocol/base';
 import type { Anomaly } from '../../retention/anomalies.ts';
 
-/** @throws `other-than-before` */
+/**
+ * Refuses a backup that looks like an accident, and names the option that allows it.
+ * @throws `other-than-before`
+ */
 export function refuseAnomaly(anomaly: Anomaly, folder: string): never {
   return fail(
     'other-than-before',

@@ -17,6 +17,7 @@ const CLIENT_SCRIPT = `const s = require('net').connect(process.argv[1], () => s
 export const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /**
+ * Runs a program, and serves passwords to it and its child processes.
  * @param passwordFor returns the password of a tool
  * @param scripts wrapper scripts, keyed by the name of the program that each replaces
  * @param environment returns the program's environment; `command` prints the password of the tool that is its

@@ -23,6 +23,7 @@ import { type BackupOptions, DEFAULT_OPTIONS } from './preflight.ts';
 import { type BackupResult, type Recipient, runBackup } from './run-backup.ts';
 
 /**
+ * Backs up a folder under the account's key. The first backup creates and deposits the key.
  * @param target a folder, created if missing, or `s3://BUCKET/PREFIX`
  * @param policy for the first deposit, where it differs from the client's default
  * @throws `other-than-before` if the backup looks like an accident, and errors of `writeVersion`

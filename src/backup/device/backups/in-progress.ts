@@ -15,7 +15,10 @@ import type { DeviceHome } from '../home.ts';
 
 const folderOf = (home: DeviceHome): string => join(home.path, 'begun');
 
-/** @returns a function to call when the version is finished */
+/**
+ * Records that this device is writing a version.
+ * @returns a function to call when the version is finished
+ */
 export function markInProgress(home: DeviceHome, place: string, version: string): () => void {
   const note = join(folderOf(home), `${version}+${tempName()}`);
   try {
@@ -38,7 +41,7 @@ export async function removeAbandonedVersions(
     const [version = '', writer = ''] = name.split('+');
     if (!isAbandoned(writer, statSync(note).mtimeMs, systemClock()) || readFileSync(note, 'utf8') !== place)
       continue;
-    // The record is written last.
+    // The record is written last, so a version without one is unfinished.
     if ((await target.subfolder(version).stat(RECORD_FILE)) === undefined)
       await target.remove(version, HEADER_FILE);
     rmSync(note);

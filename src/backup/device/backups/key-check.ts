@@ -63,7 +63,7 @@ async function checkKey(home: DeviceHome, log: Log): Promise<KeyHealth> {
     if (!isTolerable(error)) throw error;
     if (await isKnownReplaced(home)) return replacedKey();
     const unasked = `could not ask the fleet whether it still keeps your backup key: ${error.message}`;
-    // These do not pass by themselves.
+    // These errors do not go away by themselves, so they count as a risk.
     if (['pass-refused', 'wrong-fleet', 'configuration'].includes(error.code))
       return { keeps: 'own', risks: [unasked] };
     log(unasked);

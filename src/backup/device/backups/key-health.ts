@@ -17,7 +17,7 @@ export interface KeyHealth {
   readonly keeps: 'own' | 'other' | 'nothing';
   /** Set if nothing would open a new backup. */
   readonly refusal?: HoldfastError;
-  /** What may lose the key unless its owner acts, each with the next step. */
+  /** The risks that may lose the key unless its owner acts, each with the next step. */
   readonly risks: readonly string[];
 }
 
@@ -41,7 +41,10 @@ const ONLY_AN_APP =
 
 export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
 
-/** @param session in the fleet that `health` names */
+/**
+ * Decides whether the fleet still keeps this device's key, and lists the risks to it.
+ * @param session in the fleet that `health` names
+ */
 export async function assessKey(
   health: AccountHealth,
   session: DeviceSession,
@@ -93,7 +96,10 @@ function describeFewGuesses({ guessesLeft: left, guessesSkipped: skipped }: Gues
   return `${state} The right passcode resets the count: holdfast check TARGET`;
 }
 
-/** @param spare undefined if only this device has the key */
+/**
+ * Returns the advice for a locked passcode, given the recovery method that is left.
+ * @param spare undefined if only this device has the key
+ */
 function adviceFor(spare: RecoveryMethodId | undefined): string {
   if (spare?.kind === 'contacts')
     return 'your recovery contacts can still help you to set a new one: holdfast contact recover';
@@ -103,7 +109,10 @@ function adviceFor(spare: RecoveryMethodId | undefined): string {
   return `${only} still opens your backups. Set a new one: holdfast passcode change${option}`;
 }
 
-/** What this device has asked of the contacts is no risk. Its reset is one, because it ends the key of this backup. */
+/**
+ * Lists the pending changes that endanger the key. This device's own recovery by contacts is no risk. Its own
+ * reset is one, because it ends the key of this backup.
+ */
 async function pendingChangeRisks(
   { waiting, events }: AccountHealth,
   session: DeviceSession,

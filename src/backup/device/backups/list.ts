@@ -37,6 +37,7 @@ export function rememberRecordKeys(home: DeviceHome, user: string, earlier: read
 }
 
 /**
+ * Lists the versions at a target.
  * @param recovered the account's current key and then its earlier ones, if the person has opened them
  * @returns the versions of all devices and keys, newest first
  * @throws `path` if there is none

@@ -97,7 +97,10 @@ export async function openBackup<T>(
   return tryFleets(fleets, (fleet) => withSession(home, log, open, fleet));
 }
 
-/** @returns false also if the active fleet does not answer */
+/**
+ * Checks whether the account's key was rotated.
+ * @returns false also if the active fleet does not answer
+ */
 async function wasRotated(home: DeviceHome, log: Log): Promise<boolean> {
   try {
     return await withSession(

@@ -43,7 +43,10 @@ export const DEFAULT_OPTIONS: BackupOptions = {
   },
 };
 
-/** @throws errors of `checkBackupPaths` and `confirm` */
+/**
+ * Runs the checks that precede a backup.
+ * @throws errors of `checkBackupPaths` and `confirm`
+ */
 export async function preflight(
   home: DeviceHome,
   folder: string,
@@ -121,7 +124,10 @@ async function scanAndWarn(
   return { packing: { ...packing, exclude }, bytes };
 }
 
-/** @throws `configuration` */
+/**
+ * Returns the target with a lock of this many days on everything that is written.
+ * @throws `configuration`
+ */
 export function lockedFor(target: Target, days: number): Target {
   const locked = target.locked?.(systemClock() + days * DAY_MS);
   return (

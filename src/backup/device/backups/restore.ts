@@ -78,7 +78,10 @@ export async function restoreInto(
   );
 }
 
-/** Also accepts a file's original absolute path. */
+/**
+ * Converts the paths to restore into paths inside the backup. A file's original absolute path is accepted
+ * too.
+ */
 function pathsIn({ record }: OpenedBackup, only: readonly string[]): readonly string[] {
   const top = record === undefined ? '' : `${record.folder}/`;
   return only.map((path) => (`${path}/`.startsWith(top) ? path.slice(top.length) : path));

@@ -24,15 +24,15 @@ export interface BackupResult extends NewVersion, PruneResult {
   readonly header: BackupHeader;
   /** Subfolders of the previous version that look unmounted. */
   readonly missing: readonly Subfolder[];
-  /** What endangers the key of this backup. */
+  /** The risks to the key of this backup. */
   readonly risks: readonly string[];
 }
 
-/** For whom a backup is encrypted. */
+/** The recipient that a backup is encrypted for. */
 export interface Recipient {
   readonly header: BackupHeader;
   readonly recordKey: RecordKey | undefined;
-  /** What endangers the key. */
+  /** The risks to the recipient's key. */
   readonly risks: readonly string[];
 }
 
@@ -45,7 +45,10 @@ const VERSIONED =
 const SAME_DISK =
   'warning: the backup is on the same disk as the folder. If that disk fails, both are lost: make another one elsewhere';
 
-/** @throws errors of `writeVersion` and `confirm` */
+/**
+ * Runs one backup for this recipient.
+ * @throws errors of `writeVersion` and `confirm`
+ */
 export async function runBackup(
   home: DeviceHome,
   folder: string,
@@ -65,7 +68,8 @@ export async function runBackup(
   const onStart = (version: string): void => {
     markFinished = markInProgress(home, place, version);
   };
-  // Not /tmp, which often is in memory, and not the target, which must never see plaintext.
+  // Put database snapshots in the device's folder: /tmp is often in memory, and the target must never see
+  // plaintext.
   const scratch = process.env['SQLITE_TMPDIR'] || resolve(home.path);
   const written = await writeVersion(
     root,

@@ -35,10 +35,13 @@ export function jobName({ folder, target }: Pick<JobSpec, 'folder' | 'target'>):
   return `holdfast-backup-${digest.slice(0, 8)}`;
 }
 
-/** @param settings the folder of the person's settings, such as `~/.config` */
+/**
+ * Builds the systemd service and timer for a scheduled backup.
+ * @param settings the folder of the person's settings, such as `~/.config`
+ */
 export function systemdJob(plan: JobSpec, settings: string): Job {
   const { folder, every, command, variables = {} } = plan;
-  // Here systemd expands only `%`.
+  // In `Environment=`, systemd expands only `%`, so `$` stays unescaped.
   const environment = Object.entries(variables).map(
     (pair) => `Environment=${quoted(pair.join('=')).replaceAll('$$', '$')}\n`,
   );
@@ -95,7 +98,10 @@ const CALENDAR: Readonly<Record<JobSpec['every'], Readonly<Record<string, number
   weekly: { Weekday: 1, Hour: 12, Minute: 0 },
 };
 
-/** @param home the user's home folder @param uid the numeric user id */
+/**
+ * Builds the launchd job for a scheduled backup.
+ * @param home the user's home folder @param uid the numeric user id
+ */
 export function launchdJob(plan: JobSpec, home: string, uid: number): Job {
   const name = jobName(plan);
   const file = join(home, 'Library', 'LaunchAgents', `${name}.plist`);

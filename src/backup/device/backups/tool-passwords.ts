@@ -30,6 +30,7 @@ export type ToolsKey = Secret<Uint8Array>;
 const toolsKeyOf = (key: BackupKey): ToolsKey => derivedKey(key, 'holdfast/v1/tools');
 
 /**
+ * Derives the password of another backup program.
  * @param tool its name, such as "restic"
  * @param repository the person's name for one of several; empty for the only one
  */
@@ -105,7 +106,7 @@ export async function earlierToolsKey(
 const distinct = (keys: readonly ToolsKey[]): readonly ToolsKey[] =>
   [...new Set(keys.map(encodeKey))].map(decodeKey);
 
-/** The newest first. */
+/** Returns the tools keys of earlier backup keys, the newest first. */
 function earlierToolsKeys(profile: Profile): readonly ToolsKey[] {
   return distinct([
     ...(profile.earlierTools ?? []).map(decodeKey),

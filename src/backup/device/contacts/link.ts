@@ -6,14 +6,14 @@ import { formatDate } from '../format.ts';
 
 export interface ContactCard {
   readonly code: string;
-  /** Nothing vouches for it: it only reminds the contact. */
+  /** The owner's name. It is not authenticated, and only serves as a reminder for the contact. */
   readonly owner?: string;
-  /** Such as 2026-12-30. */
+  /** The link's date, such as 2026-12-30. */
   readonly date?: string;
 }
 
 const PREFIX = '#contact/';
-/** So that the link fits into a QR code. */
+/** Limits the owner's name, so that the link fits into a QR code. */
 const OWNER_LENGTH_MAX = 64;
 
 const shorten = (owner: string): string => [...owner].slice(0, OWNER_LENGTH_MAX).join('');
@@ -27,7 +27,10 @@ export function contactLink(page: string, { code, ...about }: ContactCard): stri
   return new URL(PREFIX + parts.join('/'), page).href;
 }
 
-/** @returns undefined unless the address is a contact's link. Its code may be damaged. */
+/**
+ * Parses the part of a contact's link after the `#`.
+ * @returns undefined unless the address is a contact's link. Its code may be damaged.
+ */
 export function contactCardIn(hash: string): ContactCard | undefined {
   if (!hash.startsWith(PREFIX)) return undefined;
   const [code = '', about] = hash.slice(PREFIX.length).split('/').reverse();

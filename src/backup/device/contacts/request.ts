@@ -6,7 +6,10 @@ import { isTolerable } from '../fleet/candidate-fleets.ts';
 export const requestSchema = v.object({ digest: v.string(), untilMs: v.number() });
 type OwnRequest = v.Output<typeof requestSchema>;
 
-/** As `Vault.recoverWithContacts`. @param remember called if this call has announced the recovery */
+/**
+ * Calls `Vault.recoverWithContacts`, and remembers that this device made the request. @param remember called
+ * if this call has announced the recovery
+ */
 export async function askContacts(
   vault: Vault,
   codes: readonly string[],

@@ -28,6 +28,7 @@ export interface DeviceSession extends FleetSession {
 }
 
 /**
+ * Connects to a fleet, runs `work`, and closes the connections.
  * @param where the fleet that a backup names, or `active` for one that takes registrations; by default the
  *   fleet that holds the key of this device's backups, or else of this account
  * @param policy for a passcode that `vault` stores
@@ -110,6 +111,7 @@ function retirementWarning(sinceMs: number): string {
 }
 
 /**
+ * Gets the fleet keys, logs in, and opens the vault.
  * @param fleet its id, or `active` for one that takes registrations; by default the one that keeps the account
  * @throws `wrong-fleet` if the entry does not name this fleet
  */

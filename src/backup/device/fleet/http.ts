@@ -5,7 +5,7 @@ import type { Fetch, FetchResponse } from '#client';
 import { HttpClient } from '#platform/http';
 import { readText } from '#platform/system';
 
-/** RFC 9110, section 15.4. */
+/** The status codes of redirects (RFC 9110, section 15.4). */
 const REDIRECTS = [301, 302, 303, 307, 308];
 /**
  * The connection stays open while a person types the passcode: a new one takes two more round trips. Nodes and
@@ -13,7 +13,10 @@ const REDIRECTS = [301, 302, 303, 307, 308];
  */
 const IDLE_MS = 50_000;
 
-/** @param ca certificates in PEM; by default the authorities that Node trusts */
+/**
+ * Creates a `fetch` with its own connections, and a function that closes them.
+ * @param ca certificates in PEM; by default the authorities that Node trusts
+ */
 export function openWeb(ca?: string): { readonly fetch: Fetch; close(): Promise<void> } {
   const client = new HttpClient({ tls: { ca }, proxy: true, connectionsMax: 4, idleMs: IDLE_MS });
   return { fetch: (url, init) => fetchBy(client, url, init), close: () => client.close() };

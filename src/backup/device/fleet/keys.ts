@@ -24,7 +24,10 @@ import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 
-/** What the SDK needs to get the fleet's keys. In JavaScript, `verify` took a third of the time of a status. */
+/**
+ * Returns the options that the SDK needs to get the fleet's keys. They replace `verify`, which in JavaScript
+ * took a third of the time of a status.
+ */
 export function trustOf(profile: Profile, fetch: Fetch, log: Log) {
   const { tenant, allowSimulated, accounts } = profile;
   const subjectClaim = typeof accounts === 'string' ? 'sub' : (accounts.subjectClaim ?? 'sub');
@@ -64,7 +67,10 @@ export async function readFleetKeys(
   return warnOf(await loadFleetKeys({ ...trustOf(own, fetch, log), stores, fleet: where }), log);
 }
 
-/** @param root the text of the pinned root; each deployment has its own store */
+/**
+ * Returns the store for the fleet keys that this device has seen under one root.
+ * @param root the text of the pinned root; each deployment has its own store
+ */
 export function trustStoreIn(home: DeviceHome, root: string): TrustStore {
   const files = fileStorage(join(home.path, 'fleets'));
   const name = `${hash(utf8(root))}.json`;

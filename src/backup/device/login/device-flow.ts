@@ -35,7 +35,7 @@ interface Flow {
 
 interface Begun {
   readonly device: oauth.DeviceAuthorizationResponse;
-  /** For the token request. */
+  /** Extra parameters for the token request. */
   readonly additionalParameters: Readonly<Record<string, string>>;
 }
 
@@ -139,7 +139,7 @@ async function withStandardNames(response: Response): Promise<Response> {
   return Response.json({ verification_uri: body['verification_url'], ...body });
 }
 
-/** RFC 8628, section 3.5. */
+/** Polls for the token until the user has signed in (RFC 8628, section 3.5). */
 async function poll<T>(ask: () => Promise<T>, everyMs: number): Promise<T> {
   await pause(everyMs);
   try {

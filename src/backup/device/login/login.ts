@@ -22,7 +22,7 @@ import { needsRefresh, refreshLogin } from './openid.ts';
 import { failUnavailable } from './provider-errors.ts';
 
 const LOGIN_LIMIT_MS = 10_000;
-/** Much more than an access token. */
+/** The size limit of a reply. It is far more than an access token needs. */
 const REPLY_BYTES_MAX = 1 << 20;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = v.object({ pass: v.string() });

@@ -38,7 +38,7 @@ export interface Login {
   readonly accessToken: string;
   readonly untilMs: number;
   readonly refresh?: string;
-  /** What to call the person. */
+  /** The user's display name. */
   readonly name: string;
   /** The provider's logout URL, if it has one. */
   readonly endAt?: string;

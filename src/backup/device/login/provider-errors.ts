@@ -6,7 +6,10 @@ import type { Provider } from './openid.ts';
 /** A smaller difference is unlikely to be the cause of a refusal. */
 const CLOCK_OFF_SECONDS = 30;
 
-/** @throws `request-expired`, `account-service-away` */
+/**
+ * Throws the error for a provider that could not be used.
+ * @throws `request-expired`, `account-service-away`
+ */
 export async function failUnavailable({ issuer, exchange }: Provider, error: unknown): Promise<never> {
   if (error instanceof HoldfastError) throw error;
   requireRightClock(issuer, error);
@@ -15,7 +18,7 @@ export async function failUnavailable({ issuer, exchange }: Provider, error: unk
   return fail('account-service-away', `${who} does not answer as documented: ${why}`, {}, error);
 }
 
-/** For a first sign-in. @throws `pass-refused`, and as `failUnavailable` */
+/** Throws the error for a failed first sign-in. @throws `pass-refused`, and as `failUnavailable` */
 export function failSignIn(provider: Provider, error: unknown): Promise<never> {
   const { issuer, clientId } = provider;
   requireRightClock(issuer, error);

@@ -85,7 +85,10 @@ export async function moveWithKey(
   return withSession(home, log, (target) => moveTo(home, target, key, log, consent), 'active');
 }
 
-/** @param target a session in the active fleet */
+/**
+ * Moves the account to the active fleet.
+ * @param target a session in the active fleet
+ */
 export async function moveTo(
   home: DeviceHome,
   target: DeviceSession,
@@ -151,7 +154,7 @@ export interface HeaderUpdate {
   readonly target: string;
   /** False if the backup has another key. It is unchanged then. */
   readonly done: boolean;
-  /** It was made in a fleet of release 0.1. Such a header needs no update, and gets none. */
+  /** Set if the backup was made in a fleet of release 0.1. Such a header needs no update, and gets none. */
   readonly older?: true;
 }
 

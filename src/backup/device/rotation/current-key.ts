@@ -26,7 +26,10 @@ export function withAccount<T>(
   return withSession(home, logOnce, hereOrEarlier, 'active', policy);
 }
 
-/** @returns the key that the person opens, and then those before it @throws errors of recovering */
+/**
+ * Recovers the account's current and earlier backup keys.
+ * @returns the key that the person opens, and then those before it @throws errors of recovering
+ */
 export function recoverAllKeys(home: DeviceHome, unlock: Unlock, log: Log): Promise<readonly BackupKey[]> {
   return withAccount(home, log, async ({ vault }) => {
     const { key } = await recoverKey(vault, unlock, log);

@@ -20,7 +20,10 @@ export function encryptKey(key: Uint8Array, passcode: string): Promise<Uint8Arra
   return encrypter.encrypt(key).catch(failForMemory);
 }
 
-/** @param encrypted known to be intact @returns undefined if the passcode does not open it */
+/**
+ * Decrypts a saved key with the passcode.
+ * @param encrypted known to be intact @returns undefined if the passcode does not open it
+ */
 export function decryptKey(encrypted: Uint8Array, passcode: string): Promise<Uint8Array | undefined> {
   const decrypter = new Decrypter();
   decrypter.addPassphrase(canonicalPasscode(passcode));

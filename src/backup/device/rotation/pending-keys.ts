@@ -8,7 +8,7 @@ import { fail, fromBase64url, HoldfastError, Secret, systemClock, toBase64url, u
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 
-/** The keys are in base64url. */
+/** The saved new key of an unfinished rotation. Its keys are in base64url. */
 export interface PendingKey {
   /** The id of the passcode's slot: a device may be set up for another account meanwhile. */
   readonly slot: string;
@@ -17,7 +17,7 @@ export interface PendingKey {
   readonly newOwner: string;
   /** The new backup key, as an age file. */
   readonly encrypted: string;
-  /** Of `encrypted`. To age, damage in the salt looks like a wrong passcode. */
+  /** The checksum of `encrypted`. Without it, damage in the salt would look like a wrong passcode to age. */
   readonly checksum: string;
   readonly savedAtMs: number;
 }
@@ -118,7 +118,10 @@ export async function savedActiveKeys(store: PendingKeyStore, vault: Vault): Pro
   return active;
 }
 
-/** @returns undefined if the passcode opens none of them @throws `malformed` if one is damaged too */
+/**
+ * Decrypts the saved key that this passcode opens.
+ * @returns undefined if the passcode opens none of them @throws `malformed` if one is damaged too
+ */
 export async function openSavedKey(
   saved: readonly PendingKey[],
   passcode: string,
@@ -135,7 +138,10 @@ export async function openSavedKey(
   return undefined;
 }
 
-/** Whoever copies a saved key can test passcodes without a limit, so none stays longer than it is of use. */
+/**
+ * Deletes the saved keys that are no longer needed. Whoever copies a saved key can test passcodes without a
+ * limit, so none may stay longer.
+ */
 export async function forgetObsoleteKeys(
   store: PendingKeyStore,
   vault: Vault,

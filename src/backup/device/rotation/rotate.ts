@@ -29,16 +29,28 @@ export interface RotationDialog {
   readonly unlock: Unlock | undefined;
   readonly askNew: NewSecretPrompt;
   readonly log: Log;
-  /** @returns the recovery code of a still earlier key, if the person has it */
+  /**
+   * Asks for an earlier recovery code.
+   * @returns the recovery code of a still earlier key, if the person has it
+   */
   askEarlierCode(): Promise<string | undefined>;
-  /** @throws unless the person agrees to lose these */
+  /**
+   * Asks for consent to delete items that the rotation cannot open.
+   * @throws unless the person agrees to lose these
+   */
   confirmUnopened(kinds: readonly AccountItem['kind'][]): Promise<void>;
-  /** @throws unless the person agrees to lose the oldest keys */
+  /**
+   * Asks for consent to drop the oldest earlier keys.
+   * @throws unless the person agrees to lose the oldest keys
+   */
   confirmDrop(): Promise<void>;
   report(result: RotationResult, makeCode: MakeCode): Promise<void>;
 }
 
-/** @throws errors of recovering, and of `Vault.rotate` */
+/**
+ * Rotates the account's backup key, and asks the user where a decision is needed.
+ * @throws errors of recovering, and of `Vault.rotate`
+ */
 export async function rotateKey(
   home: DeviceHome,
   dialog: RotationDialog,
@@ -96,7 +108,10 @@ async function rotateWithConsent(
   }
 }
 
-/** @returns the options that the person's answer changes @throws the error, unless it is a question */
+/**
+ * Turns an error of `Vault.rotate` into a question for the user.
+ * @returns the options that the person's answer changes @throws the error, unless it is a question
+ */
 async function askAbout(
   error: unknown,
   { earlierKeys = [], deleteUnopened, dropOldestKeys }: RotateOptions,

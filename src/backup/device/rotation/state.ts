@@ -1,13 +1,19 @@
-/** What the fleets show of an account's rotations. The web client runs this file too. */
+/** Reads the state of an account's rotations from the fleets. The web client runs this file too. */
 import type { AccountItem, Vault } from '#client';
 import { HoldfastError, type Id, idToBytes, Secret } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 
-/** @param digits a key as `Vault` returns it */
+/**
+ * Converts a key from hexadecimal digits.
+ * @param digits a key as `Vault` returns it
+ */
 export const keyOfDigits = (digits: string): BackupKey => new Secret(idToBytes(digits as Id));
 
-/** @returns the newest first; none if the fleet keeps no history for this key */
+/**
+ * Returns the backup keys that came before this one.
+ * @returns the newest first; none if the fleet keeps no history for this key
+ */
 export async function earlierKeysOf(vault: Vault, key: BackupKey): Promise<readonly BackupKey[]> {
   try {
     return (await vault.earlierKeys(key.reveal())).map(keyOfDigits);
@@ -17,7 +23,10 @@ export async function earlierKeysOf(vault: Vault, key: BackupKey): Promise<reado
   }
 }
 
-/** @returns the key before this one, if it may still have power: a fleet has its slots, or does not answer */
+/**
+ * Finds an earlier key that a rotation has not fully revoked.
+ * @returns the key before this one, if it may still have power: a fleet has its slots, or does not answer
+ */
 export async function unrevokedKey(vault: Vault, key: BackupKey): Promise<BackupKey | undefined> {
   const last = await vault.account.lastRotation();
   if (last === 'none') return undefined;
@@ -29,7 +38,10 @@ export async function unrevokedKey(vault: Vault, key: BackupKey): Promise<Backup
   return (await earlierKeysOf(vault, key))[0];
 }
 
-/** @returns what `Vault.rotate` would have to delete unopened, if that is why it threw */
+/**
+ * Reads the unopened items from an error.
+ * @returns what `Vault.rotate` would have to delete unopened, if that is why it threw
+ */
 export function unopenedIn(error: unknown): readonly AccountItem['kind'][] {
   const kinds = error instanceof HoldfastError ? error.evidence['unopened'] : undefined;
   return kinds === undefined ? [] : (String(kinds).split(', ') as AccountItem['kind'][]);

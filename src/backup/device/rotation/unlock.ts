@@ -17,7 +17,7 @@ export interface Start {
   readonly old: BackupKey;
   /** The new passcode. */
   readonly passcode: string;
-  /** Set if the person has typed it. */
+  /** The old passcode, if the user has typed it. */
   readonly oldPasscode?: string | undefined;
   /** Set if an earlier rotation has activated the key. */
   readonly newKey?: BackupKey;
@@ -28,6 +28,7 @@ const TO_FINISH = 'If a rotation was interrupted, finish it with its new passcod
 const ENDED: readonly string[] = ['wrong-passcode', 'not-found', 'configuration'];
 
 /**
+ * Gets the key to replace, and the new passcode.
  * @param saved the active key, if this device saved it for a rotation
  * @param unlock undefined to only finish a rotation
  */
@@ -102,7 +103,7 @@ async function firstOf(first: () => Promise<Start>, second: () => Promise<Start>
     if (!(error instanceof HoldfastError) || !ENDED.includes(error.code)) throw error;
     return second().catch((later: unknown) => {
       if (!(later instanceof HoldfastError)) throw later;
-      // Of two wrong guesses, only the later one knows how many are left.
+      // After two wrong guesses, only the later error has the right number of guesses left.
       const causes = later.code === error.code ? later.message : `${error.message}. Then: ${later.message}`;
       return fail(later.code, `${causes}. ${TO_FINISH}`, later.evidence, later);
     });

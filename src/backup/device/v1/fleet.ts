@@ -13,10 +13,16 @@ import type { Version } from '../../storage/versions.ts';
 export const HOW_TO_MOVE =
   'get the profile of the new fleet from your operator, then run: holdfast setup --profile FILE, and holdfast move';
 
-/** @param active registration; those of version 1 name no owner key */
+/**
+ * Checks whether a registration has format version 1.
+ * @param active registration; those of version 1 name no owner key
+ */
 export const isV1Registration = ({ core }: Registration): boolean => core.ownerKey.length === 0;
 
-/** That release left no mark. But it kept no owner key either, and encrypted for X25519 alone. */
+/**
+ * Checks whether a device's key is in a fleet of release 0.1. That release left no marker, but it kept no
+ * owner key, and encrypted for X25519 alone.
+ */
 export function isInV1Fleet({
   backup,
   owner,

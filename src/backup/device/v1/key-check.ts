@@ -17,7 +17,10 @@ const UNSURE =
   'the passcode was replaced at some time, and a fleet of the older release cannot show whether the key stayed the same. Prove it once with your passcode: holdfast check TARGET';
 const LOCKED = 'your passcode is locked, because all guesses are used up';
 
-/** @returns undefined if the key is not in such a fleet */
+/**
+ * Checks that a fleet of release 0.1 still keeps this device's key.
+ * @returns undefined if the key is not in such a fleet
+ */
 export async function checkV1Key(home: DeviceHome, log: Log): Promise<KeyHealth | undefined> {
   const profile = await home.load();
   if (!isInV1Fleet(profile)) return undefined;

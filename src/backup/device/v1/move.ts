@@ -118,7 +118,10 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
   return withSession(home, log, leave, 'active');
 }
 
-/** @param held the passcode first */
+/**
+ * Moves the recovery methods from the old fleet to the new one.
+ * @param held the passcode first
+ */
 async function moveMethods(
   home: DeviceHome,
   source: DeviceSession,

@@ -16,7 +16,7 @@ export type Attributes = ReadonlyMap<string, Uint8Array>;
 
 export interface Entry {
   readonly kind: EntryKind;
-  /** As written, such as "./a/b". Folders end with a slash. */
+  /** The path as the archive has it, such as "./a/b". Folders end with a slash. */
   readonly path: string;
   /** For a symbolic link its target, for a hard link the path of an earlier entry. */
   readonly linkPath?: string;
@@ -50,6 +50,7 @@ export function formatPaxTime(ns: bigint): string {
 }
 
 /**
+ * Parses a time in a pax header.
  * @returns nanoseconds; further digits are dropped
  * @throws `malformed`
  */

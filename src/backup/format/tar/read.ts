@@ -49,7 +49,7 @@ export async function* readTar(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
       const { isSparse, ...entry } = parseEntry(body.header);
       end = body.offset + BLOCK_BYTES + paddedSize(entry.kind === 'file' ? (body.header.size ?? 0) : 0);
       const reader = (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
-      // It has no `return`, so a caller that stops early does not destroy the whole stream.
+      // This iterator has no `return`, so a caller that stops early does not destroy the whole stream.
       const content = { [Symbol.asyncIterator]: () => ({ next: () => reader.next().catch(rethrow) }) };
       yield { entry, content: isSparse ? expandSparse(content, entry.size) : content, end };
       if (entry.kind === 'file') for await (const _ of content);
@@ -64,7 +64,10 @@ export async function* readTar(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
   }
 }
 
-/** @returns the number of bytes written */
+/**
+ * Writes the chunks into the tar parser.
+ * @returns the number of bytes written
+ */
 async function feed(tar: Extract, chunks: AsyncIterable<Uint8Array>): Promise<number> {
   let resume = (): void => undefined;
   tar.on('drain', () => resume()).on('close', () => resume());

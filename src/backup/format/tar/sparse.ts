@@ -32,7 +32,10 @@ export function sparseRecords(path: string, size: number): Readonly<Record<strin
 export const condensedName = (path: string): string =>
   path.replace(/[^/]*$/, (name) => `GNUSparseFile.0/${name}`);
 
-/** @returns name and size of the file; undefined if the entry is not a sparse file @throws `malformed` */
+/**
+ * Parses the pax records of a sparse file.
+ * @returns name and size of the file; undefined if the entry is not a sparse file @throws `malformed`
+ */
 export function parseSparseRecords(
   pax: Readonly<Record<string, string>>,
 ): { readonly path: string; readonly size: number } | undefined {
@@ -53,7 +56,10 @@ const ZERO = 0x30;
 const NINE = 0x39;
 const NEWLINE = 0x0a;
 
-/** @returns undefined if the map is longer than `bytes` */
+/**
+ * Parses the map of extents at the start of a sparse entry.
+ * @returns undefined if the map is longer than `bytes`
+ */
 function parseSparseMap(
   bytes: Uint8Array,
 ): { readonly extents: readonly Extent[]; readonly end: number } | undefined {

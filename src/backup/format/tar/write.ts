@@ -53,7 +53,10 @@ export async function* writeEntry(entry: EntryToWrite): AsyncGenerator<Uint8Arra
   if (size % BLOCK_BYTES !== 0) yield padding(size);
 }
 
-/** @param size the number of bytes that follow the headers */
+/**
+ * Encodes the tar headers of an entry.
+ * @param size the number of bytes that follow the headers
+ */
 export function encodeHeaders(entry: EntryToWrite, size: number): Uint8Array[] {
   const { kind, linkPath, mode, mtimeNs, uid, gid, attributes = new Map(), extents } = entry;
   const path = extents === undefined ? entry.path : condensedName(entry.path);

@@ -14,14 +14,14 @@ export interface S3Keys {
 }
 
 export interface S3Settings {
-  /** Absent for Amazon's store. */
+  /** The store's address. Absent for Amazon's store. */
   readonly endpoint?: URL;
   readonly region: string;
   /** Where the bucket is named. By default in the path, unless the store is Amazon's or refuses that. */
   readonly addressing?: 'path' | 'virtual';
   /** If absent, the SDK's credential providers look for some. */
   readonly keys?: S3Keys;
-  /** What differs between Node and browsers. */
+  /** The client settings that differ between Node and browsers. */
   readonly runtime?: Pick<S3ClientConfig, 'requestHandler' | 'credentialDefaultProvider'>;
   /** For tests: how long the pauses between the tries of a request may be in all. */
   readonly retryBudgetMs?: number;
@@ -71,7 +71,10 @@ export class S3Bucket {
     return this.#settings.endpoint?.host ?? `Amazon S3 (${this.#settings.region})`;
   }
 
-  /** @throws `configuration` */
+  /**
+   * Checks that there are credentials for S3.
+   * @throws `configuration`
+   */
   async requireCredentials(): Promise<void> {
     await this.#client.config.credentials().catch((error: Error) => {
       const wanted = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile in ~/.aws';
@@ -141,7 +144,10 @@ export class S3Bucket {
     return ms;
   }
 
-  /** @returns whether the next try may go better. It never changes a configured endpoint. */
+  /**
+   * Corrects the region, the addressing style or expired credentials after the store has rejected a request.
+   * @returns whether the next try may go better. It never changes a configured endpoint.
+   */
   #correct(error: S3Error): boolean {
     const region = regionIn(error);
     if (region !== undefined && region !== this.#settings.region)
@@ -209,13 +215,13 @@ function stoppable({ sent, ...options }: SendOptions): readonly [RequestOptions,
 /** A prefix in a bucket. */
 export interface S3Location {
   readonly bucket: S3Bucket;
-  /** Empty, or ends with a slash. */
+  /** The key prefix. It is empty, or ends with a slash. */
   readonly prefix: string;
   /** The prefix of the whole target, if this is a subfolder of it. */
   readonly top?: string;
-  /** S3 requires at least 5 MiB. */
+  /** The size of an upload's parts. S3 requires at least 5 MiB. */
   readonly partBytes?: number;
-  /** For tests. */
+  /** The number of keys in each page of a listing. Only tests set it. */
   readonly pageKeys?: number;
   /** Until this time, the store lets nobody delete or change the written objects (S3 Object Lock). */
   readonly lockedUntilMs?: number;

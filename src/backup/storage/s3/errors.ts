@@ -17,17 +17,20 @@ export interface S3Error extends Error {
 export const s3ErrorOf = (error: unknown): Partial<S3Error> =>
   ((error instanceof HoldfastError ? error.cause : error) ?? {}) as S3Error;
 
-/** @returns undefined if the store did not answer */
+/**
+ * Returns the HTTP status of an S3 error.
+ * @returns undefined if the store did not answer
+ */
 export const statusOf = (error: unknown): number | undefined => s3ErrorOf(error).$metadata?.httpStatusCode;
 
-/** For `catch`: takes these statuses for "nothing there", and throws all other errors. */
+/** Returns a `catch` handler that treats these statuses as "not found", and rethrows all other errors. */
 export function unlessStatus(...statuses: readonly number[]): (error: unknown) => undefined {
   return (error) => {
     if (!statuses.includes(statusOf(error) ?? 0)) throw error;
   };
 }
 
-/** These come with a status of 400 or 409, but the same request may succeed later. */
+/** Error codes that come with status 400 or 409, although the same request may succeed later. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   'RequestTimeout',
   'IncompleteBody',
@@ -49,13 +52,16 @@ export function regionIn(error: S3Error): string | undefined {
   return typeof region === 'string' && /^[a-z0-9][a-z0-9-]{0,62}$/i.test(region) ? region : undefined;
 }
 
-/** How Alibaba OSS and Tencent COS refuse a bucket in the path. */
+/** Detects the errors with which Alibaba OSS and Tencent COS refuse a bucket name in the path. */
 export const needsVirtualHost = ({ name }: S3Error): boolean =>
   name === 'SecondLevelDomainForbidden' || name === 'PathStyleDomainForbidden';
 
 const REASON_LENGTH_MAX = 400;
 
-/** @param where the `s3://` address of what was requested */
+/**
+ * Converts an S3 error to a `HoldfastError` that names the cause.
+ * @param where the `s3://` address of what was requested
+ */
 export function explain(error: S3Error, host: string, where: string): HoldfastError {
   const status = statusOf(error);
   const message = (error.message.split('\n', 1)[0] || String((error as { code?: string }).code)).slice(

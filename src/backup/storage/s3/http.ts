@@ -23,7 +23,10 @@ export interface RequestHandler {
   handle(request: HttpRequest, options?: object): Promise<{ response: HttpResponse }>;
 }
 
-/** @param stallMs for tests */
+/**
+ * Creates the HTTP handler for the S3 client.
+ * @param stallMs for tests
+ */
 export async function requestHandler(stallMs = STALL_MS): Promise<RequestHandler> {
   const { EnvHttpProxyAgent } = await import('undici');
   // The handler limits the wait for headers, because undici's limit would count from the start of a long
@@ -71,7 +74,10 @@ export async function requestHandler(stallMs = STALL_MS): Promise<RequestHandler
   };
 }
 
-/** @param moved called when the connection has taken a slice */
+/**
+ * Yields a request's body in slices.
+ * @param moved called when the connection has taken a slice
+ */
 async function* slices(bytes: Uint8Array, moved: (bytes: number) => void): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
     yield bytes.subarray(at, at + SLICE_BYTES);

@@ -12,7 +12,10 @@ import { statusOf, unlessStatus } from './errors.ts';
 /** The status of a response with the rest of an object. */
 const PARTIAL = 206;
 
-/** @param from the first byte to read */
+/**
+ * Streams an object from the store.
+ * @param from the first byte to read
+ */
 export async function* readObject(
   location: S3Location,
   name: string,
@@ -51,7 +54,10 @@ export async function* readObject(
   }
 }
 
-/** @returns undefined if there is no such object */
+/**
+ * Fetches the metadata of an object.
+ * @returns undefined if there is no such object
+ */
 export async function headObject(
   { bucket, prefix }: S3Location,
   name: string,

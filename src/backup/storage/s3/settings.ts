@@ -17,7 +17,10 @@ import { requestHandler } from './http.ts';
 
 type Section = Readonly<Record<string, string | undefined>>;
 
-/** @throws `configuration` */
+/**
+ * Reads the S3 settings from the environment and the AWS configuration files.
+ * @throws `configuration`
+ */
 export async function s3Settings(env: NodeJS.ProcessEnv = process.env): Promise<S3Settings> {
   const profile = env['AWS_PROFILE'] || 'default';
   const configFilepath = pathOf(env['AWS_CONFIG_FILE'], 'config');
@@ -75,7 +78,10 @@ function urlOf(endpoint: string): URL {
   );
 }
 
-/** As in the AWS command line, these come before AWS_PROFILE. The SDK would prefer the profile. */
+/**
+ * Reads the access keys from the environment. As in the AWS CLI, they override AWS_PROFILE, although the SDK
+ * would prefer the profile.
+ */
 function keysIn({
   AWS_ACCESS_KEY_ID: id,
   AWS_SECRET_ACCESS_KEY: secret,
@@ -104,7 +110,7 @@ async function requireEndpointsRead(
   const text = await readFile(file, 'latin1').catch(({ code }: NodeJS.ErrnoException) =>
     code === 'ENOENT' || code === 'ENOTDIR' ? '' : refuseAmazon(`${file} cannot be read (${code})`),
   );
-  // Without its zero bytes, UTF-16 shows its ASCII.
+  // Remove zero bytes, so that the search also works in a UTF-16 file.
   const written =
     text.replaceAll('\0', '').match(/^[^#;\r\n]*endpoint.?url[ \t]*[=: ][ \t]*[^\s=]/gim)?.length ?? 0;
   if (written > Object.values(parsed).flatMap(endpointsIn).length)

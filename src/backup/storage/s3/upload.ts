@@ -27,7 +27,10 @@ const PARTS_MAX = 10_000;
 const PART_BYTES_MAX = 512 << 20;
 /** Leaves room for files that grow during the backup. */
 const HEADROOM = 1.25;
-/** Nobody can tell whether an upload is still running. With a slow line a large backup may take days. */
+/**
+ * The age at which an unfinished upload counts as abandoned. Nobody can tell whether it still runs, and a
+ * large backup on a slow line may take days.
+ */
 const ABANDONED_MS = 7 * 24 * 3600_000;
 
 const gib = (bytes: number): string => `${Math.round(bytes / 2 ** 30)} GiB`;
@@ -69,7 +72,10 @@ const objectOf = ({ location, name }: Upload) => ({
   Key: `${location.prefix}${name}`,
 });
 
-/** @param before the number of bytes that are stored before this request */
+/**
+ * Returns the options for one request of an upload, which report its progress.
+ * @param before the number of bytes that are stored before this request
+ */
 function transfer({ location: { signal }, stored }: Upload, before: number): SendOptions {
   return {
     isTransfer: true,

@@ -8,7 +8,10 @@ interface PickProps {
   readonly primary?: boolean;
   readonly folder?: boolean;
   readonly multiple?: boolean;
-  /** @param lacksEmptyFolders a field for a folder lists only files */
+  /**
+   * Called with the files that the user has chosen.
+   * @param lacksEmptyFolders a field for a folder lists only files
+   */
   readonly onChosen: (files: readonly ChosenFile[], lacksEmptyFolders: boolean) => void;
 }
 
@@ -47,7 +50,7 @@ export function FilePicker({
         onClick={click}
         onChange={({ currentTarget }) => {
           onChosen(chosenFrom(currentTarget.files ?? []), folder);
-          // Or the same choice would be no change next time.
+          // Clear the field, or choosing the same files again would fire no change event.
           currentTarget.value = '';
         }}
       />

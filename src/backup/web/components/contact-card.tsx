@@ -1,4 +1,4 @@
-/** What a recovery contact keeps, on the screen and on paper. */
+/** Shows the card that a recovery contact keeps, on the screen and on paper. */
 import { useState } from 'preact/hooks';
 import { readRecoveryCode } from '#client';
 import { type ContactCard as Card, contactLink } from '../../device/contacts/link.ts';
@@ -29,7 +29,10 @@ export function ContactCard({ card }: { readonly card: Card }) {
   );
 }
 
-/** What a contact sees who opens their link. It needs no sign-in, so it checks only the code's checksum. */
+/**
+ * Shows the page for a contact who opens their link. It needs no sign-in, so it checks only the code's
+ * checksum.
+ */
 export function ForContact({ card }: { readonly card: Card }) {
   if (!isIntact(card.code))
     return <Page title={strings.damaged} lead={strings.damagedLead} icon="alert" tone="bad" />;

@@ -1,11 +1,11 @@
-/** What every page of a person who is signed in has at hand. */
+/** Provides the context that every page has once the user is signed in. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { AccountState, BackupAccount } from '#client';
 import type { AccountDetails } from '../details.ts';
 import type { Session } from '../session.ts';
 
-/** What follows # in the page's address. */
+/** A page of the app, as it appears after # in the address. */
 export type Place =
   | 'overview'
   | 'anew'

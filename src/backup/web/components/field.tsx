@@ -10,12 +10,12 @@ interface FieldProps {
   readonly value: string;
   readonly onType: (value: string) => void;
   readonly type?: 'text' | 'password';
-  /** Phones show a keypad. */
+  /** Makes phones show a numeric keypad. */
   readonly isNumeric?: boolean;
   readonly disabled?: boolean;
-  /** What password managers may fill in: nothing of the vault. */
+  /** What password managers may fill in. It never includes a secret of the vault. */
   readonly autoComplete?: 'url' | 'username' | 'current-password';
-  /** Switches, beside the label. */
+  /** Toggles to show beside the label. */
   readonly children?: ComponentChildren;
 }
 

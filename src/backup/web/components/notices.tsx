@@ -1,4 +1,7 @@
-/** What needs the person's attention: the account's alerts, the most urgent first, and then what only this page knows. */
+/**
+ * Shows what needs the user's attention: the account's alerts, the most urgent first, and then this page's
+ * own notices.
+ */
 
 import type { ComponentChildren } from 'preact';
 import type { AccountAlert } from '#client';

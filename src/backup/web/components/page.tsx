@@ -74,7 +74,7 @@ export function Item({ icon, tone, name, state, children }: ItemProps) {
 
 interface ButtonProps extends Parent {
   readonly kind?: 'primary' | 'danger' | 'quiet' | undefined;
-  /** Without it, the button submits its form. */
+  /** The click handler. Without one, the button submits its form. */
   readonly onClick?: () => unknown;
   readonly disabled?: boolean;
 }

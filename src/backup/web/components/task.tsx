@@ -83,7 +83,8 @@ function messageOf(error: unknown): string {
     case 'passkey-unsuitable':
       return texts.passkey.unsuitable;
     case 'passkey-refused':
-      // Of WebAuthn: the person cancelled, nobody came, or the passkey is gone. Browsers do not say which.
+      // WebAuthn's error if the user cancelled, the request timed out, or the passkey is gone. Browsers do
+      // not say which.
       return texts.passkey.unused;
     case 'malformed':
     case 'weak-passcode':

@@ -7,7 +7,10 @@ import { type Task, useTask, useWarningOnLeave } from './task.tsx';
 const TICK_MS = 200;
 
 export interface Transfer extends Omit<Task, 'run'> {
-  /** @param total bytes to be read @param work gets a function that counts them, and a signal to stop */
+  /**
+   * Runs a transfer, and shows its progress.
+   * @param total bytes to be read @param work gets a function that counts them, and a signal to stop
+   */
   run(
     total: number,
     work: (read: (bytes: number) => void, signal: AbortSignal) => Promise<void>,
@@ -51,7 +54,8 @@ export function useTransfer(): Transfer {
 
 export function TransferCard({ transfer, title }: { readonly transfer: Transfer; readonly title: string }) {
   const { done, total, perSecond, cancel } = transfer;
-  // Its links would lose the work, as a reload would. The button below ends it.
+  // Disable the top bar, because its links would lose the transfer as a reload would. The button below
+  // cancels it.
   useEffect(() => {
     const top = document.querySelector<HTMLElement>('.top');
     if (top === null) return undefined;

@@ -14,11 +14,11 @@ import { Failure, UserError, useTask } from './task.tsx';
 
 const strings = texts.open;
 
-/** What a person can type. */
+/** The kinds of secret that a user can type. */
 type Field = keyof typeof strings.label;
 
 export interface Unlocked {
-  /** Set if the person typed it. */
+  /** The passcode, if the user typed it. */
   readonly passcode: string | undefined;
   /** How many pending requests the unlock has cancelled. */
   readonly cancelled: number;
@@ -26,7 +26,7 @@ export interface Unlocked {
 
 interface UnlockProps {
   readonly action: string;
-  /** The button warns. */
+  /** Styles the button as destructive. */
   readonly destroys?: boolean;
   /** A key from before the current one is enough. */
   readonly takesEarlierKey?: boolean;
@@ -149,7 +149,10 @@ export function Unlock({ action, destroys = false, takesEarlierKey = false, onUn
   );
 }
 
-/** @returns how long it still takes, from second to second */
+/**
+ * Counts down to a time, and renders again every second.
+ * @returns how long it still takes, from second to second
+ */
 function useCountdown(untilMs: number): number {
   const [, tick] = useState(0);
   useEffect(() => {

@@ -8,10 +8,11 @@ import { texts } from '../texts.ts';
 import type { ChosenFile } from './chosen.ts';
 import { readable } from './streams.ts';
 
-/** How every age file begins. */
+/** The first line of every age file. */
 const AGE = 'age-encryption.org/v1\n';
 
 /**
+ * Finds the backup versions in the files that the user has chosen.
  * @param chosen a download, an archive alone, or the files of a folder
  * @returns the newest first
  * @throws UserError if that is no backup, before the person spends a guess for it

@@ -6,12 +6,18 @@ export interface ChosenFile {
   readonly file: File | undefined;
 }
 
-/** @param files of a field; those of a folder name their path below it */
+/**
+ * Converts the files of an input field to chosen files.
+ * @param files of a field; those of a folder name their path below it
+ */
 export function chosenFrom(files: Iterable<File>): readonly ChosenFile[] {
   return [...files].map((file) => ({ path: file.webkitRelativePath || file.name, file }));
 }
 
-/** @param folder of `showDirectoryPicker` */
+/**
+ * Lists all files below a folder.
+ * @param folder of `showDirectoryPicker`
+ */
 export async function chosenFromFolder(
   folder: FileSystemDirectoryHandle,
   path = folder.name,

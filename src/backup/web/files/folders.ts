@@ -11,11 +11,14 @@ declare global {
   }
 }
 
-/** @returns undefined if this browser lets no page write into folders @throws AbortError if the person cancels */
+/**
+ * Lets the user choose a folder to write into.
+ * @returns undefined if this browser lets no page write into folders @throws AbortError if the person cancels
+ */
 export const chooseFolder = (): Promise<FileSystemDirectoryHandle> | undefined =>
   window.showDirectoryPicker?.({ id: 'holdfast', mode: 'readwrite' });
 
-/** A folder that was not there. */
+/** Creates a folder with a name that is not taken yet. */
 export async function newFolder(parent: FileSystemDirectoryHandle, wanted: string) {
   for (let i = 1; ; i += 1) {
     const name = i === 1 ? wanted : `${wanted} (${i})`;

@@ -10,7 +10,7 @@ export async function isKeyReplaced(session: Session, ownerKey: Uint8Array): Pro
     const { account } = await session.account.vault();
     return (await account.checkOwner({ publicKey: ownerKey })) === 'replaced';
   } catch (error) {
-    // Whoever rotates ends logins first, so an ended login must not pass for an outage.
+    // A user who rotates the key ends all logins first, so an ended login must not be mistaken for an outage.
     if (isSignedOut(error) || !(isTolerable(error) || error instanceof TypeError)) throw error;
     return false;
   }

@@ -29,7 +29,10 @@ export interface Restored {
 export const archiveBytes = async ({ version }: OpenedBackup): Promise<number> =>
   (await version.at.stat(ARCHIVE_FILE))?.bytes ?? 0;
 
-/** @param onRead called with the length of each chunk that is read from the backup */
+/**
+ * Restores a backup in the browser.
+ * @param onRead called with the length of each chunk that is read from the backup
+ */
 export async function restoreBackup(
   { version, key, record }: OpenedBackup,
   onRead: (bytes: number) => void,
@@ -43,7 +46,7 @@ export async function restoreBackup(
       onRead(chunk.length);
     });
     const tar = tap(chunksOf(await decrypterWith(key).decrypt(streamOf(archive))), (chunk, total) => {
-      // Browsers know no zstd yet.
+      // Browsers cannot decompress zstd yet.
       if (total === chunk.length && isCompressed(chunk)) throw new UserError(texts.restore.compressed);
     });
     if (parent === undefined) {

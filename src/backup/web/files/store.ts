@@ -20,7 +20,7 @@ export interface Store {
   readonly region: string;
   readonly keys: S3Keys;
   readonly bucket: string;
-  /** Empty, or ends with a slash. */
+  /** The key prefix. It is empty, or ends with a slash. */
   readonly prefix: string;
 }
 
@@ -29,7 +29,7 @@ const PART_BYTES = 16 << 20;
 const ADDRESS = 'store';
 const REGION = 'us-east-1';
 
-/** As the person types it. */
+/** The settings of a store, as the user types them. */
 export interface StoreFields {
   readonly address: string;
   /** With or without a folder: "bucket/laptop". */
@@ -47,7 +47,10 @@ export function lastStore(): StoreFields {
   return last ?? { address: '', bucket: '', region: REGION, keyId: '', secret: '', ...address };
 }
 
-/** @throws UserError for an address that is none */
+/**
+ * Parses the settings that the user typed.
+ * @throws UserError for an address that is none
+ */
 export function parseStore(typed: StoreFields): Store {
   const endpoint = URL.parse(typed.address.includes('://') ? typed.address : `https://${typed.address}`);
   const [bucket = '', ...folders] = typed.bucket.split('/').filter((name) => name !== '');
@@ -67,7 +70,10 @@ export function parseStore(typed: StoreFields): Store {
 export const nameOfStore = ({ endpoint, bucket, prefix }: Store): string =>
   `${endpoint.host}/${bucket}/${prefix}`.replace(/\/$/, '');
 
-/** @param signal ends what is under way. The parts of an upload that was ended are still removed. */
+/**
+ * Opens the user's S3 store as a target.
+ * @param signal ends what is under way. The parts of an upload that was ended are still removed.
+ */
 export function openStore({ bucket, prefix, ...settings }: Store, signal?: AbortSignal): Target {
   return lazyTarget(async () => {
     const [{ s3Target }, { S3Bucket }] = await Promise.all([

@@ -1,4 +1,4 @@
-/** What opens the account, and what happened to it. Each change asks for something that opens it now. */
+/** Shows the account's recovery methods and its history. Each change asks for a current recovery method. */
 
 import { readableEvents } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';

@@ -1,4 +1,7 @@
-/** For a person who cannot get in: the codes of their contacts, the waiting time, and then a new passcode. */
+/**
+ * The page for recovery by contacts: it asks for their codes, shows the waiting period, and then sets a new
+ * passcode.
+ */
 
 import { useState } from 'preact/hooks';
 import { useApp } from '../components/context.ts';

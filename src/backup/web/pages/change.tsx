@@ -32,9 +32,9 @@ export function LinkedChange() {
 
 interface ChangeProps {
   readonly action: Action;
-  /** To remove. */
+  /** The passkey to remove. */
   readonly passkey?: AccountMethod | undefined;
-  /** Whoever is told shows the result. */
+  /** If set, `onDone` is called as soon as the change is done, and the caller shows the result. */
   readonly endsAtOnce?: boolean;
   readonly onDone: () => void;
 }
@@ -55,7 +55,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
     await rememberBackup(await account.vault(), moving);
     setSuperseded(endSuperseded ? [] : moved.superseded);
   };
-  /** What needs nothing more than the person's word. */
+  /** The actions that need no further input after the unlock. */
   const atOnce: Partial<Record<Action, (unlocked: Unlocked) => Promise<unknown>>> = {
     // An unlock cancels too, and does not say why it could not.
     object: async ({ cancelled }) => {

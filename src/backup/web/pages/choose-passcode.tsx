@@ -90,7 +90,7 @@ export function ChoosePasscode({ step, lead, onChosen, children }: ChoosePasscod
   );
 }
 
-/** What the vault would say of this passcode; undefined until that is known. */
+/** Rates a passcode as the vault would. Returns undefined until the rating is known. */
 function useStrength(typed: string, name: string): Strength | undefined {
   const [strength, setStrength] = useState<Strength>();
   useEffect(() => {

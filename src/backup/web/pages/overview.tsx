@@ -63,7 +63,10 @@ export function Overview() {
   );
 }
 
-/** For an account whose passcode the nodes cannot open now. Another recovery method can still cancel a request. */
+/**
+ * The page for an account whose passcode the nodes cannot open now. Another recovery method can still cancel
+ * a request.
+ */
 export function RecordLost() {
   const { alerts } = useApp().state;
   return (

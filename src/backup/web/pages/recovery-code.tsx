@@ -161,7 +161,7 @@ interface CheckCodeProps {
 
 function CheckCode({ code, onRight, onAgain }: CheckCodeProps) {
   const groups = code.split('-');
-  // Not the first: everybody writes that one down.
+  // Ask for a random group other than the first, which everybody writes down.
   const [at] = useState(() => 1 + ((systemRandom(1)[0] ?? 0) % (groups.length - 1)));
   const [typed, setTyped] = useState('');
   const [wrong, setWrong] = useState(false);

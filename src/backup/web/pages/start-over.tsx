@@ -19,7 +19,8 @@ export function StartOver() {
   const { account, state, details, go } = useApp();
   const [chooses, setChooses] = useState(false);
   const task = useTask();
-  // Only a click takes it over. (Attack: a thief sends the owner the link, so that his reset looks like theirs.)
+  // Take over the reset only on a click. (Attack: a thief sends the owner the link, so that his reset looks
+  // like theirs.)
   const handle = resetHandleIn(location.hash);
   const request = () =>
     task.run(async () => {

@@ -1,4 +1,4 @@
-/** What the vault is, for a person who is not signed in. */
+/** The page that explains the vault to a user who is not signed in. */
 import { Actions, Button, Item, Page } from '../components/page.tsx';
 import { Failure, useTask } from '../components/task.tsx';
 import { signIn } from '../session.ts';
