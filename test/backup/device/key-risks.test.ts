@@ -199,7 +199,7 @@ it(
     const { recipient } = await setPasscode(lost, typing(PIN), log, { coolingOffSeconds: 1 });
     const run = (...more: string[]) => new Device(laptop.path).run(['passcode', 'start-over', ...more]);
     expect((await run('--finish')).err).toContain('nothing to finish');
-    expect((await run()).out).toContain('the owner can cancel the reset until');
+    expect((await run()).out).toContain('the owner can cancel it until');
     await setTimeout(2000);
     expect(await readStatus(laptop, log)).toMatchObject({
       registered: true,
