@@ -1,6 +1,6 @@
 /**
  * Tests which items a device still awaits from a restore after failed calls, concurrent backups and prunes
- * (docs/reference/history-without-marks.md, "Awaited items").
+ * (src/client/history/unmarked/README.md, "Awaited items").
  */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Runs generated scenarios of several phones on which nobody deletes anything
- * (docs/reference/history-without-marks.md, "Unused items"). The invariant: exporting another snapshot never
+ * (src/client/history/unmarked/README.md, "Unused items"). The invariant: exporting another snapshot never
  * lets a prune remove a message or photo that was backed up.
  */
 import fc from 'fast-check';

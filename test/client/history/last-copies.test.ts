@@ -1,6 +1,6 @@
 /**
  * Tests that a backup with unreadable items loses nothing that would be kept without that backup
- * (docs/reference/history-without-marks.md, "Lineage").
+ * (src/client/history/unmarked/README.md, "Lineage").
  */
 import { expect, it } from 'vitest';
 import type { Item } from '../../../src/client/history/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Tests which copy an unreadable item keeps, and when that copy is in doubt
- * (docs/reference/history-without-marks.md, "Unreadable items").
+ * (src/client/history/unmarked/README.md, "Unreadable items").
  */
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';

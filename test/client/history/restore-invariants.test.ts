@@ -1,5 +1,5 @@
 /**
- * Runs generated restores on a phone that loses files, by docs/reference/history-without-marks.md, "Awaited
+ * Runs generated restores on a phone that loses files, by src/client/history/unmarked/README.md, "Awaited
  * items". The invariants: the next backup and prune keep every awaited item that is gone. If none is gone,
  * that backup descends from the last one.
  */

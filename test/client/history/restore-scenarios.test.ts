@@ -1,6 +1,6 @@
 /**
  * Tests scenarios in which a restore does not become the device's data, or displaces it
- * (docs/reference/history-without-marks.md, "Lineage").
+ * (src/client/history/unmarked/README.md, "Lineage").
  */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';

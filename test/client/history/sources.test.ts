@@ -1,6 +1,6 @@
 /**
  * Tests which data a device treats as its own after damage, interrupted backups and restores
- * (docs/reference/history-without-marks.md, "Lineage").
+ * (src/client/history/unmarked/README.md, "Lineage").
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

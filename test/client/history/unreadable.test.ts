@@ -1,5 +1,5 @@
 /**
- * Tests that a backup which skips an item loses no copy of it (docs/reference/history-without-marks.md,
+ * Tests that a backup which skips an item loses no copy of it (src/client/history/unmarked/README.md,
  * "Lineage").
  */
 import { describe, expect, it, vi } from 'vitest';

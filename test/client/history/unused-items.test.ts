@@ -1,6 +1,6 @@
 /**
  * An app may fetch another snapshot's items only to show or export them
- * (docs/reference/history-without-marks.md, "Lineage"). The invariant: if most of the newly fetched items are
+ * (src/client/history/unmarked/README.md, "Lineage"). The invariant: if most of the newly fetched items are
  * missing from the device's backup, later prunes keep them all.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Chooses the copy that an unreadable item keeps (docs/reference/history-without-marks.md, "Unreadable items"). */
+/** Chooses the copy that an unreadable item keeps (README.md of this folder, "Unreadable items"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Base } from '../lineage/rules.ts';

@@ -1,4 +1,4 @@
-/** A device's list of sources: the snapshots whose items it has had or awaits (docs/reference/history-without-marks.md, "Lineage"). */
+/** A device's list of sources: the snapshots whose items it has had or awaits (README.md of this folder, "Lineage"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';

@@ -1,6 +1,6 @@
 /**
  * The rules that decide whether a new snapshot without marks descends from an earlier one
- * (docs/reference/history-without-marks.md, "Lineage").
+ * (README.md of this folder, "Lineage").
  */
 import type { Source } from '../device-state.ts';
 import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from './difference.ts';

@@ -83,7 +83,7 @@ extension HoldfastError {
     case overloaded
     /// Try again: this continues an unfinished guess, and does not start a new one.
     case timeout
-    /// Too few nodes answered: try again when more are up. Nothing is lost: an unfinished guess goes on, and counts
+    /// Too few nodes answered: try again when more are up. Nothing is lost: an interrupted guess resumes, and counts
     /// once.
     case noQuorum = "no-quorum"
     /// Tell the operator. A device that has used this key lately brings the record back when it asks for the status.
@@ -101,7 +101,7 @@ extension HoldfastError {
     case untrustedBundle = "untrusted-bundle"
     /// Check the connection of this machine, and that the server runs. Then run the same command again.
     case unreachable
-    /// A newer version is in force: fetch it, and continue from there.
+    /// A newer key, entry or call has replaced this one: the message names it. Continue with the newer one.
     case superseded
     /// Correct the fleet entry: the message names the statement that is not true.
     case untrueEntry = "untrue-entry"

@@ -50,7 +50,7 @@ public func openBackupAccount(
 ///   - fleet: The id of a fleet, or `active`. By default the one that has the account.
 ///   - patienceMs: How long a call waits for the nodes. By default 45 seconds.
 ///   - resetStorage: Replaces damaged state. An unfinished guess may then count twice.
-///   - keptKeys: For a nightly backup: fetches no fleet keys while the device's own are fresh.
+///   - keptKeys: For a scheduled backup: fetches no fleet keys while the device's own are fresh.
 ///   - http: For a proxy, pinned certificates or a private authority.
 ///   - onUnreached: A call goes on without this fleet. Warn the person.
 ///   - login: Gives the token of your app's login. It must not call this vault.

@@ -2,7 +2,7 @@
 import Foundation
 
 extension History {
-  /// Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut.
+  /// Makes a snapshot, and uploads only what the storage lacks. It resumes an interrupted backup.
   ///
   /// - Parameters:
   ///   - items: All that the snapshot is to hold, also what has not changed.
@@ -39,7 +39,7 @@ extension History {
     return try await Bridge.shared.run(call).decoded()
   }
 
-  /// Restores a snapshot as files. It overwrites nothing, and resumes a restore that was cut.
+  /// Restores a snapshot as files. It overwrites nothing, and resumes an interrupted restore.
   ///
   /// - Parameters:
   ///   - id: The snapshot, if not the default.

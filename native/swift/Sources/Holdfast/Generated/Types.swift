@@ -625,7 +625,7 @@ public struct BackupsState: Sendable, Equatable {
   }
 }
 
-/// Only a change that is `deposited` is in force.
+/// Only a change that is `deposited` is active.
 public enum ChangeOutcome: String, Sendable, CaseIterable {
   case deposited
   case superseded
@@ -1126,7 +1126,7 @@ public enum RecoveredByContacts: Sendable, Equatable {
   case tooFew(accepted: Int, needed: Int)
   /// The owner is told. Call again after this time, on this device.
   case waiting(waitMs: Int)
-  /// The owner has objected.
+  /// The owner has cancelled it.
   case cancelled
 }
 
@@ -1332,7 +1332,7 @@ public enum SnapshotStatus: String, Sendable, CaseIterable {
 
 /// A new beginning of the account, which this device has announced.
 public struct StartOver: Sendable, Equatable {
-  /// Until then the owner can object, in milliseconds since 1970.
+  /// Until then the owner can cancel it, in milliseconds since 1970.
   public var untilMs: Int
   /// A secret for the person to keep. With the login, it finishes this on any device.
   public var handle: String?

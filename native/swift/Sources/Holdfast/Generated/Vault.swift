@@ -20,7 +20,7 @@ extension Vault {
   ///   - passcode: At least 6 digits, or 8 characters.
   ///   - about: What an attacker knows of the person, such as the name.
   ///   - replace: The other key that the vault has. After a theft, use `rotate` instead.
-  ///   - replaceUnknownKey: Announces a replacement. The owner has a week to object.
+  ///   - replaceUnknownKey: Announces a replacement. The owner has a week to cancel it.
   ///   - keepContacts: With `replace`: false leaves the contacts with the other key.
   ///   - resetOrder: The tenant's signed order to reset the account.
   ///   - allowReplacedKey: Lets a key act at once although the passcode opens a newer one, which can be lost.

@@ -88,7 +88,7 @@ public data class BackupOutcome(public val value: String) {
     }
 }
 
-/** Only a change that is `deposited` is in force. */
+/** Only a change that is `deposited` is active. */
 public enum class ChangeOutcome(public val value: String) {
     DEPOSITED("deposited"),
     SUPERSEDED("superseded"),

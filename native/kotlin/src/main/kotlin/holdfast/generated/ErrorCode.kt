@@ -130,7 +130,7 @@ public enum class ErrorCode(public val value: String) {
     TIMEOUT("timeout"),
 
     /**
-     * Too few nodes answered: try again when more are up. Nothing is lost: an unfinished guess goes on, and counts
+     * Too few nodes answered: try again when more are up. Nothing is lost: an interrupted guess resumes, and counts
      * once.
      */
     NO_QUORUM("no-quorum"),
@@ -162,7 +162,7 @@ public enum class ErrorCode(public val value: String) {
     /** Check the connection of this machine, and that the server runs. Then run the same command again. */
     UNREACHABLE("unreachable"),
 
-    /** A newer version is in force: fetch it, and continue from there. */
+    /** A newer key, entry or call has replaced this one: the message names it. Continue with the newer one. */
     SUPERSEDED("superseded"),
 
     /** Correct the fleet entry: the message names the statement that is not true. */

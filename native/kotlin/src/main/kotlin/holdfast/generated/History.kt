@@ -7,7 +7,7 @@ import java.io.File
 /** The encrypted snapshots of one person's files. */
 public class History internal constructor(private val remote: Remote) : SuspendCloseable {
     /**
-     * Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut.
+     * Makes a snapshot, and uploads only what the storage lacks. It resumes an interrupted backup.
      *
      * @param items All that the snapshot is to hold, also what has not changed.
      * @param skipUnreadable A file that cannot be read keeps its last copy.
@@ -59,7 +59,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
     }
 
     /**
-     * Restores a snapshot as files. It overwrites nothing, and resumes a restore that was cut.
+     * Restores a snapshot as files. It overwrites nothing, and resumes an interrupted restore.
      *
      * @param id The snapshot, if not the default.
      * @param only The names of the items or folders to restore. By default all.

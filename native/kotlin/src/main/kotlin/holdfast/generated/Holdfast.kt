@@ -62,7 +62,7 @@ public object Holdfast {
      * @param patienceMs How long a call waits for the nodes. By default 45 seconds.
      * @param resetStorage Replaces damaged state. An unfinished guess may then count twice.
      * @param onUnreached A call goes on without this fleet. Warn the person.
-     * @param keptKeys For a nightly backup: fetches no fleet keys while the device's own are fresh.
+     * @param keptKeys For a scheduled backup: fetches no fleet keys while the device's own are fresh.
      * @param login Gives the token of your app's login. It must not call this vault.
      * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
      */

@@ -483,7 +483,7 @@ public data class SnapshotInfo(
 
 /** A new beginning of the account, which this device has announced. */
 public data class StartOver(
-    /** Until then the owner can object, in milliseconds since 1970. */
+    /** Until then the owner can cancel it, in milliseconds since 1970. */
     public val untilMs: Long,
     /** A secret for the person to keep. With the login, it finishes this on any device. */
     public val handle: String? = null,

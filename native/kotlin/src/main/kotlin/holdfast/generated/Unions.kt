@@ -164,7 +164,7 @@ public sealed interface RecoveredByContacts {
     /** The owner is told. Call again after this time, on this device. */
     public data class Waiting(public val waitMs: Long) : RecoveredByContacts
 
-    /** The owner has objected. */
+    /** The owner has cancelled it. */
     public data object Cancelled : RecoveredByContacts
 }
 

@@ -25,7 +25,7 @@ public class Vault internal constructor(
      * @param passcode At least 6 digits, or 8 characters.
      * @param about What an attacker knows of the person, such as the name.
      * @param replace The other key that the vault has. After a theft, use `rotate` instead.
-     * @param replaceUnknownKey Announces a replacement. The owner has a week to object.
+     * @param replaceUnknownKey Announces a replacement. The owner has a week to cancel it.
      * @param keepContacts With `replace`: false leaves the contacts with the other key.
      * @param resetOrder The tenant's signed order to reset the account.
      * @param allowReplacedKey Lets a key act at once although the passcode opens a newer one, which can be lost.
