@@ -270,7 +270,10 @@ test('a passcode whose record is lost shows as locked, and another method lets t
     screen: 'locked',
     methods: [{ kind: 'recovery-code' }],
   });
-  expect((await fresh.account.unlock({ passcode: world.passcodes[0] as string })).kind).toBe('locked');
+  expect(await fresh.account.unlock({ passcode: world.passcodes[0] as string })).toEqual({
+    kind: 'locked',
+    message: expect.stringContaining('has lost the record'),
+  });
   expect((await fresh.account.unlock({ recoveryCode: world.codes[0] as string })).kind).toBe('done');
   expect(kindsOf(fresh.account.state)).toEqual(['passcode-locked']);
   expect((await fresh.account.changePasscode(world.newPasscode())).kind).toBe('done');

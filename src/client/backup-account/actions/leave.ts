@@ -22,7 +22,7 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
 }
 
 export async function signOut(device: Device, { accept, signal }: ConfirmOptions): Promise<ActionResult> {
-  if (!accept?.includes('keys-on-device') && !(await hasOnlyCopies(device, signal)))
+  if (!accept?.includes('keys-on-device') && !(await areKeysRecoverable(device, signal)))
     requireAccepted('keys-on-device', accept);
   // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
   // lost.
@@ -33,7 +33,7 @@ export async function signOut(device: Device, { accept, signal }: ConfirmOptions
 }
 
 /** Tells whether the fleet shows now that the person can get each of this device's keys back. */
-async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): Promise<boolean> {
+async function areKeysRecoverable(device: Device, signal: AbortSignal | undefined): Promise<boolean> {
   if (device.keys?.length === 0) return true;
   try {
     const { vault, reading } = await refresh(device, { signal, isThorough: true });

@@ -13,6 +13,11 @@ const LOCKED: ActionResult = {
   kind: 'locked',
   message: 'Your passcode is locked. Use another recovery method, or request a reset.',
 };
+const RECORD_LOST: ActionResult = {
+  kind: 'locked',
+  message:
+    'The service has lost the record of your passcode. Use another recovery method, or request a reset.',
+};
 const EARLIER_KEY: ActionResult = {
   kind: 'earlier-key',
   message: 'This is not the current key of your account. It can open only backups that were made with it.',
@@ -136,7 +141,7 @@ async function guess({ device, vault, reading, shown, signal }: Look, passcode: 
             message: 'Your account has no passcode. Use another recovery method.',
           },
     );
-  if (state === 'lost') throw new Outcome(LOCKED);
+  if (state === 'lost') throw new Outcome(RECORD_LOST);
   // Warn before the first guess after a fleet restore, which leaves few guesses and may have brought an
   // earlier passcode back.
   if (reading.passcode?.fromSnapshot && !shown?.passcode?.fromSnapshot) throw new Outcome(RESTORED);
