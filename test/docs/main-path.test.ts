@@ -9,7 +9,7 @@ const INDEX = 'docs/README.md';
 const pathOf = (heading: string): string[] =>
   [...sectionOf(INDEX, heading).matchAll(/^\| \[.*?\]\((.*?)\)/gm)].map(([, page]) => `docs/${page}`);
 const APP_PATH = pathOf('Main path: build an app');
-const ENTRY_PAGES = ['README.md', ...APP_PATH];
+const ENTRY_PAGES = ['README.md', ...APP_PATH, ...pathOf('Main path: run a fleet')];
 
 const wordsIn = (text: string): number => text.split(/\s+/).length;
 
@@ -22,7 +22,8 @@ test("the app developer's path has at most 2,500 words, and no call of the low-l
 
 test.each(ENTRY_PAGES)('the code in %s fits 80 columns', (page) => {
   const blocks = readPage(page).match(/^ *```(?!mermaid)\w+\n.*?^ *```$/gms) ?? [];
-  const lines = blocks.flatMap((block) => block.split('\n'));
+  const indented = readPage(page).match(/^ {4}.*/gm) ?? [];
+  const lines = [...blocks, ...indented].flatMap((block) => block.split('\n'));
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
 

@@ -24,11 +24,16 @@ export const sectionOf = (page: string, heading: string): string =>
     .split(/^#+ /m)
     .find((text) => text.startsWith(heading)) ?? '';
 
-/** The lines of a text's shell blocks. */
-export const commandsIn = (text: string): string[] =>
-  [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, code = '']) => code.split('\n'));
+/** Joins each line that ends with a backslash to the next line, as a shell does. */
+const joinContinuations = (code: string): string => code.replace(/ *\\\n */g, ' ');
 
-/** The lines of a page's shell blocks, under the heading that begins so. */
+/** The commands in the shell blocks of some Markdown, each on one line. */
+export const commandsIn = (text: string): string[] =>
+  [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, code = '']) =>
+    joinContinuations(code).split('\n'),
+  );
+
+/** The commands in a page's shell blocks, under the heading that begins so. */
 export function commandsUnder(page: string, heading: string): string[] {
   const commands = commandsIn(sectionOf(page, heading));
   if (commands.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
@@ -39,9 +44,9 @@ export function commandsUnder(page: string, heading: string): string[] {
 export const inlineCommand = (page: string, start: string): string =>
   new RegExp(`\`(${start}[^\`]*)\``).exec(readPage(page))?.[1] ?? 'false';
 
-/** The first line of an indented code block that begins so. */
+/** The first command in an indented code block that begins so. */
 export function indentedCommand(page: string, start: string): string {
-  const command = new RegExp(`^ {4,}(${start}.*)$`, 'm').exec(readPage(page))?.[1];
+  const command = new RegExp(`^ {4,}(${start}.*)$`, 'm').exec(joinContinuations(readPage(page)))?.[1];
   if (command === undefined) throw new Error(`${page} has no command that begins with "${start}"`);
   return command;
 }
