@@ -13,7 +13,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} does not answer. See "A node does not answer".'
-          description: 'Check its host, its log and the network, and start it again, unless the log ends with "pin-refused".'
+          description: 'Check the node''s host, its log and the network. Then start the node again, unless the log ends with "pin-refused".'
       - alert: HoldfastMetricsAbsent
         # Every other rule is silent without its metrics.
         expr: absent(up{job="holdfast"}) or (up{job="holdfast"} == 1 unless on (instance) holdfast_ready)
@@ -68,7 +68,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} loses its database in {{ $value | humanizeDuration }}. See "The certificate of the database ends".'
-          description: 'Renew it, and reload the database: "SELECT pg_reload_conf()".'
+          description: 'Renew the certificate, and reload the database: "SELECT pg_reload_conf()".'
       - alert: HoldfastAuthorityEnds
         expr: count(count by (instance) (holdfast_authority_ends_timestamp_seconds - time() < 180 * 86400)) >= count(count by (instance) (holdfast_authority_ends_timestamp_seconds)) / 2
         labels:
@@ -134,7 +134,7 @@ groups:
           severity: page
         annotations:
           summary: '{{ $labels.instance }} has proof that a token certified two successors. See "`chain-forked`".'
-          description: 'Somebody has used the PIN of a token of that node. Keep the log line "chain-forked" as proof, and find and destroy that token.'
+          description: 'Somebody has misused the PIN of one of that node''s tokens. Keep the log line "chain-forked" as proof, and find and destroy that token.'
       - alert: HoldfastHsmFails
         expr: holdfast_hsm_failing == 1
         for: 2m
@@ -211,7 +211,7 @@ groups:
           severity: page
         annotations:
           summary: '{{ $labels.instance }} lacks {{ $value }} records that its token counts. See "Records are lost".'
-          description: 'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.'
+          description: 'Start every node, and put back the newest copy of any store. If records are still lost, ask users to run "holdfast status" on their devices.'
       - alert: HoldfastOverloaded
         expr: sum by (instance) (rate(holdfast_requests_shed_total[5m])) > 0.1
         for: 5m
@@ -219,7 +219,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} refuses people for lack of capacity. See "The fleet is overloaded".'
-          description: 'Let the app invite fewer people at once. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.'
+          description: 'Have the app prompt fewer users at a time. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.'
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: count(count by (instance) (holdfast_backup_keys_at_risk > 0)) >= count(count by (instance) (holdfast_backup_keys_at_risk)) / 2
@@ -244,7 +244,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The spare of {{ $labels.node }} lacks shares. See "A spare is behind".'
-          description: 'Run "holdfast operator shares". If the number does not fall, read the log of that core.'
+          description: 'Run "holdfast operator shares". If the number of missing copies does not fall, read the log of that site''s core.'
       - alert: HoldfastSnapshotOld
         expr: count(count by (instance) (time() - holdfast_snapshot_timestamp_seconds > 2 * 86400)) >= count(count by (instance) (holdfast_snapshot_timestamp_seconds)) / 2
         for: 1h
@@ -259,7 +259,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $value }} old snapshots keep keys that people have deleted. See "A snapshot has outlived its retention".'
-          description: '"holdfast snapshots list" says why each is kept. Once you no longer need it, run "holdfast snapshots delete NAME".'
+          description: '"holdfast snapshots list" says why each snapshot is kept. Once you no longer need a snapshot, run "holdfast snapshots delete NAME".'
       - alert: HoldfastDrillDue
         # With the day of waiting, it fires 30 days before the drill is due.
         expr: count by (node) (count by (node, instance) (time() - holdfast_drill_timestamp_seconds > (180 - 31) * 86400)) >= count by (node) (count by (node, instance) (holdfast_drill_timestamp_seconds)) / 2
@@ -268,4 +268,4 @@ groups:
           severity: ticket
         annotations:
           summary: 'The spare of {{ $labels.node }} may be dead, or have missed an upgrade. See "A drill is due".'
-          description: 'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If it is dead, run "holdfast deploy spare SITE --replace SPARE".'
+          description: 'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".'

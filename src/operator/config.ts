@@ -58,12 +58,12 @@ const fleet = v.strictObject({
 const config = v.strictObject({
   stateDir: documented(
     word,
-    'Folder in which the commands remember what they submitted to the log and what they saw of it. Keep a copy.',
+    "Folder in which the operator's commands record the entries that they submitted, and the states of the log that they saw. Keep a copy.",
     "make this operator countersign somebody else's entry as its own",
   ),
   rootsDir: documented(
     word,
-    'Folder with `<version>.root.json`, from the first, which clients pin, to the newest.',
+    'Folder with `<version>.root.json`, from the first root, which clients pin, to the newest.',
     DENY,
   ),
   token: configuredLocation("the token with the operator's cosigning key (`holdfast-operator`)", {
@@ -74,7 +74,7 @@ const config = v.strictObject({
   }),
   release: documented(
     v.list(releaseToken, 1, 16),
-    'Tokens with entry-signing keys: each as `token`, with the label of its key in `key`. The command uses as many as the roots require.',
+    'Tokens with entry-signing keys. Each has the keys of `token`, and the label of its signing key in `key`. The command uses as many as the roots require.',
     'with the tokens: sign entries. The nodes and the witness still check them',
   ),
   tls: v.pipe(
@@ -109,7 +109,7 @@ const config = v.strictObject({
     operatorUrl: documented(https, "Address of the witness's listener for its operator.", DENY),
     authorityFile: documented(
       v.optional(word),
-      'TLS authority of both, if the system does not know it.',
+      'TLS authority of `url` and `operatorUrl`, if the system does not know it.',
       DENY,
     ),
   }),
@@ -120,29 +120,29 @@ const config = v.strictObject({
   ),
   minCosigners: documented(
     v.optional(v.int(0, 16), 1),
-    'How many cosigners must sign before a bundle goes to the nodes. Take the number that clients want.',
+    'How many cosigners must sign before a bundle goes to the nodes. Use the number that clients require.',
     'hand out a bundle that clients refuse',
   ),
   sharedLog: documented(
     v.optional(v.boolean(), false),
-    "Whether another machine publishes with the same keys. The commands then take an entry as their own if the operator's key has countersigned it, and warn of it.",
-    'keep a thief of all publishing keys from stopping this operator with an alarm',
+    "Whether another machine publishes with the same keys. The commands then take an entry as their own if the operator's key has countersigned it, and print a warning.",
+    'make this operator adopt the entry of a thief who has all publishing keys, instead of raising an alarm',
   ),
   keepRunningReleases: documented(
     v.optional(v.boolean(), false),
-    'Whether a new entry keeps each measurement of the last one until all nodes have signed that they run other code.',
+    'Whether a new entry keeps each measurement of the previous entry until all nodes have signed that they run other code.',
     'keep an old release permitted while a node runs it or is silent. Everybody can see that in the log',
   ),
   validDays: documented(v.optional(v.int(1, VALID_DAYS_MAX), 180), 'How long an entry is valid.', ENTRY),
   fleets: documented(
     v.list(fleet, 1, 32),
-    'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
+    'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that the fleet may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
       '`state` makes `publish` list the fleet as `retiring` or `retired`, which cannot be undone. `urls` has the addresses of nodes that have moved, by name. ' +
       "`attestations` names the vendors' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
-      '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is that of its last `enrol-host` ceremony. ' +
-      '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs. ' +
-      '`holdfast deploy` writes their sealed `policy`, the changes that are `proposed`, the `firmwares` of updated hosts, and the proofs of hosts that are `destroyed`.',
+      '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is the transcript of the last `enrol-host` ceremony. ' +
+      '`custody` lists the transcripts of the ceremonies that gave tokens to TPMs. `waiting` lists the measurements of the images that may get the PINs of those tokens. ' +
+      '`holdfast deploy` writes the sealed `policy`, the changes that are `proposed`, the `firmwares` of updated hosts, and the proofs of hosts that are `destroyed`.',
     ENTRY,
   ),
   cosignaturesLimitMs: documented(

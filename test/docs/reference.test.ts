@@ -27,14 +27,24 @@ async function expectGenerated(page: string, heading: string, text: string): Pro
   await expect(`${introduction}\n## ${heading}\n\n${text}\n`).toMatchFileSnapshot(join(ROOT, page));
 }
 
+/** The items for the keys of `token` that only the node's page lists. The other pages link to it. */
+const SHARED_TOKEN_KEYS = /^- `token\.(?:pin\.|serial|profile|initString).*\n(?: .*\n)*/gm;
+
+// Each page states its most common "At most" once, in its introduction.
 test.each([
-  ['node', node.configSchema],
-  ['operator', operatorConfigSchema],
-  ['witness', witness.configSchema],
-  ['exchange', exchange.configSchema],
-])('the reference lists every configuration key of the %s', (name, schema) =>
-  expectGenerated(`docs/reference/${name}-configuration.md`, 'Keys', configurationList(schema)),
-);
+  ['node', node.configSchema, 'deny service at this node'],
+  ['operator', operatorConfigSchema, 'keep this operator from publishing'],
+  ['witness', witness.configSchema, 'deny service at this witness'],
+  ['exchange', exchange.configSchema, 'keep people from signing in'],
+])('the reference lists every configuration key of the %s', (name, schema, defaultAtMost) => {
+  const page = `docs/reference/${name}-configuration.md`;
+  const list = configurationList(schema)
+    .split('\n')
+    .filter((line) => line !== `  - **At most:** ${defaultAtMost}.`)
+    .join('\n');
+  expect(readPage(page)).toContain(`can only ${defaultAtMost}.`);
+  return expectGenerated(page, 'Keys', name === 'node' ? list : list.replace(SHARED_TOKEN_KEYS, ''));
+});
 
 function effectNotes(key: string): string[] {
   const { effects, byRuntime = {} } = EFFECTS[key] ?? expect.fail(`${key} has no row in plan/effects.ts`);

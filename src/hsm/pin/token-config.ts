@@ -87,7 +87,7 @@ export const configuredLocation = (whose: string, atMost: AtMost) =>
       ...sources(atMost),
       profile: documented(
         v.optional(word),
-        'Name of an HSM profile (src/hsm/pkcs11/profiles.ts). By default the program recognises the HSM. Append `,kdf=0x...` if it has its own number for the key derivation function of X9.63.',
+        'Name of an HSM profile (src/hsm/pkcs11/profiles.ts). By default the program recognises the HSM. Append `,kdf=0x...` if the HSM has its own number for the key derivation function of X9.63.',
         atMost.deny,
       ),
       initString: documented(

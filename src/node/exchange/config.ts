@@ -17,7 +17,7 @@ export const configSchema = v.strictObject({
     'Address to listen on. TLS ends at the web server in front.',
     DENY,
   ),
-  port: documented(port, 'Port to listen on; 0 takes any free one.', DENY),
+  port: documented(port, 'Port to listen on; 0 picks a free port.', DENY),
   url: documented(v.httpUrl(), 'Where devices reach the exchange.', DENY),
   issuer: documented(v.httpUrl(), 'The OpenID provider.', ANYONE),
   signAs: v.optional(
@@ -29,13 +29,13 @@ export const configSchema = v.strictObject({
       ),
       subjectFrom: documented(
         v.optional(word),
-        "The claim of the provider's ID tokens that has the account's subject. Only administrators may be able to write it. A login without it is refused. Default: `subjectClaim`.",
+        "The claim of the provider's ID tokens that has the account's subject. Make sure that only administrators can write this claim. A login without the claim is refused. Default: `subjectClaim`.",
         'let people log in as each other, by a claim that they can write',
       ),
       sameSubjectsAs: documented(
         v.optional(word),
-        'After a change of `issuer`: the previous one. It confirms that everybody has the same subject at both providers.',
-        "give the new provider's users the accounts of the old one's",
+        'After a change of `issuer`, the previous issuer. By setting it, you confirm that everybody has the same subject at both providers.',
+        "give the new provider's users the accounts of the old provider's users",
       ),
     }),
     {},
@@ -54,7 +54,7 @@ export const configSchema = v.strictObject({
     v.strictObject({
       audiences: documented(
         v.optional(v.list(word, 0, 64), []),
-        'Apps may exchange ID tokens whose `aud` is one of these for access tokens. With an empty list none may.',
+        'The accepted values of `aud` in the ID tokens that apps exchange for access tokens. An empty list disables that exchange.',
         "let another application log in as that application's users",
       ),
       maxAgeSeconds: documented(
@@ -72,13 +72,13 @@ export const configSchema = v.strictObject({
   ),
   clientId: documented(
     v.optional(word),
-    'The client ID of the command and the web client at the provider. Without it, only `idTokens` are served.',
+    'The client ID of the CLI and the web client at the provider. Without it, only `idTokens` are served.',
     ANYONE,
   ),
   clientSecretFile: documented(
     v.optional(word),
     'File with the secret of that application, if it has one.',
-    'log in as people whose codes they have',
+    'log in as users whose authorisation codes they have',
   ),
   subjectClaim: documented(
     v.optional(word, 'sub'),
@@ -87,7 +87,7 @@ export const configSchema = v.strictObject({
   ),
   allowAnonymous: documented(
     v.optional(v.boolean()),
-    'For the anonymous logins of Firebase and Supabase, which anybody can make in any number. `true` lets them create accounts, and `false` refuses them. If it is unset, they can use only accounts that exist.',
+    'For the anonymous logins of Firebase and Supabase, which anybody can make in any number. `true` lets them create accounts, and `false` refuses them. If the key is unset, anonymous users can use only accounts that exist.',
     "let strangers use up the tenant's accounts",
   ),
   audience: documented(word, '`aud` of the access tokens.', 'keep everybody out'),
@@ -98,8 +98,8 @@ export const configSchema = v.strictObject({
   ),
   origins: documented(
     v.optional(v.list(v.url(), 0, 64), []),
-    'Web origins whose pages may ask.',
-    'let other pages ask, which need a code of a person',
+    'Web origins whose pages may call the exchange.',
+    "let other pages call the exchange. They still need a user's authorisation code",
   ),
   proxies,
   requestsPerMinute: documented(

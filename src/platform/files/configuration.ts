@@ -39,8 +39,8 @@ export const subnets = v.list(
 /** The proxies in front of a public listener. */
 export const proxies = documented(
   v.optional(subnets, []),
-  "Addresses and subnets of the proxies in front of this listener. It believes their X-Forwarded-For, and nobody else's.",
-  'escape or misdirect the limits of one address',
+  'Addresses and subnets of the proxies in front of this listener. The listener trusts X-Forwarded-For only from these addresses.',
+  'evade the per-address limits, or use up those of another address',
 );
 
 /** The configuration keys that every long-running program has. @param name the program, as in "the node" */
@@ -48,7 +48,7 @@ export const daemonKeys = (name: string, { deny, see }: { readonly deny: string;
   metrics: v.optional(
     v.strictObject({
       host: documented(v.optional(word, '127.0.0.1'), 'Address to listen on for Prometheus.', see),
-      port: documented(port, 'Port to listen on for Prometheus; 0 takes any free one.', deny),
+      port: documented(port, 'Port to listen on for Prometheus; 0 picks a free port.', deny),
     }),
   ),
   trace: v.optional(
@@ -56,7 +56,7 @@ export const daemonKeys = (name: string, { deny, see }: { readonly deny: string;
       level: documented(
         v.optional(v.picklist(['debug', 'info', 'warn', 'error']), 'info'),
         'What to write to standard error, as lines of JSON.',
-        'hide what happens; no level writes a secret',
+        'hide what happens. No level logs a secret',
       ),
     }),
     {},

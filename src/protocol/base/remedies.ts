@@ -14,21 +14,21 @@ const OF_TROUBLES = {
   'disk-full': 'Free space on the disk. The node resumes by itself.',
   'certificate-expired': RENEW_CERTIFICATE,
   'shares-lost':
-    'If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "lostSharesAccepted" to that number.',
+    'If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "lostSharesAccepted" to the number of lost shares.',
   'records-dropped':
     'Move the counters of the node to its disk ("countersDir"), or free space there. Then restart its server. Until then, heal or replace no other node.',
   'certificate-ends': RENEW_CERTIFICATE,
   'token-fills':
     'Add "node: { countersDir: /var/lib/holdfast/core/counters }" to the deployment file, and run "holdfast deploy generate". Then install the hosts again, one at a time.',
   'pin-not-stored':
-    'Correct what the message names, and the node stores its PIN again. Until then, a restart of the core needs custodians.',
+    'Correct what the message names. The node then stores its PIN again. Until then, a restart of the core needs custodians.',
   'few-descriptors': 'Raise the limit of open files ("LimitNOFILE" of systemd), or lower "connectionsMax".',
   'peer-unreachable':
     'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.',
   'start-lost':
     'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.',
   'chain-forked':
-    'Somebody has used the PIN of a token of that node. Keep the log line "chain-forked" as proof, and find and destroy that token.',
+    'Somebody has misused the PIN of one of that node\'s tokens. Keep the log line "chain-forked" as proof, and find and destroy that token.',
   healing: 'Wait: the node votes again by itself. If it makes no progress, check the other nodes.',
   'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
   'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
@@ -47,13 +47,13 @@ export const REMEDIES = {
   ...OF_TROUBLES,
   'metrics-absent': 'Scrape every node in a job named "holdfast", and drop none of its metrics.',
   'node-silent':
-    'Check its host, its log and the network, and start it again, unless the log ends with "pin-refused".',
+    'Check the node\'s host, its log and the network. Then start the node again, unless the log ends with "pin-refused".',
   'not-ready': 'Run "holdfast doctor /etc/holdfast/node.json" on its host.',
   'too-few-peers': 'Start the nodes that are down, and check the network between the nodes.',
   'metrics-unreadable': 'Compare "metrics" in the configuration of the node with the address in "--metrics".',
-  'catching-up': 'Do nothing, unless the number does not fall.',
-  starting: 'Start the nodes that are down: this one waits until enough others vouch for its token.',
-  replaced: 'Stop it. Point "token" and "dataDir" to those of the successor.',
+  'catching-up': 'Do nothing, as long as the number of pending changes falls.',
+  starting: 'Start the nodes that are down. This node waits until enough others vouch for its token.',
+  replaced: 'Stop the node. Point "token" and "dataDir" to those of the successor.',
   quarantined: codes.quarantined.next,
   'token-unavailable': codes['token-unavailable'].next,
   'token-full': codes['token-full'].next,
@@ -61,23 +61,24 @@ export const REMEDIES = {
   'store-damaged': codes['store-damaged'].next,
   'pin-refused': codes['pin-refused'].next,
   'release-refused': codes['release-refused'].next,
-  'database-certificate-ends': 'Renew it, and reload the database: "SELECT pg_reload_conf()".',
+  'database-certificate-ends': 'Renew the certificate, and reload the database: "SELECT pg_reload_conf()".',
   'authority-ends': 'Add the next authority to the "caFile", and to every copy of it.',
   'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the entry-signing keys.',
   'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
   'records-lost':
-    'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.',
+    'Start every node, and put back the newest copy of any store. If records are still lost, ask users to run "holdfast status" on their devices.',
   overloaded:
-    'Let the app invite fewer people at once. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.',
+    'Have the app prompt fewer users at a time. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.',
   'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
-  'spare-behind': 'Run "holdfast operator shares". If the number does not fall, read the log of that core.',
+  'spare-behind':
+    'Run "holdfast operator shares". If the number of missing copies does not fall, read the log of that site\'s core.',
   'snapshot-old':
     'Read the log of the snapshot job, or install the folder "snapshot-job". Meanwhile run "holdfast deploy snapshot".',
   'snapshot-overdue':
-    '"holdfast snapshots list" says why each is kept. Once you no longer need it, run "holdfast snapshots delete NAME".',
+    '"holdfast snapshots list" says why each snapshot is kept. Once you no longer need a snapshot, run "holdfast snapshots delete NAME".',
   'drill-old':
-    'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If it is dead, run "holdfast deploy spare SITE --replace SPARE".',
+    'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".',
 } as const;
 
 export type Problem = keyof typeof REMEDIES;

@@ -56,7 +56,7 @@ const token = configuredLocation("this witness's token", {
 const publicListener = v.pipe(
   v.strictObject({
     host: documented(v.optional(word, '0.0.0.0'), 'Address to listen on for everyone.', DENY),
-    port: documented(port, 'Port to listen on for everyone; 0 takes any free one.', DENY),
+    port: documented(port, 'Port to listen on for everyone; 0 picks a free port.', DENY),
     tlsCertificateFile: documented(
       word,
       'PEM chain of the TLS certificate that both listeners show. Read again when it changes.',
@@ -78,13 +78,13 @@ const publicListener = v.pipe(
       'Requests that one address may make in a minute.',
       'deny service, or allow a flood',
     ),
-    connectionsMax: documented(v.optional(count, 1024), 'Connections at one time.', DENY),
+    connectionsMax: documented(v.optional(count, 1024), 'Maximum number of open connections.', DENY),
     connectionsPerAddressMax: documented(
       v.optional(count, 128),
-      'Connections from one address (in IPv6, one /56) at one time; `proxies` may have more.',
+      'Maximum number of open connections from one address (in IPv6, one /56). The addresses in `proxies` may have more.',
       DENY,
     ),
-    requestLimitMs: documented(v.optional(ms, 10_000), 'Time to send a whole request.', DENY),
+    requestLimitMs: documented(v.optional(ms, 10_000), 'Time limit for receiving a whole request.', DENY),
   }),
   v.forward(
     v.check(
@@ -97,13 +97,13 @@ const publicListener = v.pipe(
 
 const operatorListener = v.strictObject({
   host: documented(v.optional(word, '0.0.0.0'), 'Address to listen on for the operator.', DENY),
-  port: documented(port, 'Port to listen on for the operator; 0 takes any free one.', DENY),
+  port: documented(port, 'Port to listen on for the operator; 0 picks a free port.', DENY),
   clients: documented(
     v.optional(v.list(digest, 0, 16), []),
     "Who may submit: SHA-256 of the SubjectPublicKeyInfo of each of the operator's TLS keys, in hex. `join` adds it.",
     'submit entries, which count only if the entry-signing keys signed them',
   ),
-  connectionsMax: documented(v.optional(count, 64), 'Connections at one time.', DENY),
+  connectionsMax: documented(v.optional(count, 64), 'Maximum number of open connections.', DENY),
 });
 
 const otherWitness = v.strictObject({
@@ -141,7 +141,7 @@ const log = v.strictObject({
   standbyFor: documented(
     v.optional(digest),
     'For a standby: the TUF key id of the root key of the witness whose log it may continue. `init --standby` writes it.',
-    'have this standby take another log. Clients accept only roots that follow from their own',
+    'have this standby take over another log. Clients accept only roots that follow from their own',
   ),
   operator: operatorListener,
   witnesses: documented(
@@ -151,7 +151,7 @@ const log = v.strictObject({
   ),
   measurements: documented(
     v.optional(v.list(digest, 0, 256)),
-    'Measurements of code that this witness knows. Without this list it admits any.',
+    'Measurements of the code that this witness admits. Without this list, it admits any code.',
     'admit code that this witness does not know. Everybody can see that in the log',
   ),
   attestationRoots: documented(
@@ -174,7 +174,11 @@ const log = v.strictObject({
     'Maximum size of all evidence of one entry, in bytes.',
     DENY,
   ),
-  evidenceLimitMs: documented(v.optional(ms, 60_000), 'Time to fetch all evidence of one entry.', DENY),
+  evidenceLimitMs: documented(
+    v.optional(ms, 60_000),
+    'Time limit for fetching all evidence of one entry.',
+    DENY,
+  ),
   cosigningLimitMs: documented(
     v.optional(ms, 10_000),
     'How long to wait for one cosigner.',
@@ -182,7 +186,7 @@ const log = v.strictObject({
   ),
   cosignIntervalMs: documented(
     v.optional(ms, 6 * 3_600_000),
-    'How often to renew the cosignatures, also those of cosigners. Clients want them from the last 14 days.',
+    'How often to renew the cosignatures, also those of cosigners. Clients require cosignatures from the last 14 days.',
     'let the cosignatures grow old. Clients then register nothing',
   ),
 });
@@ -207,7 +211,7 @@ const config = v.strictObject({
       ),
       mlDsa: documented(
         v.optional(word),
-        'Label of a secret in the token. With it the witness also cosigns with ML-DSA-44, and signs subtrees. That key follows from the secret, and is in the memory of the witness: read "ML-DSA-44 and subtrees" first.',
+        'Label of a secret in the token. With it the witness also cosigns with ML-DSA-44, and signs subtrees. That key is derived from the secret, and is in the memory of the witness. Read "ML-DSA-44 and subtrees" in docs/operate/witness.md first.',
         'make this witness refuse to start, or stop its cosignatures with ML-DSA-44',
       ),
     }),
@@ -216,7 +220,7 @@ const config = v.strictObject({
   dataDir: documented(
     word,
     'Folder of the log and of the record of cosignatures. `setup` makes it.',
-    'make this witness refuse to start. "What it keeps" says what an older copy of the folder can do',
+    'make this witness refuse to start. docs/operate/witness.md explains the risk of an older copy of the folder',
   ),
   token,
   public: publicListener,
@@ -224,12 +228,12 @@ const config = v.strictObject({
   witnessed: documented(
     v.optional(v.list(v.strictObject({ origin: v.optional(keyName), vkey }), 0, 256), []),
     'Other logs to cosign: `vkey` (type 0x01), and `origin` if the vkey has another name. While a log replaces its key, name both keys, and afterwards only the new one.',
-    'have another log cosigned. That says only that this witness saw it as append-only',
+    'have another log cosigned. A cosignature says only that this witness saw that log as append-only',
   ),
   watched: documented(
     v.optional(v.list(watched, 0, 256), []),
     'Witnesses with a standby, whose heartbeat to poll: `origin`, `witness` (the id of its root key), `url`, `intervalMs` and, after a takeover, `replacedBy`. `join` writes it.',
-    'attest a silence that never was. With enough cosigners, the operator and the standby, that replaces a live witness',
+    'falsely attest that a witness is silent. Together with enough cosigners, the operator and the standby, that replaces a live witness',
   ),
   ...daemonKeys('the witness', { deny: DENY, see: 'see how the log grows, which is public' }),
 });

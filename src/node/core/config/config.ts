@@ -37,15 +37,15 @@ const address = v.pipe(
 );
 
 const token = configuredLocation("this node's token", {
-  module: 'run code in this node, and so use one share, which is worth nothing alone',
+  module: "run code in this node, and so use this node's shares, which alone open nothing",
   label: 'point to a token with other keys. The node then refuses to start',
-  pin: 'with the token: use its keys without counting guesses, and so use one share, which is worth nothing alone',
+  pin: "with the token: use its keys without counting guesses, and so use this node's shares, which alone open nothing",
   deny: DENY,
 });
 
 const publicListener = v.strictObject({
   host: documented(v.optional(word, '0.0.0.0'), 'Address to listen on for clients.', DENY),
-  port: documented(port, 'Port to listen on for clients; 0 takes any free one.', DENY),
+  port: documented(port, 'Port to listen on for clients; 0 picks a free port.', DENY),
   tlsCertificateFile: documented(
     word,
     'PEM chain of the TLS certificate that clients see. Read again when it changes, and on SIGHUP.',
@@ -53,7 +53,7 @@ const publicListener = v.strictObject({
   ),
   tlsKeyFile: documented(
     v.optional(word),
-    'PEM key of that TLS certificate. Without it: the TLS key in the token.',
+    'PEM key of that TLS certificate. By default the node uses the TLS key in the token.',
     SEE,
   ),
   origins: documented(
@@ -65,52 +65,56 @@ const publicListener = v.strictObject({
   proxyProtocol: documented(
     v.optional(subnets),
     'Addresses and subnets of the proxies that pass TLS through, and name the client by the PROXY protocol, version 1 or 2. Nobody else may send that header.',
-    'escape or misdirect the limits of one address',
+    'evade the per-address limits, or use up those of another address',
   ),
   requestsPerMinute: documented(
     v.optional(count, 600),
-    'Requests under `/v1` that one address may make in a minute. It may make as many health checks, and as many other requests, but at least 600.',
+    'Requests under `/v1` that one address may make in a minute. Health checks and other requests each have a separate limit of the same size, but at least 600.',
     'deny service, or allow a flood',
   ),
   operatorRoutes: documented(
     v.optional(v.boolean(), false),
-    'Whether whoever has the secret of `snapshotSecretDigest` may take snapshots and read metrics here, under /operator.',
-    'let the holder of that secret do so from anywhere',
+    'Whether the public listener serves snapshots and metrics under /operator, to callers who have the secret of `snapshotSecretDigest`.',
+    'let the holder of that secret take snapshots and read metrics from anywhere',
   ),
   latencyTargetMs: documented(
     v.optional(ms, 1000),
-    'The node refuses new people as `overloaded` rather than take longer than this for a status.',
+    'Target latency of a status request. To meet it, the node refuses further users with `overloaded`.',
     DENY,
   ),
-  connectionsMax: documented(v.optional(count, 1024), 'Connections at one time.', DENY),
+  connectionsMax: documented(v.optional(count, 1024), 'Maximum number of open connections.', DENY),
   connectionsPerAddressMax: documented(
     v.optional(count, 128),
-    'Connections from one address (in IPv6, one /56) at one time; `proxies` may have more.',
+    'Maximum number of open connections from one address (in IPv6, one /56). The addresses in `proxies` may have more.',
     DENY,
   ),
-  requestLimitMs: documented(v.optional(ms, 10_000), 'Time to send a whole request.', DENY),
+  requestLimitMs: documented(v.optional(ms, 10_000), 'Time limit for receiving a whole request.', DENY),
   drainMs: documented(
     v.optional(v.int(0, 600_000), 0),
-    'How long the node still serves after it is asked to stop, while `/ready` says no. Behind a load balancer: as long as it takes to notice.',
+    'How long the node still serves after it is asked to stop, while `/ready` answers 503. Set it to the time that your load balancer needs to notice.',
     DENY,
   ),
 });
 
 const peerListener = v.strictObject({
   host: documented(v.optional(word, '0.0.0.0'), 'Address to listen on for the other nodes.', DENY),
-  port: documented(port, 'Port to listen on for the other nodes; 0 takes any free one.', DENY),
+  port: documented(port, 'Port to listen on for the other nodes; 0 picks a free port.', DENY),
   connectionsMax: documented(
     v.optional(count, 512),
-    'Connections at one time; each of the other nodes may have an equal part of them.',
+    'Maximum number of open connections. Each of the other nodes may have an equal part of them.',
     DENY,
   ),
   strangersPerAddressMax: documented(
     v.optional(count, 128),
-    'Connections from one address (in IPv6, one /56) at one time that have not shown a TLS certificate of this fleet.',
+    'Maximum number of connections from one address (in IPv6, one /56) that have not yet shown a TLS certificate of this fleet.',
     DENY,
   ),
-  handshakeLimitMs: documented(v.optional(ms, 5_000), 'Time to show a TLS certificate of this fleet.', DENY),
-  requestLimitMs: documented(v.optional(ms, 10_000), 'Time to send a whole request.', DENY),
+  handshakeLimitMs: documented(
+    v.optional(ms, 5_000),
+    'Time limit for a peer to show a TLS certificate of this fleet.',
+    DENY,
+  ),
+  requestLimitMs: documented(v.optional(ms, 10_000), 'Time limit for receiving a whole request.', DENY),
 });
 
 const database = v.strictObject({
@@ -119,7 +123,11 @@ const database = v.strictObject({
     'Name or address of a database that speaks the protocol of PostgreSQL, or the folder of its socket.',
     STORE,
   ),
-  port: documented(v.optional(port, 5432), 'Its port. It is part of the name of a socket, too.', STORE),
+  port: documented(
+    v.optional(port, 5432),
+    "Port of the database. It is also part of the name of the database's socket.",
+    STORE,
+  ),
   name: documented(word, 'Name of the database. Each node has its own.', STORE),
   user: documented(word, 'User who owns the tables.', STORE),
   passwordFile: documented(
@@ -129,7 +137,7 @@ const database = v.strictObject({
   ),
   caFile: documented(
     v.optional(word),
-    "PEM file with the authorities for the database's TLS certificate. By default those of the system and of Node.js. The node connects without TLS only to a socket or to this machine.",
+    "PEM file with the authorities for the database's TLS certificate. The default is the authorities of the system and of Node.js. The node connects without TLS only to a socket or to this machine.",
     STORE,
   ),
   silenceMs: documented(
@@ -143,22 +151,22 @@ const timing = v.optional(
   v.strictObject({
     limitMs: documented(
       v.optional(ms, DEFAULT_TIMING.limitMs),
-      "Time for one whole conversation with the fleet on a client's behalf.",
+      'Time limit for all calls that this node makes to the fleet for one client request.',
       DENY,
     ),
     answerLingerMs: documented(
       v.optional(ms, DEFAULT_TIMING.answerLingerMs),
-      'How long to wait for the others once enough have answered.',
+      'How long to wait for the remaining nodes once enough nodes have answered.',
       DENY,
     ),
     recordLingerMs: documented(
       v.optional(ms, DEFAULT_TIMING.recordLingerMs),
-      'The same for messages that every node should get.',
+      'Like `answerLingerMs`, but for messages that every node should get.',
       DENY,
     ),
     peerLimitMs: documented(
       v.optional(ms, DEFAULT_TIMING.peerLimitMs),
-      'Time for one call to another node.',
+      'Time limit for one call to another node.',
       DENY,
     ),
     rejoinIntervalMs: documented(
@@ -169,21 +177,21 @@ const timing = v.optional(
     catchUpIntervalMs: documented(
       v.optional(v.pipe(ms, v.maxValue(20_000)), DEFAULT_TIMING.catchUpIntervalMs),
       'How often to ask each other node for changes. After 20 empty answers the pause grows sixfold, up to 12 seconds.',
-      'keep this node behind',
+      'keep this node from catching up',
     ),
     dueIntervalMs: documented(
       v.optional(ms, DEFAULT_TIMING.dueIntervalMs),
-      'How often to look for locks and for shares to erase.',
+      'How often to look for passcodes to lock, and for shares to erase.',
       'delay locks and erasures at this node',
     ),
     lockRetryMs: documented(
       v.optional(ms, DEFAULT_TIMING.lockRetryMs),
-      'How long to wait before seeking a lock again.',
+      'How long to wait before trying again to lock a passcode.',
       'delay locks at this node',
     ),
     lockDelayMs: documented(
       v.optional(ms, DEFAULT_LOCK_DELAY_MS),
-      'How long after the last guess to seek a lock. A confirmation of that guess needs time to arrive.',
+      'How long to wait after the last allowed guess before locking the passcode. If that guess was right, its confirmation needs time to arrive.',
       'lock an account whose last guess was right. A lock still needs a quorum of nodes',
     ),
   }),
@@ -209,7 +217,7 @@ const transparency = v.strictObject({
   intervalMs: documented(
     v.optional(ms, 10_000),
     'How often to ask each other node for a newer bundle.',
-    'keep an older bundle here; clients refuse it in time',
+    'keep an older bundle on this node, until clients refuse it as too old',
   ),
 });
 
@@ -221,7 +229,7 @@ const core = v.strictObject({
   ),
   dataDir: documented(
     word,
-    'Folder of the core, to which the server must not write: keys of account services, the newest bundle, and the counters of a token without data objects. Made if missing.',
+    'Folder of the core, to which the server must not write. It has the keys of account services, the newest bundle, and the counters of a token without data objects. It is created if it is missing.',
     'as `countersDir`, and make this node forget a newer bundle',
   ),
 });
@@ -239,12 +247,12 @@ const config = v.strictObject({
   ),
   dataDir: documented(
     word,
-    'Folder of the store. Made if missing. Without `core`, the core keeps its own files there too.',
+    'Folder of the store. It is created if it is missing. Without `core`, the core keeps its own files there too.',
     'learn how many slots there are and how large their records are, and make this node refuse until it has caught up. This reveals no account and no secret, and gives no extra guess',
   ),
   countersDir: documented(
     v.optional(word),
-    'Folder for the counters, outside of the token. The disk then limits the number of accounts, and not the token. Made if missing. The node moves counters that are in the token there, and cannot move them back.',
+    'Folder for the counters, outside of the token. The number of accounts is then limited by the disk instead of the token. It is created if it is missing. The node moves existing counters from the token to this folder, and cannot move them back.',
     'put this node into quarantine, or make it refuse some accounts. This reveals no account and no secret, and gives no extra guess',
   ),
   /** Needed to run core and server as different users. */
@@ -265,12 +273,12 @@ const config = v.strictObject({
   ),
   lostSharesAccepted: documented(
     v.optional(v.int(0), 0),
-    'A successor is not ready while it lacks more shares than this that an earlier token of its node had.',
+    "How many of its predecessor's shares a successor token may lack. If it lacks more, the node is not ready.",
     DENY,
   ),
   snapshotSecretDigest: documented(
     v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'))),
-    'SHA-256 of the secret that the commands for snapshots show. Without it the node refuses them.',
+    'SHA-256 of the secret with which the snapshot commands authenticate. Without this key, the node refuses those commands.',
     'take snapshots, which only the spares open, and slow this node down',
   ),
   public: publicListener,
@@ -285,8 +293,16 @@ const config = v.strictObject({
   transparency: v.optional(transparency),
   peerCalls: v.optional(
     v.strictObject({
-      connectionsMax: documented(v.optional(count, 32), 'Connections to each other node.', DENY),
-      inFlightMax: documented(v.optional(count, 1024), 'Calls to each other node that run or wait.', DENY),
+      connectionsMax: documented(
+        v.optional(count, 32),
+        'Maximum number of connections to each other node.',
+        DENY,
+      ),
+      inFlightMax: documented(
+        v.optional(count, 1024),
+        'Maximum number of running or queued calls to each other node.',
+        DENY,
+      ),
     }),
     {},
   ),

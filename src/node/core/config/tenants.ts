@@ -37,11 +37,11 @@ const accountService = v.pipe(
     issuer: documented(
       word,
       '`iss` of every access token.',
-      'keep everybody out. Account ids depend on the issuer, so another issuer has other accounts',
+      'keep everybody out. Account ids depend on the issuer, so changing it hides all existing accounts',
     ),
     audience: documented(
       v.union([word, v.list(word, 1, 64)]),
-      '`aud` of every access token, or a list of which an access token must name one.',
+      '`aud` of every access token, or a list of the accepted values.',
       'accept access tokens that were made for another service',
     ),
     boundByNonce: documented(
@@ -51,7 +51,7 @@ const accountService = v.pipe(
     ),
     subjectClaim: documented(
       v.optional(word, 'sub'),
-      'The claim that says whose account it is. Its value must never change: for Okta it is `uid`.',
+      "The claim that identifies the user. A user's value must never change. For Okta, use `uid`.",
       'point to other accounts. With a claim that people can edit: log in as anyone of this tenant',
     ),
     clients: documented(
@@ -70,12 +70,12 @@ const accountService = v.pipe(
     ),
     jwksUrl: documented(
       v.optional(httpsUrl),
-      "URL of the issuer's public keys, which the node fetches regularly, and again when a key is unknown. Without `jwksFile` and `jwksUrl`: what the issuer's `/.well-known/openid-configuration` names.",
+      "URL of the issuer's public keys, which the node fetches regularly, and again when a key is unknown. Without `jwksFile` and `jwksUrl`, the node uses the URL that the issuer's `/.well-known/openid-configuration` names.",
       'as `jwksFile`',
     ),
     caFile: documented(
       v.optional(word),
-      "PEM file with the authorities for the issuer's TLS certificate, if they are your own. The node trusts them for this account service only, and no others for it. Read at the start.",
+      "PEM file with the authorities for the issuer's TLS certificate, if they are your own. The node then trusts only these authorities for this account service, and uses them for nothing else. Read at the start.",
       'with the network: as `jwksFile`',
     ),
     proxy: documented(
@@ -85,12 +85,12 @@ const accountService = v.pipe(
     ),
     keysKeptMs: documented(
       v.optional(days, 86_400_000),
-      'How long keys from `jwksUrl` stay good while the account service does not answer.',
-      'keep people out while the account service is away, or keep trusting a withdrawn key for longer',
+      'How long keys from `jwksUrl` stay valid while the account service does not answer.',
+      'keep people out while the account service is unavailable, or keep trusting a withdrawn key for longer',
     ),
     passLifeMaxMs: documented(
       v.optional(days, 86_400_000),
-      'Refuses an access token that is valid for longer than this from now on.',
+      'Refuses an access token whose remaining lifetime is longer than this.',
       'accept access tokens that somebody stole long ago',
     ),
   }),
@@ -128,14 +128,14 @@ const seconds = v.int(0, 365 * 86_400);
 const tenant = v.strictObject({
   name: documented(
     v.nonEmptyText(64),
-    'Name of the tenant. It is part of every slot, so another name has other accounts.',
+    "Name of the tenant. It is part of every account's id, so changing it hides all existing accounts.",
     'point to other accounts, which reveals no secret',
   ),
   accountServices: v.list(accountService, 1, 16),
   eventsUrl: documented(
     v.optional(httpsUrl),
-    'URL of a service of this tenant that is told what happens to accounts (docs/integrate/notifications.md).',
-    'see which accounts are used and when, and keep that from the service',
+    "URL of the tenant's webhook, to which the node reports account events (docs/integrate/notifications.md).",
+    'see which accounts are used and when, and withhold the events from the service',
   ),
   eventsCaFile: documented(
     v.optional(word),
@@ -144,17 +144,17 @@ const tenant = v.strictObject({
   ),
   requestsPerMinute: documented(
     v.optional(count, 100_000),
-    "Requests that this tenant's people may make in a minute. Beyond that, its accounts take turns.",
+    "Requests that this tenant's users may make in a minute. Beyond that, its accounts take turns.",
     'deny service to this tenant, or let it slow down the others',
   ),
   accountsMax: documented(
     v.optional(v.int(1)),
-    'Accounts that this tenant may have, including deleted ones. Each takes 1 to 13 entries in the token for good. Without a limit, one account service can use up the room of all tenants.',
-    'keep new people of this tenant out, or let it use up the room of the others',
+    'Accounts that this tenant may have, including deleted ones. Each account permanently takes 1 to 13 slots in the token. Without a limit, one account service can use up the room of all tenants.',
+    'keep new users of this tenant out, or let it use up the room of the others',
   ),
   guessDelaysMs: documented(
     v.optional(v.list(v.int(0, 86_400_000), 0, 16), [...DEFAULT_GUESS_DELAYS_MS]),
-    'Delays between guesses at a passcode: after one wrong guess, after two, and so on. The last one holds for all further guesses. An empty list means no delays.',
+    'Delays between guesses at a passcode: after one wrong guess, after two, and so on. The last delay applies to all further guesses. An empty list means no delays.',
     'make this node count guesses sooner, or refuse them. The number of guesses stays, and the delays hold while enough other nodes keep them',
   ),
   coolingOff: v.optional(
@@ -162,17 +162,17 @@ const tenant = v.strictObject({
       v.strictObject({
         minSeconds: documented(
           v.optional(seconds, DEFAULT_COOLING_OFF.minSeconds),
-          "Shortest waiting time for a registration that the owner's key did not approve. Nodes refuse one that asks for less.",
+          "Shortest waiting time for a registration that the owner's key did not approve. Nodes refuse a registration that asks for less.",
           'make this node take registrations that ask for less. A registration still needs a quorum of nodes',
         ),
         maxSeconds: documented(
           v.optional(seconds, DEFAULT_COOLING_OFF.maxSeconds),
-          'Longest waiting time. Nobody can keep the owner out for longer by a registration.',
+          "Longest waiting time that a registration may ask for. It limits how long a stranger's registration can keep the owner out.",
           'make this node take registrations that ask for more. A registration still needs a quorum of nodes',
         ),
         expirySeconds: documented(
           v.optional(v.int(1, 365 * 86_400)),
-          'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. We recommend 2592000, which is 30 days. Without this key, announcements never expire.',
+          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. We recommend 2592000, which is 30 days. Without this key, announcements never expire.',
           'make this node keep an announcement for longer, or begin its wait anew. No wait gets shorter',
         ),
       }),
@@ -196,8 +196,8 @@ const tenant = v.strictObject({
       ),
       [],
     ),
-    'Public keys as in `supportKeys`, of other people if you can. Any two of these people can erase an account, or reset one that a stranger registered. With an empty list nobody can.',
-    'with a quorum of nodes: destroy what accounts keep, after the longest waiting time. This opens nothing',
+    'Public keys in the form of `supportKeys`, preferably of different people. Any two of these people can erase an account, or reset one that a stranger registered. With an empty list, nobody can erase or reset accounts.',
+    'with a quorum of nodes: destroy the keys of accounts, after the longest waiting time. This opens nothing',
   ),
 });
 

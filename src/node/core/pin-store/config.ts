@@ -9,7 +9,7 @@ export const pinStoreConfig = v.pipe(
   v.strictObject({
     protection: documented(
       pinProtection,
-      'What custodians are told: `tpm` if the stored PIN opens only with the TPM of this host, otherwise `disk`. After a change they must come again.',
+      'What custodians are told: `tpm` if the stored PIN opens only with the TPM of this host, otherwise `disk`. After a change of this value, custodians must give the PIN again.',
       'mislead the custodians about where the PIN is stored',
     ),
     socket: documented(

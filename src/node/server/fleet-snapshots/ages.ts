@@ -174,7 +174,7 @@ export function meterSnapshotJob(registry: Registry, job: () => JobReport | unde
   );
   gauge(
     'authority_ends_timestamp_seconds',
-    "When the first of the deployment's own certificate authorities ends, as the snapshot job last reported",
+    "When the first of the deployment's own certificate authorities expires, as the snapshot job last reported",
     ({ authorityEndsMs }) => authorityEndsMs && authorityEndsMs / 1000,
   );
 }

@@ -37,7 +37,7 @@ export function meterDurability(
     'backup_keys_at_risk',
     'Backup keys that cannot lose another share, at the last count',
   );
-  const hasSpare = gauge('spare', '1 if the token in force at this site has certified a spare', ['node']);
+  const hasSpare = gauge('spare', '1 if the active token at this site has certified a spare', ['node']);
   const lacking = gauge('spare_lacking_shares', 'Shares of a site of which no other node has a copy', [
     'node',
   ]);

@@ -41,13 +41,13 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
   const setRepairs = meterRepairs(registry);
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `holdfast_${name}`, help, labelNames, registers: [registry] });
-  const ready = gauge('ready', '1 while `/ready` says yes');
-  const trouble = gauge('trouble', '1 for what needs the operator, in the words of `/ready`', ['what']);
+  const ready = gauge('ready', '1 while the node is ready');
+  const trouble = gauge('trouble', '1 for each problem that `/ready` reports', ['what']);
   const certificate = gauge(
     'certificate_ends_timestamp_seconds',
-    'When the TLS certificate for people expires',
+    'When the TLS certificate for clients expires',
   );
-  const lifetime = gauge('certificate_lifetime_seconds', 'For how long that certificate was issued');
+  const lifetime = gauge('certificate_lifetime_seconds', 'Total lifetime of the TLS certificate for clients');
   const reach = gauge('nodes_in_reach', 'Nodes that answered this one recently, including itself');
   const quorum = gauge('quorum', 'Nodes needed to serve any request');
   const bundle = gauge(
@@ -69,7 +69,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
   const waiting = gauge('waiting_calls', 'Calls that wait for their slot');
   const slots = gauge('slots', 'Slots in the store');
   const lost = gauge('lost_records', 'Slots whose record is missing, or older than the token');
-  const accounts = gauge('accounts', 'Accounts of each tenant, if one of them has a limit', ['tenant']);
+  const accounts = gauge('accounts', 'Accounts of each tenant, if any tenant has a limit', ['tenant']);
   const events = new Counter({
     name: 'holdfast_events_total',
     help: 'Account events since this node started (each node counts the same guess)',
@@ -78,10 +78,12 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
   });
   const due = gauge('locks_due', 'Slots that wait for a lock certificate or the end of its grace time');
   const heard = gauge('peer_heard_timestamp_seconds', 'Last answer of each other node', ['node']);
-  const behind = gauge('peer_changes_behind', 'Changes of each other node still to be learnt', ['node']);
+  const behind = gauge('peer_changes_behind', 'Changes of each other node that this node has yet to fetch', [
+    'node',
+  ]);
   const ahead = gauge(
     'peer_clock_ahead_seconds',
-    "How far each other node's clock is ahead of this one at least",
+    "Lower bound on how far each other node's clock is ahead of this node's",
     ['node'],
   );
   const dropped = new Counter({
@@ -137,7 +139,10 @@ function meterRepairs(registry: Registry): (repairs: readonly Repair[]) => void 
     'done_ratio',
     'How far a running step of a repair is: `records`, `counters` or `copies`',
   );
-  const remaining = gauge('remaining_seconds', 'How long that step will take at its recent rate');
+  const remaining = gauge(
+    'remaining_seconds',
+    'How long a running step of a repair will still take, at its recent rate',
+  );
   return (repairs) => {
     done.reset();
     remaining.reset();
@@ -249,8 +254,8 @@ function meterExpiries(registry: Registry, node: NodeHealth): () => void {
     made.remove();
     return (ms: number | undefined) => (ms === undefined ? made.remove() : made.set(ms / 1000));
   };
-  const entry = gauge('entry_ends', 'When the served fleet entry ends, and with it new registrations');
-  const root = gauge('root_ends', 'When the newest root expires, and with it new registrations');
+  const entry = gauge('entry_ends', 'When the served fleet entry expires, which stops new registrations');
+  const root = gauge('root_ends', 'When the newest root expires, which stops new registrations');
   const database = gauge(
     'database_certificate_ends',
     "When the TLS certificate of the store's database expires",

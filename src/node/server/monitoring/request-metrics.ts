@@ -42,7 +42,7 @@ export function createMetrics(token: () => TokenHealth, admission: Admission): R
   });
   new Gauge({
     name: 'holdfast_token_waiting_calls',
-    help: 'Calls that wait for the token, or run in it',
+    help: 'Calls to the token that are queued or running',
     registers: [registry],
     collect() {
       this.set(token().waiting);
@@ -80,7 +80,7 @@ export function createMetrics(token: () => TokenHealth, admission: Admission): R
   });
   new Gauge({
     name: 'holdfast_admission_limit',
-    help: 'Accounts for which this node takes new requests at one time',
+    help: 'How many accounts this node serves concurrently before it sheds load',
     registers: [registry],
     collect() {
       this.set(admission.limit);

@@ -19,7 +19,7 @@ const matching = (pattern: RegExp, expected: string) => v.pipe(v.string(), v.reg
 const path = v.nonEmptyText(4096);
 const address = matching(/^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$/, 'expected host:port');
 const extraKeys = (target: string) =>
-  described(v.optional(v.looseObject({}), {}), `More keys for ${target}. They replace generated ones.`);
+  described(v.optional(v.looseObject({}), {}), `More keys for ${target}. They override the generated keys.`);
 
 const custodians = v.list(
   v.union([personName, v.strictObject({ name: personName, recipient: v.optional(ageRecipient) })]),
@@ -54,11 +54,11 @@ const token = v.strictObject({
 const hostKeys = {
   agent: described(
     v.optional(v.httpsUrl(255)),
-    "Of an appliance: its agent's address. Default for a site: the host of `url`, port 8445.",
+    "The address of an appliance's agent. Default for a site: the host of `url`, port 8445.",
   ),
   endorsement: described(
     v.optional(path),
-    "PEM or DER: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+    "PEM or DER: the endorsement certificate of an appliance's TPM, if the TPM does not hold that certificate.",
   ),
   provider: described(v.optional(word), 'With `custody: tpm`: who runs the TPM, if it is a virtual one.'),
   uncloneable: described(
@@ -115,13 +115,19 @@ const site = v.strictObject({
   ),
   region: described(word, 'Where the node is. Permanent.'),
   operator: described(v.optional(word), 'Who runs the node, unless `organisation` runs all. Permanent.'),
-  url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
+  url: described(
+    v.httpsUrl(255),
+    'Where clients reach the node. If the port is below 1024, the node itself listens on 8443.',
+  ),
   aliases: described(
     v.optional(v.list(matching(/^[a-z0-9.-]{1,253}$/, 'expected a host name in small letters'), 0, 16)),
-    'More host names for its certificate. Default: those that `url` had before.',
+    "More host names for the node's certificate. Default: the names that `url` had before.",
   ),
-  peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
-  metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
+  peer: described(v.optional(address), 'The address for peers. Default: the host of `url`, port 8444.'),
+  metrics: described(
+    v.optional(address),
+    'Where the node serves /metrics and /ready. Default: 127.0.0.1:9464.',
+  ),
   ...hostKeys,
   custody: described(
     v.optional(v.picklist(['cards', 'tpm']), 'cards'),
@@ -148,14 +154,14 @@ const ownLog = v.strictObject({
       /^https:\/\/[a-z0-9.-]{1,200}(:[0-9]{1,5})?$/,
       'expected an address such as https://log.example.org, without a path',
     ),
-    'In place of `witness`, for good: the address of a log that you run. The first value is its permanent name.',
+    "The address of a log that you run yourself, in place of `witness`. That choice is permanent, and the first address stays the log's name.",
   ),
   contact: described(
     matching(/^[^\p{C}]{1,255}$/u, 'expected one line'),
     'How witnesses reach you, such as an email address.',
   ),
   operatorPort: described(v.optional(v.int(1, 65_535), 8444), 'Where the publisher submits entries.'),
-  metrics: described(v.optional(address, '127.0.0.1:9464'), 'Where it serves /metrics.'),
+  metrics: described(v.optional(address, '127.0.0.1:9464'), 'Where the log serves /metrics.'),
 });
 
 const standardWitness = v.strictObject({
@@ -207,7 +213,7 @@ const logged = v.strictObject({
   ),
   measurements: described(
     v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected a measurement'), 0, 15), []),
-    'Releases that nodes may run besides `release`. Only appliances need the one before during an upgrade.',
+    'Releases that nodes may run besides `release`. Only appliances need this list, for the previous release during an upgrade.',
   ),
   evidenceDir: described(
     v.optional(matching(/^(\/[\w.+-]+)+$/, 'expected an absolute path of letters, digits and ._+-')),
@@ -216,7 +222,7 @@ const logged = v.strictObject({
   attestationsUrl: described(v.optional(v.httpsUrl(160)), 'Where you serve the folder `attestations`.'),
   imagesUrl: described(
     v.optional(v.httpsUrl(160)),
-    'With `custody: tpm`: where you serve the folders of images, each under its own name, so that anybody can rebuild one that waits.',
+    'With `custody: tpm`: where you serve the folders of images, each under its own name, so that anybody can rebuild an image that waits in the log.',
   ),
 });
 
@@ -291,15 +297,15 @@ export const deploymentSchema = v.strictObject({
         ),
         waitSeconds: described(
           v.optional(v.int(0), WAIT_SECONDS),
-          'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Less than a week is for trials.',
+          'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Use less than a week only for trials.',
         ),
         cosignerThreshold: described(
           v.optional(v.int(1, 16), 1),
-          'With `custody: tpm`: how many of the cosigners must attest that time.',
+          'With `custody: tpm`: how many cosigners must attest that the waiting time has passed.',
         ),
         releaseKey: described(
           v.optional(v.nonEmptyText(400)),
-          'With `custody: tpm`: a key that is to sign images in place of the newest one from a ceremony.',
+          'With `custody: tpm`: the key that signs images, if it is not the newest release key from a ceremony.',
         ),
       }),
       v.check(
@@ -314,20 +320,20 @@ export const deploymentSchema = v.strictObject({
   ),
   accounts: described(
     v.optional(v.int(1)),
-    "How many accounts you expect. A new token keeps their counters if those fit, and otherwise the root of a tree on the node's disk. Default: 100000.",
+    "How many accounts you expect. A new token keeps their counters if those fit. Otherwise the counters go to the node's disk. Default: 100000.",
   ),
   pages: described(
     v.optional(v.int(1)),
     'The exact number of pages for counters in each new token. It overrides `accounts`.',
   ),
   people: v.strictObject({
-    operator: described(signer, 'Who types in ceremonies, with the key from `holdfast ceremony key`.'),
-    observers: described(v.list(signer, 1, 8), 'Who compares and signs in ceremonies.'),
+    operator: described(signer, 'Who runs ceremonies, with their key from `holdfast ceremony key`.'),
+    observers: described(v.list(signer, 1, 8), 'Who observes ceremonies and signs their transcripts.'),
     custodians: described(
       custodians,
-      'Who keeps the cards of the release signing key, and with `organisation` those of the sites.',
+      "Who keeps the cards of the release signing key, and also the sites' cards if `organisation` is set.",
     ),
-    threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians open a token.'),
+    threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians are needed to open a token.'),
     signersHoldCards: described(
       v.optional(v.boolean(), false),
       'Whether the operator and the observers may be custodians too. Each transcript then says so.',
@@ -341,18 +347,18 @@ export const deploymentSchema = v.strictObject({
   sites: v.list(site, 1, 7),
   login: v.strictObject({
     issuer: described(v.httpUrl(255), 'Your signer or provider, exactly as its tokens name it. Permanent.'),
-    clientId: described(word, 'The public client that you registered there.'),
-    audience: described(word, '`aud` of its access tokens.'),
+    clientId: described(word, 'The public client that you registered at the issuer.'),
+    audience: described(word, "`aud` of the issuer's access tokens."),
     tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),
     minWaitSeconds: described(
       v.optional(v.int(0)),
-      'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts with a shorter one.',
+      'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts whose waiting time is shorter.',
     ),
     coolingOff: v.optional(
       v.strictObject({
         expirySeconds: described(
           v.optional(v.int(1, 365 * 86_400)),
-          'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. `holdfast init` writes 30 days. Without it, announcements never expire. It needs release 0.8.',
+          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. `holdfast init` writes 30 days. Without it, announcements never expire. It needs release 0.8.',
         ),
       }),
     ),
