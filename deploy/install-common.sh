@@ -18,7 +18,7 @@ has_newer_shares() {
   [ -z "$overwrite_shares" ] && [ -f "$1/$shares" ] || return 1
   case " $known_shares " in *" $(sha256sum <"$1/$shares" | cut -d' ' -f1) "*) return 1 ;; esac
 }
-newer_shares="this folder is from before a change of custody, and today's cards would no longer open the node. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
+newer_shares="this folder is from before a change of custody, and today's cards would no longer open the node. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 
 # If the file $1 says that the node was ready, waits until it is again. So a loop over the hosts stops no second node.
 # The file outlasts a failure, and the next run waits too.

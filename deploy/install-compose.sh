@@ -43,7 +43,7 @@ refuse_older() {
   refuse "$1. The installed files are back in this folder, so copy it again before the next try"
 }
 [ -n "$overwrite_shares" ] || [ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
-  refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
+  refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
 if has_acme; then
