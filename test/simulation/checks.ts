@@ -1,5 +1,5 @@
 /**
- * The laws (docs/spec/protocol.md, "Laws"), checked after every step that could break one. A check sees what a
+ * The laws (docs/spec/protocol.md, "Invariants"), checked after every step that could break one. A check sees what a
  * node's token and disk do and what it signs. It knows more than any party of the protocol, and no machine
  * can see it.
  */

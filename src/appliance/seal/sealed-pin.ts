@@ -1,6 +1,10 @@
 /**
  * Keeps the token's PIN across restarts, sealed to this TPM, firmware and image (docs/spec/seals.md). The files are on
  * the state disk, so the operator may keep old copies. The TPM's counter makes those useless.
+ *
+ * The agent tries each operation of the TPM three times. It reads a counter before each try to raise it,
+ * because a command that timed out may have run. It makes a counter only if the TPM does not list that index,
+ * or twice shows another kind of index there.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -1,4 +1,28 @@
-/** Version 1 of the interface: arguments by position, and the one vault of the last `connect`. */
+/**
+ * Version 1 of the interface: arguments by position, and the one vault of the last `connect`.
+ *
+ * Its `params` are lists. The methods are `connect`, `generateKey`, `nextReminder` and those of `Vault`, with
+ * the SDK's arguments and bytes in base64url, and `account.*` as above. `connect` takes `profile`, `policy`,
+ * `fleet`, `patienceMs`, `resetStorage` and `onUnreached: true`. `secrets` gives an object, and `announced` a
+ * list such as `[{"way": "contacts"}]`.
+ *
+ * Calls use the vault of the `connect` that was sent last. An earlier one that is still running waits for it,
+ * and fails with `superseded` unless both are for the same account.
+ *
+ * Besides `argon2id` and `sleep`, the host answers these. When it aborts a call, it gets `abort` for that
+ * call's requests, which it may ignore.
+ *
+ * - `http` takes `{method, url, headers, body}`. Its result is `{status, headers, body}`, with the body as
+ *   text. Check the certificate, follow no redirect, and read at most 4 MiB.
+ * - `getItem` takes name. Its result is the text, or null
+ * - `setItem` takes name, text. Its result is null, once the text is on the disk
+ * - `login` takes `{nonce, clientKey, refused}`. Its result is the access token or ID token
+ * - `unreached` takes `{fleet, code, message}`. Its result is null. Only with `onUnreached`: a call goes on
+ *   without this fleet, so warn the person.
+ * - `show` takes a new code. Its result is null, once the person has it. Only for recovery codes and contacts.
+ * - `createPasskey`, `getPasskey` takes WebAuthn's options as JSON. Its result is the credential as JSON, or
+ *   null. Only for passkeys.
+ */
 import { fail, fromBase64url, propertiesOf, toBase64url, utf8 } from '#protocol/base';
 import { nextReminder } from '../passcode/reminders.ts';
 import { jsonAuthenticators } from '../passkeys/json-authenticators.ts';

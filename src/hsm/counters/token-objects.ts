@@ -2,6 +2,13 @@
  * The storage of a counter store: objects with one label, in one session. A store needs nothing else from a
  * token, except the MAC. Nothing that a module says is taken on trust: a search only proposes objects, an
  * object is what its sealed value says, and a write counts once it was read back.
+ *
+ * - A search may ignore attributes, repeat objects or miss one. So the store searches twice.
+ * - A read that fails is tried three times. Then the store refuses to count, and destroys nothing, because the
+ *   object may hold the last guess.
+ * - If a destroyed object returns, the proof shows that it is superseded, and the store destroys it again.
+ * - After an invalid handle or an unknown return code, the node opens new sessions and proves the counters.
+ *   Only the owner object of another process shows that the token was taken.
  */
 import { equalBytes, fail } from '#protocol/base';
 import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';

@@ -303,7 +303,7 @@ export function assert(condition: unknown, what: string): asserts condition {
   if (!condition) throw new Error(`bug: ${what}`);
 }
 
-/** Throws for a state that no schedule, crash or dishonest node can cause (docs/spec/protocol.md, "Laws"). */
+/** Throws for a state that no schedule, crash or dishonest node can cause (docs/spec/protocol.md, "Invariants"). */
 export function alarm(what: string, evidence?: Evidence): never {
   return fail('alarm', what, evidence);
 }

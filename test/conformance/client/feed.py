@@ -1,4 +1,4 @@
-"""What happened to the account, and objections ("Events and objections")."""
+"""What happened to the account, and objections ("Events and cancellations")."""
 import proofs
 from errors import Refused
 

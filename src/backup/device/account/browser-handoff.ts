@@ -9,6 +9,9 @@
  * The identity of RECIPIENT is a secret for one answer, and never leaves the CLI. So nothing in the
  * address, in the browser's history or in the list of processes opens anything. Whoever does not know
  * RECIPIENT cannot answer.
+ *
+ * Other users of this computer can read RECIPIENT in the list of processes, and end the command with a false
+ * answer. The answer is a form, because browsers block a page's other requests to the local computer.
  */
 import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { fromBase64url, toBase64url, utf8 } from '#protocol/base';

@@ -1,6 +1,18 @@
 /**
  * Opens the counter store of a token. It takes the store from any other process, proves the contents, begins
  * a new start, and removes what the proof shows to be superseded.
+ *
+ * A write that an earlier process abandoned may arrive late (docs/spec/token.md, "Late writes"). It does no
+ * harm:
+ * - a journal object, or the record of a start: The proof walks back from the highest sequence, and the fence
+ *   keeps two starts from having one number.
+ * - a root or a page: The fence has a higher version, and does not name that page.
+ * - a fence: It outranks at most another copy of the same root.
+ * - a digest: It says the same as its run. Later starts merge only their own objects, so no two digests overlap
+ *   in part.
+ * - a tree head: The disk had this write first, and the next start has a higher sequence.
+ * - `C_DestroyObject`: Its handle still belongs to a superseded object. After a failure the node keeps those
+ *   for 20 minutes, so that no new object gets one of their handles.
  */
 import { randomBytes } from 'node:crypto';
 import { alarm, equalBytes, fail, HoldfastError, toHex } from '#protocol/base';

@@ -10,6 +10,9 @@
  * The token always has the last two Merkle roots, because a host that does not sync may tear the newest.
  * Older ones are destroyed together, when no commit waits. So a batch waits for the MAC, one write to the
  * token and two reads.
+ *
+ * Each Merkle root is a new object. Updating an old one would write before the owner check, and the token may
+ * have given that handle to an object of the next owner.
  */
 import { concatBytes, type Id, toHex } from '#protocol/base';
 import { type Counters, NEW_COUNTERS } from '#protocol/votes';

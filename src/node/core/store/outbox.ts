@@ -4,6 +4,9 @@
  *
  * Each tenant has a ring buffer. When it is full, a new notice replaces the oldest, which counts as lost. A
  * notice that was accepted is overwritten at once.
+ *
+ * Each notice is sealed for its tenant and number. (Attack: somebody who can write to the disk redirects
+ * notices about one tenant's users to another tenant's service.)
  */
 import { fromUtf8, HoldfastError, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';

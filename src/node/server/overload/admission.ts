@@ -4,6 +4,12 @@
  * A node works for a limited number of accounts at a time. The limit follows the time that requests take, by
  * additive increase and multiplicative decrease. So it finds the capacity of the fleet wherever the
  * bottleneck is: in a token, a processor or a disk, here or at a peer. Others wait briefly for a place.
+ *
+ * The limit rises while a status takes less than half of `latencyTargetMs`. It falls by a quarter when a status
+ * takes longer, or another request three times as long.
+ *
+ * A status waits only a fifth as long as other requests if another of its kind and tenant was refused within
+ * twice `latencyTargetMs`.
  */
 
 import { HoldfastError, type Id } from '#protocol/base';

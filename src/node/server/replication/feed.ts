@@ -1,6 +1,10 @@
 /**
  * Reads pages of a peer's change feed. This member took part in most changes, so it asks for summaries first,
  * and then only for the proofs that it lacks.
+ *
+ * If this member knows some of the latest changes, it waits one interval before it fetches the others, because
+ * their requests may still be running. Of a long backlog, one feed brings the proofs. The other feeds fetch
+ * what is still missing after a pause, so a peer that stalls can only slow this member down.
  */
 
 import { HoldfastError, type Id } from '#protocol/base';

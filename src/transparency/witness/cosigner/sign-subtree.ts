@@ -6,6 +6,10 @@
  *   subtree <start> <end>           the leaves [start, end), decimal
  *   <base64 of the subtree's hash>
  *   <proof and checkpoint>          as request.ts says; the checkpoint has a cosignature of this witness
+ *
+ * The first status that applies is the answer: 404 without an ML-DSA-44 key, 400 for an invalid request or
+ * range, 422 for a wrong proof, 404 for an unknown log, and 403 without a valid cosignature of this witness's
+ * ML-DSA-44 key.
  */
 import { fail } from '#protocol/base';
 import { type Note, signaturesOf, type Vkey } from '#protocol/notes';

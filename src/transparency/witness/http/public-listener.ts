@@ -12,6 +12,8 @@
  *   GET  /<SHA-256 of an origin, hex>/checkpoint   the latest cosigned checkpoint of that log
  *   GET  /<the same>/silence/<witness>             what this cosigner has heard of that log's witness
  *   GET  /health  /ready
+ *
+ * The body of a POST has at most 128 KiB.
  */
 import cors from 'cors';
 import type { Express, Request, Response } from 'express';
