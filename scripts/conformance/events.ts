@@ -56,7 +56,8 @@ export async function events(): Promise<Vectors> {
     ],
   ];
   return {
-    about: 'What the nodes recorded of an account ("Events and cancellations"; formats.md, "Account events").',
+    about:
+      'What the nodes recorded of an account ("Events and cancellations"; formats.md, "Account events").',
     cases: await Promise.all(
       all.map(([name, feeds]) => {
         const said = feeds.map(({ node, signed }) => ({ node, ...spelled(signed) }));

@@ -1,4 +1,4 @@
-/** Proofs: a registration in force and a lock, and how the client's machines read them. */
+/** Proofs: an active registration and a lock, and how the client's machines read them. */
 
 import { verifyLock, verifyProvenRegistration } from '../../src/protocol/quorum/proofs.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
@@ -30,7 +30,7 @@ export function sayAs<T extends MessageType>(
 /** The form of a signed statement in JSON. */
 export const spelled = ({ bytes, signature }: Signed) => ({ signed: bytes, signature });
 
-/** Returns the sample registration with the proof that it is in force. */
+/** Returns the sample registration with the proof that it is active. */
 export async function sampleStanding(): Promise<ProvenRegistration> {
   const { registration, sign } = await sampleRegistration();
   const { slot, generation, digest, core } = parseRegistration(registration, FLEET);
@@ -65,7 +65,7 @@ export async function standings(): Promise<Vectors> {
     ['activated by another key', { activation: stolen }],
   ];
   return {
-    about: 'Whether a registration is in force ("Status").',
+    about: 'Whether a registration is active ("Status").',
     cases: await Promise.all(
       all.map(([name, changed]) => {
         const activeRegistration = { ...good, ...changed };

@@ -16,7 +16,7 @@ const AREAS = {
   counters: {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
-      'test/hsm/counters/{cache,contract,counter-store,damage,digest,faults,late-writes,laws,objects,owner,proof,rules,slot-keys,status}.test.ts',
+      'test/hsm/counters/{cache,contract,counter-store,damage,digest,faults,late-writes,invariants,objects,owner,proof,rules,slot-keys,status}.test.ts',
       'test/hsm/counters/tree/{attacks,full,open-tree,owner,tree}.test.ts',
     ],
   },

@@ -21,7 +21,7 @@ export function saveResult(folder: string, file: string, result: FileResult): vo
   writeFileSync(pathOf(folder, file), JSON.stringify(result));
 }
 
-/** @returns undefined if there is none, or if it was cut short: the file has to run again */
+/** @returns undefined if there is none, or if it was interrupted: the file has to run again */
 export function readResult(folder: string, file: string): FileResult | undefined {
   try {
     return JSON.parse(readFileSync(pathOf(folder, file), 'utf8')) as FileResult;

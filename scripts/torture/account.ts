@@ -54,7 +54,7 @@ export class Account {
   readonly #authenticators = new SoftwareAuthenticator();
   /**
    * The passcodes that the person chose, the newest last. After an interrupted deposit, an older one may be
-   * in force.
+   * active.
    */
   readonly passcodes: string[] = [];
   /** The announcements that a quorum of nodes has shown. */
@@ -249,7 +249,7 @@ export class Account {
     return moved?.kind === 'opened' ? this.remove(device, to) : moved;
   }
 
-  /** Objects to what a thief announced. */
+  /** Cancels what a thief announced. */
   object(device: string): Promise<Outcome | undefined> {
     const client = this.#client(device);
     const object = async () => {

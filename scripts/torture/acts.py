@@ -7,7 +7,7 @@
     end        outcome, and what came with it the same number: what the device was told
     guess      person, device, generation, attempt     a device sends a new guess at the passcode
     register   person, device, generation, digest      a device sends a new registration, or deletion
-    voted      person, device, generation, digest      it has the votes of a quorum, and so can put it in force
+    voted      person, device, generation, digest      it has the votes of a quorum, and so can activate it
     announced  person, generation, digest              a quorum of nodes shows this announcement
     told       person, id, way, event, generation, attempt     a node told the account service of an event
     planned    kind                           this run must have that kind of fault
@@ -89,7 +89,7 @@ class Act:
 
     @property
     def may_write(self):
-        """Whether this may have put another registration in force."""
+        """Whether this may have activated another registration."""
         return self.is_in_force or bool(self.voted)
 
     @property

@@ -22,7 +22,7 @@ import { Network } from './network.ts';
 const ANSWER_MS = 10_000;
 const NODES = [1, 2, 3, 4, 5] as const;
 /**
- * The delays between guesses (law 9). Owners who mistype meet the short ones. The long one exceeds the time
+ * The delays between guesses (invariant 9). Owners who mistype meet the short ones. The long one exceeds the time
  * of a guess by so much that the judge notices if it is cut by half.
  */
 export const DELAYS_MS = [0, 500, 500, 500, 500, 500, 2000] as const;

@@ -1,4 +1,4 @@
-"""The rules for one person's guesses at the passcode: how many (law 1 in docs/spec/protocol.md), and how fast (law 9).
+"""The rules for one person's guesses at the passcode: how many (invariant 1 in docs/spec/protocol.md), and how fast (invariant 9).
 
 A guess is named (generation, number). Each rule says why no schedule of a correct fleet breaks it. The fleet has five
 members, and any two groups of three share one. The history and the members' delays use the same monotonic clock, which

@@ -102,7 +102,7 @@ export class Person {
   }
 
   /**
-   * The owner objects to one announcement, and then no more. So the thief replaces the key, and deletes it.
+   * The owner cancels one announcement, and no later one. So the thief replaces the key, and deletes it.
    * This makes sure that every run has all three, however the faults fell.
    */
   async #loseAccount(): Promise<void> {

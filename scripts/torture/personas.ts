@@ -10,7 +10,7 @@ export type ActionWeights = Readonly<Partial<Record<Action, number>>>;
 
 export interface Persona {
   readonly devices: Readonly<Record<string, ActionWeights>>;
-  /** If set, it is so short that what a thief announces comes into force during a run. */
+  /** If set, it is so short that what a thief announces becomes active during a run. */
   readonly coolingOffSeconds?: number;
   /** How many passcodes the greedy thief guesses to their end when everything has healed. */
   readonly drains?: number;
@@ -44,7 +44,7 @@ export const PERSONAS: readonly Persona[] = [
     drains: 2,
   },
   // This owner often objects too late, and takes the account back with the owner key that the passkey names.
-  // A thief who lurks hears of an objection only after the waiting time, when the nodes would vote without
+  // A thief who lurks hears of a cancellation only after the waiting time, when the nodes would vote without
   // it.
   {
     devices: {

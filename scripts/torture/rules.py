@@ -1,4 +1,4 @@
-"""The rules for the acts of one person. Each yields what is wrong. They follow from the laws in docs/spec/protocol.md."""
+"""The rules for the acts of one person. Each yields what is wrong. They follow from the invariants in docs/spec/protocol.md."""
 import guesses
 from guesses import GUESSES
 
@@ -6,7 +6,7 @@ from guesses import GUESSES
 ACT_MS = 3 * 45_000
 # A device that has tried the recovery code many times waits so long for the next try ("Choosing numbers").
 CODE_PACE_MS = 10_000
-# With a cooling-off time up to this, the end of a run shows that an announced change comes into force.
+# With a cooling-off time up to this, the end of a run shows that an announced change becomes active.
 SHORT_MS = 60_000
 
 
@@ -90,7 +90,7 @@ def has_passkey(acts, during):
 
 
 def acknowledged(acts, during):
-    """What a device was told is in force, before an act began."""
+    """What a device was told is active, before an act began."""
     return [act for act in acts if act.is_in_force and act.end < during.begin]
 
 
@@ -102,7 +102,7 @@ def never_removed(acts, during):
 
 
 def standing(acts, during):
-    """The passcode that was certainly in force during an act, or None if that is not certain."""
+    """The passcode that was certainly active during an act, or None if that is not certain."""
     latest = max(acknowledged(acts, during), key=lambda act: act.told["generation"], default=None)
     if latest is None or any(one > latest.told["generation"] for act in acts if act.begin <= during.end for one in act.voted):
         return None
@@ -118,7 +118,7 @@ def possible_guesses(acts, lock):
 
 
 def locked_and_opened(acts):
-    """What is locked for good never opens again, until another registration is in force."""
+    """What is locked for good never opens again, until another registration is active."""
     for lock in (act for act in acts if act.outcome == "locked"):
         replaced = min((act.begin for act in acts if act.may_write and act.until > lock.begin), default=float("inf"))
         for act in acts:
@@ -127,7 +127,7 @@ def locked_and_opened(acts):
 
 
 def erased_after_success(acts, told):
-    """No node erases a share for a lock whose guesses include a success that a quorum acknowledged (law 8)."""
+    """No node erases a share for a lock whose guesses include a success that a quorum acknowledged (invariant 8)."""
     for generation, last in {(line["generation"], line["attempt"]) for line in told if line["event"] == "erased"}:
         for act in acts:
             if act.is_success and act.guess and (generation, last - GUESSES) < act.guess <= (generation, last):
@@ -164,11 +164,11 @@ def thief_wins(acts, lines, wait_ms):
             yield f"a thief got a quorum for what the owner cancelled: {line}"
     for act in (act for act in acts if act.is_thiefs and act.is_in_force):
         if not any(line["generation"] == act.told["generation"] and line["at"] <= act.end for line in won):
-            yield f"a thief's registration is in force without votes: {act}"
+            yield f"a thief's registration is active without votes: {act}"
 
 
 def thief_never_wins(acts, wait_ms, final):
-    """Whoever has lost every key has only the login, too. So what nobody objects to must come into force.
+    """Whoever has lost every key has only the login, too. So what nobody cancels must become active.
 
     This is asked only of what is announced when everything has healed, because a clock that jumps back delays.
     """

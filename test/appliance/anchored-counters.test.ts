@@ -1,5 +1,5 @@
 /**
- * Tests the limits of guess counters that are anchored in a TPM. test/simulation/laws-appliances.test.ts has the
+ * Tests the limits of guess counters that are anchored in a TPM. test/simulation/invariants-appliances.test.ts has the
  * attacks.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The rule for every parser of outside bytes (law 5), for fuzzing and for replaying kept inputs. A parser
+ * The rule for every parser of outside bytes (invariant 5), for fuzzing and for replaying kept inputs. A parser
  * reads a value and can encode it again, or refuses with one of its codes, in bounded time and with a short
  * message.
  */

@@ -1,5 +1,5 @@
 /**
- * Law 5 for every parser: its seeds and the inputs that fuzzing kept (corpus/) are read and encoded again, or
+ * Invariant 5 for every parser: its seeds and the inputs that fuzzing kept (corpus/) are read and encoded again, or
  * refused with a code, in little time and memory. `npm run fuzz` looks for more, and adds what it finds to
  * the corpus.
  */

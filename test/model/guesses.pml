@@ -39,7 +39,7 @@
 #define WHEN(condition, action) if :: condition -> action :: else fi
 
 /*
- * There are two attempt numbers, 1 and 2. One element hides the right passcode, and the others wrong ones. Law 1 allows
+ * There are two attempt numbers, 1 and 2. One element hides the right passcode, and the others wrong ones. Invariant 1 allows
  * (n-c)/(t-c) guesses for each number, so it takes one more element than that to break it.
  */
 #define RIGHT 1
@@ -118,7 +118,7 @@ byte lockStated[6];
 #define IS_ACKNOWLEDGED(attempt) (SIZE(acknowledged[attempt]) >= QUORUM)
 
 /*
- * Law 1: GUESSES_MAX for each number, and the second number only after a success. A member that was rolled back may answer
+ * Invariant 1: GUESSES_MAX for each number, and the second number only after a success. A member that was rolled back may answer
  * twice, and a liar answers everything. But that tests nothing, because it takes as many answers as the threshold.
  */
 #if defined(ROLLBACK) || defined(LIAR)
@@ -131,7 +131,7 @@ byte lockStated[6];
 #define LAW_1 assert(GUESSES(1) <= GUESSES_MAX && GUESSES(2) <= (OPENED(1) -> GUESSES_MAX : 0))
 
 /*
- * Law 8: no success that a quorum acknowledged, and a lock that denies it. If a member was rolled back or lies, both may be
+ * Invariant 8: no success that a quorum acknowledged, and a lock that denies it. If a member was rolled back or lies, both may be
  * there, but only until the acknowledgements arrive.
  */
 #define IS_WRONGLY_LOCKED(member) IS_ACKNOWLEDGED(members[member].lock)
@@ -202,7 +202,7 @@ byte lockStated[6];
   }
 
 /*
- * States a lock. Real members first ask the others for their successes, and wait. The laws hold without that: it spares
+ * States a lock. Real members first ask the others for their successes, and wait. The invariants hold without that: it spares
  * the owner a lock that is about to end. With ASKS_FIRST they do ask, and then no member states a lock against a success
  * that a quorum has acknowledged. That takes n-q+1 others: a member that counts itself may have forgotten its own
  * acknowledgement, although the others vouched for it, or may hear only the liar.
@@ -386,7 +386,7 @@ active proctype Thief() {
 }
 #endif
 
-/* When nothing more can happen, law 8 holds, and only a member that was rolled back is in quarantine. */
+/* When nothing more can happen, invariant 8 holds, and only a member that was rolled back is in quarantine. */
 active proctype End() {
   timeout ->
   assert(IS_LAW_8);

@@ -1,4 +1,4 @@
-/** Law 2 in rejoin.pml: spin looks for an endless, fair run in which a living member never votes again. */
+/** Invariant 2 in rejoin.pml: spin looks for an endless, fair run in which a living member never votes again. */
 import { expect, it } from 'vitest';
 import { search } from './spin.ts';
 

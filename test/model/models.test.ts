@@ -57,14 +57,17 @@ it.for([
         ],
       ] as const)
     : []),
-] as const)('the laws hold in every interleaving of %s', async ([, least, ...definitions], { annotate }) => {
-  const { states, broken } = await search('guesses', definitions);
-  await annotate(`${states} states`);
-  expect(broken).toBeUndefined();
-  expect(states).toBeGreaterThan(least);
-});
+] as const)(
+  'the invariants hold in every interleaving of %s',
+  async ([, least, ...definitions], { annotate }) => {
+    const { states, broken } = await search('guesses', definitions);
+    await annotate(`${states} states`);
+    expect(broken).toBeUndefined();
+    expect(states).toBeGreaterThan(least);
+  },
+);
 
-it('the laws hold in every interleaving of two registrations under one generation, and a member that is rolled back', async ({
+it('the invariants hold in every interleaving of two registrations under one generation, and a member that is rolled back', async ({
   annotate,
 }) => {
   const { states, broken } = await search('registrations', []);
@@ -86,13 +89,13 @@ it.for([
   ['COUNTS_ITSELF', 'RESTARTS=0', 'ASKS_FIRST', 'LIAR', 'WITHOUT_WRONG'],
   ['VOTES_TWICE', 'LIAR', 'RESTARTS=0', 'WITHOUT_LOCKS'],
   ['BELIEVES_WITHOUT_PROOF', 'LIAR', 'RESTARTS=1', 'WITHOUT_LOCKS', 'WITHOUT_WRONG'],
-] as const)('a model with this fault breaks a law: %s, %s', async ([fault, ...definitions]) => {
+] as const)('a model with this fault breaks an invariant: %s, %s', async ([fault, ...definitions]) => {
   expect((await search('guesses', [`FAULT=${fault}`, ...definitions])).broken).toContain(
     'assertion violated',
   );
 });
 
-it('a lying member of three gets two guesses for one number, as law 1 says', async () => {
+it('a lying member of three gets two guesses for one number, as invariant 1 says', async () => {
   expect((await search('guesses', ['FAULT=0', 'RESTARTS=0', 'LIAR', 'GUESSES_MAX=1'])).broken).toContain(
     'assertion violated',
   );
@@ -104,6 +107,6 @@ it.for([
   'VOTES_BEFORE_IT_ASKED',
   'REPLACES_ITS_EQUAL',
   'COUNTS_OLD_ANSWERS',
-])('a model of registrations with this fault breaks a law: %s', async (fault) => {
+])('a model of registrations with this fault breaks an invariant: %s', async (fault) => {
   expect((await search('registrations', [`FAULT=${fault}`])).broken).toContain('assertion violated');
 });

@@ -20,13 +20,13 @@
 #define HAS(set, one) (((set) >> (one)) & 1)
 #define SIZE(set) (HAS(set, 0) + HAS(set, 1) + HAS(set, 2))
 
-/* What is in force: the earlier registration, or that of one of the devices. */
+/* What is active: the earlier registration, or that of one of the devices. */
 #define EARLIER 0
 #define FIRST 1
 #define SECOND 2
 
 typedef Member {
-  /* In the token: whether it voted under the new generation, and what is in force here (`active` in the code). */
+  /* In the token: whether it voted under the new generation, and what is active here (`active` in the code). */
   bool voted;
   byte inForce;
   /* From a start until the others vouch: no votes. */
@@ -46,9 +46,9 @@ byte acknowledged[3];
 #define ME members[_pid]
 #define STANDS(registration) (SIZE(acknowledged[registration]) >= QUORUM)
 
-/* Two devices are never told both that theirs is in force. What one was told stays with a quorum, or can still reach it. */
+/* Two devices are never told both that theirs is active. What one was told stays with a quorum, or can still reach it. */
 #define TAKEN_BY(other) ((members[0].inForce == (other)) + (members[1].inForce == (other)) + (members[2].inForce == (other)))
-#define LAWS \
+#define INVARIANTS \
   assert(!(STANDS(FIRST) && STANDS(SECOND))); \
   assert(!(STANDS(FIRST) && TAKEN_BY(SECOND) >= QUORUM) && !(STANDS(SECOND) && TAKEN_BY(FIRST) >= QUORUM))
 
@@ -72,7 +72,7 @@ byte acknowledged[3];
     fi; \
     ME.inForce = registration; \
     acknowledged[registration] = acknowledged[registration] | (1 << _pid); \
-    LAWS \
+    INVARIANTS \
   }
 
 #define ACTIVATES_ANY(registration) \

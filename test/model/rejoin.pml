@@ -1,5 +1,5 @@
 /*
- * Whether members of class `host` come back to voting (law 2). During a time of trouble, members stop and start in any
+ * Whether members of class `host` come back to voting (invariant 2). During a time of trouble, members stop and start in any
  * order and any number of times, power cuts take starts from tokens, hellos get lost, and up to DEAD members die for
  * good. Once the trouble ends, every living member must vote, and keep voting.
  *
@@ -35,7 +35,7 @@ byte living = ALL, up = ALL;
 byte voting = ALL, merged = ALL, asking;
 /* Members whose token lacks a start that others may know of. */
 byte startLost;
-/* The fleet entry in force: whom it readmits, whom it states as absent, and whose token has recorded it. */
+/* The active fleet entry: whom it readmits, whom it states as absent, and whose token has recorded it. */
 byte named, absent, readmitted;
 bool calm;
 

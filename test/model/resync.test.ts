@@ -12,7 +12,7 @@ it('a number serves one guess in every interleaving, while one of five tokens re
 });
 
 it.for(['TOO_FEW_REPORTS', 'NO_FENCE', 'LISTS_BEFORE_THE_FENCE', 'TAKES_THE_LOWEST', 'SLOT_IS_LEFT_OUT'])(
-  'a resynchronisation with this fault breaks law 1: %s',
+  'a resynchronisation with this fault breaks invariant 1: %s',
   async (fault) => {
     const { broken } = await search('resync', [`FAULT=${fault}`, 'REPLACED=1']);
     expect(broken).toContain('assertion violated');

@@ -40,7 +40,7 @@ const SOUGHT = {
   'fair cycles': { cc: ['-DNOREDUCE', '-DNFAIR=3'], pan: ['-a', '-f'] },
 };
 
-/** @returns how many states there are, and what spin says of the first run that breaks a law */
+/** @returns how many states there are, and what spin says of the first run that breaks an invariant */
 export function search(
   model: Model,
   definitions: readonly string[],
@@ -87,7 +87,7 @@ export function replay(
     'byte actor;',
     '#define _pid actor',
     // A model with a fault must go on, so that it shows where it differs from the code.
-    '#define assert(law) skip',
+    '#define assert(invariant) skip',
     ...kinds.map((step, i) => `proctype Step${i}() { if ${step} :: else fi }`),
     `proctype Show() { printf("state${' %d'.repeat(names.length)}\\n", ${names.join(', ')}) }`,
     'init {',

@@ -264,9 +264,9 @@ describe('a node that heals', () => {
     expect(second.taught).toEqual(long(100).changes.map(({ slot }) => slot));
   });
 
-  test('learns many slots at once, but an objection after all before it, and before all after it', async () => {
-    const objection = { cursor: 50, slot: slotOf(50), proof: { cancels: [{}] } as unknown as Proof };
-    const feed = () => ({ ...long(0), changes: long(0).changes.with(49, objection) });
+  test('learns many slots at once, but a cancellation after all before it, and before all after it', async () => {
+    const cancellation = { cursor: 50, slot: slotOf(50), proof: { cancels: [{}] } as unknown as Proof };
+    const feed = () => ({ ...long(0), changes: long(0).changes.with(49, cancellation) });
     const running = new Set<Id>();
     const together: Id[][] = [];
     const { turn, taught } = reading(feed, async (slot) => {
@@ -276,8 +276,8 @@ describe('a node that heals', () => {
     });
     await turn();
     expect(Math.max(...together.map(({ length }) => length))).toBeGreaterThan(10);
-    expect(together.filter((slots) => slots.includes(objection.slot))).toEqual([[objection.slot]]);
-    expect(taught.indexOf(objection.slot)).toBe(49);
+    expect(together.filter((slots) => slots.includes(cancellation.slot))).toEqual([[cancellation.slot]]);
+    expect(taught.indexOf(cancellation.slot)).toBe(49);
   });
 });
 

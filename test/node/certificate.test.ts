@@ -26,12 +26,12 @@ afterAll(() => fleet.close());
 
 const anyElement = () => blindInput(new Secret(utf8('a guess')), systemRandom).element;
 
-/** @returns how this person guesses, and the registration in force */
+/** @returns how this person guesses, and the active registration */
 async function guessing(name: string) {
   const person = await Person.of(fleet, name);
   await person.deposit('135790', new Uint8Array(randomBytes(32)));
   const { registration } = await person.status();
-  const { generation, digest } = registration ?? expect.fail('nothing is in force');
+  const { generation, digest } = registration ?? expect.fail('nothing is active');
   const asking = (attempt: number, element: Uint8Array) =>
     person.authorised('attempt', { generation, digest, attempt, body: hash(element) });
   const votesOn = async (attempt: number, element: Uint8Array): Promise<readonly Signed[]> => {

@@ -40,7 +40,7 @@ async function account(expires = true) {
     deletion,
     feed,
     send: async (deal = deletion) => codeOf(await member.ask(bench.register(deal))),
-    cancel: (deal = deletion) => member.cancel(deal.registration.core.place, bench.objecting(deal, owner)),
+    cancel: (deal = deletion) => member.cancel(deal.registration.core.place, bench.cancelling(deal, owner)),
     line: async ({ registration }: Deal = deletion) =>
       (await feed()).find(({ kind, digest }) => kind === 'announced' && digest === registration.digest),
     /** Lets hours pass while the node runs its background task. */

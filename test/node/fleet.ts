@@ -90,7 +90,7 @@ export class TestFleet {
   /** The code that a node runs from its next start on. By default development code. */
   readonly code = new Map<number, RunningCode>();
 
-  /** What the fleet entry in force says. All nodes get it. */
+  /** What the active fleet entry says. All nodes get it. */
   #readmission:
     | { readonly entry: number; readonly nodes: readonly number[]; readonly absent: readonly number[] }
     | undefined;

@@ -1,4 +1,4 @@
-/** Law 2 when all members fail at the same write, and the device that could repeat its call is lost. */
+/** Invariant 2 when all members fail at the same write, and the device that could repeat its call is lost. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { Call } from '../../src/protocol/quorum/client/effects.ts';

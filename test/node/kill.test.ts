@@ -50,7 +50,7 @@ async function runAndKill(round: number, afterMs: number): Promise<Map<string, R
   return told;
 }
 
-test('law 7: a fleet whose nodes are all killed at any moment keeps every deposit and guess that it reported', async () => {
+test('invariant 7: a fleet whose nodes are all killed at any moment keeps every deposit and guess that it reported', async () => {
   for (const [round, afterMs] of [150, 500, 1_200].entries()) {
     const told = await runAndKill(round, afterMs);
     await start();

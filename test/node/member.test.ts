@@ -97,7 +97,7 @@ it('a token in its reserve takes no new account, but new slots of an account, an
   expect(await node.member.learn({ activeRegistration: node.bench.activateEverywhere(stranger) })).toBe(true);
 });
 
-it('a node locks all slots of the account while it decides about one of them or about an objection', async () => {
+it('a node locks all slots of the account while it decides about one of them or about a cancellation', async () => {
   const code = { ...deal.registration.core.place, method: RECOVERY_CODE };
   const next = node.bench.deal(2);
   const waits = async (work: () => Promise<unknown>) => {
@@ -108,8 +108,8 @@ it('a node locks all slots of the account while it decides about one of them or 
     free.resolve();
     await Promise.all([busy, asked]);
   };
-  const objection = { ...node.bench.objecting(next, deal), by: code };
-  await waits(() => node.member.cancel(next.registration.core.place, objection));
+  const cancellation = { ...node.bench.cancelling(next, deal), by: code };
+  await waits(() => node.member.cancel(next.registration.core.place, cancellation));
   await waits(() => node.member.ask(node.bench.register(next, node.bench.replacing(next, deal))));
 });
 

@@ -150,7 +150,7 @@ test('a node that learns of an attempt knows whose votes were used', async () =>
   fleet.join(2);
 });
 
-test('an objection does not count at a node that has voted already', async () => {
+test('a cancellation does not count at a node that has voted already', async () => {
   const [flo, thief] = [await Person.of(fleet, 'flo'), await Person.of(fleet, 'flo')];
   await flo.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });

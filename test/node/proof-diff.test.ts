@@ -134,19 +134,22 @@ describe('a node treats as news', () => {
     expect(newParts(acknowledged, { confirmation })).toBeUndefined();
   });
 
-  it('objections that it does not know yet', () => {
-    const [one, two] = [bench.objecting(bench.deal(2), deal), bench.objecting(bench.deal(3), deal)];
+  it('cancellations that it does not know yet', () => {
+    const [one, two] = [bench.cancelling(bench.deal(2), deal), bench.cancelling(bench.deal(3), deal)];
     expect(newParts({ cancels: [one] }, { cancels: [one, two] })).toEqual({ cancels: [two] });
   });
 });
 
-it('a node locks every slot that a proof mentions while it learns, including that of the objecting way in', () => {
+it('a node locks every slot that a proof mentions while it learns, including that of the cancelling way in', () => {
   const { slot } = deal.registration;
   const code = bench.deal(2, false, { method: RECOVERY_CODE });
   const slotOf = (activeRegistration: NonNullable<Proof['activeRegistration']>) =>
     registrationOf(activeRegistration, bench.fleet).slot;
   expect(slotsOf({ ...known, confirmation: confirmed(1) }, slotOf)).toEqual([slot, slot, slot]);
-  expect(slotsOf({ cancels: [bench.objecting(code, deal)] }, slotOf)).toEqual([code.registration.slot, slot]);
+  expect(slotsOf({ cancels: [bench.cancelling(code, deal)] }, slotOf)).toEqual([
+    code.registration.slot,
+    slot,
+  ]);
 });
 
 it('a summary depends on which copies a proof has, and not on their order', () => {

@@ -1,4 +1,4 @@
-/** A repair keeps the token busy without a queue, gives way to people, and says how far it is. */
+/** A repair keeps the token busy without a queue, yields to clients, and says how far it is. */
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Pacer } from '../../src/node/core/tasks/pacer.ts';

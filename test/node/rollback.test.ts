@@ -88,7 +88,7 @@ test('a whole fleet may start at once', async () => {
   expect(await ada.recover('135790')).toMatchObject(opened);
 });
 
-test("after all nodes lost their stores, the owner's new deposit is announced, and comes into force after the longest waiting time", async () => {
+test("after all nodes lost their stores, the owner's new deposit is announced, and becomes active after the longest waiting time", async () => {
   const ada = await Person.of(fleet, expect.getState().currentTestName ?? '');
   await ada.deposit('135790', secret);
   const nodes = [0, 1, 2];

@@ -181,7 +181,7 @@ test('a new passcode replaces the old one at once with the owner key, and otherw
   expect(await ivy.recover('999999')).toMatchObject({ kind: 'opened', opened: { secret: another } });
 });
 
-test('a replacement to which the owner objects never comes into force', async () => {
+test('a replacement that the owner cancels never becomes active', async () => {
   const [kim, thief] = [await Person.of(fleet, 'kim'), await Person.of(fleet, 'kim')];
   await kim.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -229,7 +229,7 @@ test('the owner gets the events of every node, each signed', async () => {
     expect(JSON.parse(text).map((one: { kind: string }) => one.kind)).toEqual(['guess', 'registered']);
 });
 
-test('law 1: of many simultaneous guesses under one number a node counts one', async () => {
+test('invariant 1: of many simultaneous guesses under one number a node counts one', async () => {
   const max = await Person.of(fleet, 'max');
   await max.deposit('135790', secret);
   const { registration } = await max.status();

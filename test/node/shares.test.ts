@@ -122,7 +122,7 @@ describe('counted inventories', () => {
   });
 });
 
-test('a spare lacks nothing only if another node has a copy of the generation in force, whoever lags or is silent', async () => {
+test('a spare lacks nothing only if another node has a copy of the active generation, whoever lags or is silent', async () => {
   const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
   const slot = idOf(9);
   const states: Record<string, Holding[]> = {

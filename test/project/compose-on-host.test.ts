@@ -193,7 +193,7 @@ it('this machine reaches the web client and the account service at their own add
   expect(text(FILE)).toContain(`open the web client at ${origins[0]}, `);
 });
 
-it('the account service and the web client listen where the command says, so that a container can publish their ports', async () => {
+it('the account service and the web client listen where the CLI says, so that a container can publish their ports', async () => {
   const { command } = serviceOf(memberOf('accounts'));
   // Neither the address nor the ports of somebody's own fleet, if they run one as the file says.
   const { config } = memberOf('accounts');

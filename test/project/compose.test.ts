@@ -52,13 +52,13 @@ describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
     );
   });
 
-  it('has no volume that only the command uses, because `down --volumes` would keep that', () => {
+  it('has no volume that only the CLI uses, because `down --volumes` would keep that', () => {
     const { person, ceremony } = servicesOf('compose.yaml');
     for (const { type, source } of person?.volumes ?? [])
       if (type === 'volume') expect(ceremony?.volumes).toContainEqual(expect.objectContaining({ source }));
   });
 
-  it('gives a token only to its core, and a folder of the host only to the command', () => {
+  it('gives a token only to its core, and a folder of the host only to the CLI', () => {
     const services = servicesOf('compose.yaml');
     const having = (fits: (volume: Service['volumes'][number]) => boolean) =>
       Object.keys(services).filter((name) => services[name]?.volumes.some(fits));

@@ -1,5 +1,5 @@
 /**
- * The adversary, with everything that the laws allow at once. They hear and repeat every letter, have a login
+ * The adversary, with everything that the invariants allow at once. They hear and repeat every letter, have a login
  * and a client key of the account (not the passcode), carry messages at some nodes, and control up to t-1
  * tokens.
  */
@@ -49,10 +49,10 @@ export class Adversary {
   }
 
   #act(): void {
-    const { world, activity, story } = this.#simulation;
+    const { world, activity, eventLog } = this.#simulation;
     const what = world.chance.weighted(activity.adversary);
     this.#hand = world.chance.happens(0.7) ? this.#hands[0] : world.chance.pick(this.#hands);
-    story.count(`adversary: ${what}`);
+    eventLog.count(`adversary: ${what}`);
     switch (what) {
       case 'repeat':
         return this.#repeat();
@@ -83,7 +83,7 @@ export class Adversary {
     const { device } = this.#hand;
     if (device.busy) return;
     const passcode = this.#hand.newGuess();
-    this.#simulation.story.tell('stranger', () => `${told} (${passcode})`);
+    this.#simulation.eventLog.tell('stranger', () => `${told} (${passcode})`);
     device.run(
       machine() as ReturnType<typeof recover>,
       { passcode, tombstone: false, authorised: false },

@@ -30,8 +30,8 @@ function lose(simulation: Simulation, node: Node): void {
     simulation.world.after(5_000, () => lose(simulation, node));
     return;
   }
-  simulation.story.count('node lost for good');
-  simulation.story.tell(node.name, () => 'is lost for good');
+  simulation.eventLog.count('node lost for good');
+  simulation.eventLog.tell(node.name, () => 'is lost for good');
   simulation.lost.add(node);
   node.kill();
   if (simulation.plan.readmits)
@@ -42,16 +42,16 @@ function lose(simulation: Simulation, node: Node): void {
 export function readmit(simulation: Simulation): void {
   simulation.acts += 1;
   simulation.checks.acts += 1;
-  simulation.story.count('members readmitted');
-  simulation.story.tell('operator', () => `readmits all that live, entry ${simulation.acts}`);
+  simulation.eventLog.count('members readmitted');
+  simulation.eventLog.tell('operator', () => `readmits all that live, entry ${simulation.acts}`);
   simulation.absent = new Set(simulation.lost);
   for (const node of simulation.nodes) if (node.alive) node.core.entryChanged();
 }
 
 function cutPower(simulation: Simulation): void {
-  const { world, story, nodes } = simulation;
-  story.count('power cut');
-  story.tell('world', () => 'the power goes');
+  const { world, eventLog, nodes } = simulation;
+  eventLog.count('power cut');
+  eventLog.tell('world', () => 'the power goes');
   for (const node of nodes) if (node.alive) simulation.killed(node, world.chance.happens(0.7));
 }
 
@@ -59,20 +59,20 @@ function cutPower(simulation: Simulation): void {
  * The disk of one node breaks. The token survives, and the node reads the others' records before it votes.
  */
 function loseStore(simulation: Simulation, node: Node): void {
-  const { nodes, fleet, lost, plan, story } = simulation;
+  const { nodes, fleet, lost, plan, eventLog } = simulation;
   const gone = lost.size + plan.compromised.length;
   if (lost.has(node) || nodes.some(({ healing }) => healing) || gone >= fleet.nodes.length - fleet.quorum)
     return;
-  story.count('store lost');
-  story.tell(node.name, () => 'loses its store');
+  eventLog.count('store lost');
+  eventLog.tell(node.name, () => 'loses its store');
   simulation.killed(node);
   node.loseDisk();
 }
 
 /** Restarts all nodes in any order, each as soon as the previous one is up, or sooner. */
 function restartAll(simulation: Simulation, upgrade: boolean): void {
-  const { world, story, nodes } = simulation;
-  story.count(upgrade ? 'rolling upgrade' : 'rolling restart');
+  const { world, eventLog, nodes } = simulation;
+  eventLog.count(upgrade ? 'rolling upgrade' : 'rolling restart');
   const current = nodes[0]?.measurement === RELEASES[0] ? RELEASES[1] : RELEASES[0];
   for (const [i, node] of world.chance.shuffled(nodes).entries()) {
     if (upgrade) node.measurement = current;

@@ -1,5 +1,5 @@
 /**
- * The laws (docs/spec/protocol.md, "Invariants"), checked after every step that could break one. A check sees what a
+ * The invariants (docs/spec/protocol.md, "Invariants"), checked after every step that could break one. A check sees what a
  * node's token and disk do and what it signs. It knows more than any party of the protocol, and no machine
  * can see it.
  */
@@ -13,16 +13,16 @@ import type { Vault } from './cryptography.ts';
 import { spell } from './token.ts';
 import type { World } from './world.ts';
 
-export class LawBroken extends Error {
-  readonly law: string;
+export class InvariantBroken extends Error {
+  readonly invariant: string;
 
-  constructor(law: string, what: string) {
-    super(`${law}: ${what}`);
-    this.law = law;
+  constructor(invariant: string, what: string) {
+    super(`${invariant}: ${what}`);
+    this.invariant = invariant;
   }
 }
 
-/** Whom the adversary may control in this seed. What the laws promise depends on it. */
+/** Whom the adversary may control in this seed. What the invariants promise depends on it. */
 export interface Trust {
   /** Tokens that the adversary controls. */
   readonly compromised: ReadonlySet<Id>;
@@ -105,12 +105,12 @@ export class Checks {
    * An honest token multiplied. From now on that share's answer counts as given, whether or not it arrives.
    */
   evaluated(node: Id, counters: Counters, registration: Registration, attempt: number, element: Id): void {
-    // A compromised token also answers in secret, so law 1 counts its answers as always given.
+    // A compromised token also answers in secret, so invariant 1 counts its answers as always given.
     if (this.#trust.compromised.has(node)) return;
     const { digest, generation } = registration;
     if (counters.active !== generation || counters.tried < attempt) {
-      throw new LawBroken(
-        'law 3',
+      throw new InvariantBroken(
+        'invariant 3',
         `an answer to attempt ${attempt} of ${this.#nameOf(digest)} before its token counted (tried ${counters.tried})`,
       );
     }
@@ -140,7 +140,7 @@ export class Checks {
     const last = this.#lastCounted.get(own);
     const waitedMs = last === undefined || last.attempt <= cleared ? Infinity : now - last.atMs;
     if (waitedMs < this.#delayMs(attempt - 1 - cleared - skipped)) {
-      throw new LawBroken(
+      throw new InvariantBroken(
         'delays',
         `attempt ${attempt} of ${this.#nameOf(digest)} is counted ${waitedMs} ms after the one before`,
       );
@@ -164,7 +164,7 @@ export class Checks {
     for (const { attempt: earlier } of guesses.values()) {
       const countedMs = this.#countedMs.get(`${digest} ${earlier}`);
       if (earlier >= attempt || countedMs === undefined || this.#world.now >= countedMs + delayMs) continue;
-      throw new LawBroken(
+      throw new InvariantBroken(
         'delays',
         `attempt ${attempt} of ${this.#nameOf(digest)} is answered too soon after attempt ${earlier}`,
       );
@@ -191,8 +191,8 @@ export class Checks {
     const last = Math.max(...successes);
     const beyond = complete.find((guess) => guess.attempt > last + budget);
     if (beyond !== undefined) {
-      throw new LawBroken(
-        'law 1',
+      throw new InvariantBroken(
+        'invariant 1',
         `attempt ${beyond.attempt} of ${this.#nameOf(digest)} was answered, the last success was ${last}`,
       );
     }
@@ -206,14 +206,14 @@ export class Checks {
       this.extraGuesses = Math.max(this.extraGuesses, repeated.length);
       const twice = repeated[extra];
       if (twice !== undefined)
-        throw new LawBroken(
-          'law 1',
+        throw new InvariantBroken(
+          'invariant 1',
           `two guesses at ${this.#nameOf(digest)} were answered as attempt ${twice}`,
         );
       const since = complete.filter((guess) => guess.order > lastSuccess).length;
       if (since > most) {
-        throw new LawBroken(
-          'law 1',
+        throw new InvariantBroken(
+          'invariant 1',
           `${since} guesses at ${this.#nameOf(digest)} answered after the last success, ${budget} allowed`,
         );
       }
@@ -223,8 +223,8 @@ export class Checks {
         (guess) => guess.attempt > success && guess.attempt <= success + budget,
       ).length;
       if (within > most) {
-        throw new LawBroken(
-          'law 1',
+        throw new InvariantBroken(
+          'invariant 1',
           `${within} guesses at ${this.#nameOf(digest)} answered after success ${success}, ${most} allowed`,
         );
       }
@@ -250,12 +250,12 @@ export class Checks {
         (after.tried < before.tried ||
           after.cleared < before.cleared ||
           (before.locked && !after.locked && after.cleared === before.cleared)));
-    if (down) throw new LawBroken('only upwards', `${node}: ${spell(before)} to ${spell(after)}`);
+    if (down) throw new InvariantBroken('only upwards', `${node}: ${spell(before)} to ${spell(after)}`);
   }
 
   /** A refused or failed question changed the token or the disk. */
   refusedButChanged(node: string, what: string): never {
-    throw new LawBroken('law 5', `${node} refused ${what}, and changed something`);
+    throw new InvariantBroken('invariant 5', `${node} refused ${what}, and changed something`);
   }
 
   /** An honest node signed something. */
@@ -280,12 +280,15 @@ export class Checks {
     } else if (type === 'node/activation-ack') {
       const { slot, generation, digest } = decodeMessage(type, bytes);
       if (this.#objected.has(digest))
-        throw new LawBroken('objection', `${this.#nameOf(digest)} comes into force, and its owner objected`);
+        throw new InvariantBroken(
+          'cancellation',
+          `${this.#nameOf(digest)} becomes active, and its owner cancelled it`,
+        );
       if (this.#trust.compromised.size + this.#trust.rolledBack.size > 0) return;
       const key = `${slot} ${generation}`;
       const other = this.#inForce.get(key);
       if (other !== undefined && other !== digest) {
-        throw new LawBroken(
+        throw new InvariantBroken(
           'one registration',
           `${this.#nameOf(other)} and ${this.#nameOf(digest)} both stand under generation ${generation}`,
         );
@@ -297,7 +300,8 @@ export class Checks {
   #once(node: Id, what: string, says: string): void {
     if (this.#trust.rolledBack.has(node)) return;
     const key = `${node} ${what}`;
-    if ((this.#signed.get(key) ?? says) !== says) throw new LawBroken('vote once', `signed for two: ${what}`);
+    if ((this.#signed.get(key) ?? says) !== says)
+      throw new InvariantBroken('vote once', `signed for two: ${what}`);
     this.#signed.set(key, says);
   }
 
@@ -306,20 +310,20 @@ export class Checks {
     if (!this.#askedMs.has(key)) this.#askedMs.set(key, this.#world.now);
   }
 
-  /** A member voted to replace what is in force, without a signature of its unlock key. */
+  /** A member voted to replace what is active, without a signature of its unlock key. */
   replaces(node: Id, { digest }: Registration, coolingOffSeconds: number): void {
     if (this.#trust.compromised.has(node)) return;
     const waitedMs = this.#world.now - (this.#askedMs.get(`${node} ${digest}`) ?? this.#world.now);
     if (waitedMs < coolingOffSeconds * 1000) {
-      throw new LawBroken(
+      throw new InvariantBroken(
         'cooling-off',
-        `${this.#nameOf(digest)} is voted for after ${waitedMs} ms, without the unlock key in force`,
+        `${this.#nameOf(digest)} is voted for after ${waitedMs} ms, without the active unlock key`,
       );
     }
   }
 
   /**
-   * A quorum says that an objection stands. The registration may still come into force if stores are put
+   * A quorum says that a cancellation stands. The registration may still become active if stores are put
    * back, or if compromised members and members outside this quorum make a quorum.
    */
   objected(digest: Id): void {
@@ -332,7 +336,7 @@ export class Checks {
   told(announced: readonly Id[], told: readonly Id[]): void {
     const hidden = announced.find((digest) => !told.includes(digest));
     if (hidden !== undefined)
-      throw new LawBroken(
+      throw new InvariantBroken(
         'feed',
         `${this.#nameOf(hidden)} was announced, and its owner's feed does not show it`,
       );
@@ -346,13 +350,13 @@ export class Checks {
 
   #eitherConfirmedOrErased(digest: Id): void {
     const { acknowledged, erasedBelow } = this.#of(digest);
-    // A token that the adversary controls may acknowledge a success and state a lock, so the law is about the
+    // A token that the adversary controls may acknowledge a success and state a lock, so the invariant is about the
     // others.
     if (erasedBelow === undefined || this.#trust.compromised.size > 0) return;
     for (const [attempt, by] of acknowledged) {
       if (attempt > erasedBelow && by.size >= this.#fleet.quorum) {
-        throw new LawBroken(
-          'law 8',
+        throw new InvariantBroken(
+          'invariant 8',
           `success ${attempt} of ${this.#nameOf(digest)} was acknowledged by ${by.size}, and its shares are erased`,
         );
       }

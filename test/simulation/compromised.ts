@@ -22,12 +22,12 @@ export class Compromised {
 
   /** @returns its answer, or undefined for silence */
   async reply(node: Node, ask: StatementRequest): Promise<Reply | undefined> {
-    const { world, story } = this.#simulation;
+    const { world, eventLog } = this.#simulation;
     const trick = world.chance.pick(TRICKS);
     const said = this.#play(node, ask, trick);
     if (said !== undefined && said !== 'behave') {
-      story.count(`compromised: ${trick} ${ask.op}`);
-      story.tell(node.name, () => `cheats at ${ask.op}: ${trick}`);
+      eventLog.count(`compromised: ${trick} ${ask.op}`);
+      eventLog.tell(node.name, () => `cheats at ${ask.op}: ${trick}`);
       return said;
     }
     return trick === 'silent' ? undefined : node.member.ask(ask);

@@ -65,7 +65,7 @@ function signature(secret: Buffer, bytes: Uint8Array): Buffer {
 
 /** The secrets of one registration. Among the persons, only its dealer knows them. */
 export interface Deal {
-  /** For the story: 'owner 2'. */
+  /** For the event log: 'owner 2'. */
   readonly name: string;
   readonly by: string;
   readonly device: string;

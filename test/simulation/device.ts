@@ -94,8 +94,8 @@ export class Device {
         while (!step.done) {
           if (this.#simulation.faults.killsDeviceNow()) {
             const at = step.value.kind;
-            this.#simulation.story.count(`device switched off before ${at}`);
-            this.#simulation.story.tell(this.name, () => `is switched off before ${at}`);
+            this.#simulation.eventLog.count(`device switched off before ${at}`);
+            this.#simulation.eventLog.tell(this.name, () => `is switched off before ${at}`);
             return finish({ failed: 'switched off' });
           }
           if (step.value.kind === 'call') return this.#call(step.value.call, go);
@@ -124,7 +124,7 @@ export class Device {
   }
 
   #perform(effect: Exclude<ClientEffect, { kind: 'call' }>, intent: Intent): unknown {
-    const { vault, world, story, checks } = this.#simulation;
+    const { vault, world, eventLog, checks } = this.#simulation;
     switch (effect.kind) {
       case 'recall':
         return this.pending;
@@ -158,14 +158,14 @@ export class Device {
           checks.succeeded(effect.registration.digest, this.pending.attempt.attempt);
         }
         const verdict = opening.opened ? 'right' : opening.sure ? 'wrong' : 'not to be told yet';
-        story.tell(this.name, () => `${effect.answers.length} answers: the passcode is ${verdict}`);
+        eventLog.tell(this.name, () => `${effect.answers.length} answers: the passcode is ${verdict}`);
         return opening;
       }
     }
   }
 
   #deal(generation: number, intent: Intent): Deal {
-    const { vault, story, plan, passkeys } = this.#simulation;
+    const { vault, eventLog, plan, passkeys } = this.#simulation;
     const { kind } = this.place.method;
     const policy = kind === 'passcode' ? plan.policy : { ...plan.policy, guesses: UNLIMITED_GUESSES };
     const credential = kind === 'passkey' &&
@@ -179,7 +179,7 @@ export class Device {
       ...intent,
       ...credential,
     });
-    story.tell(
+    eventLog.tell(
       this.name,
       () => `deals ${deal.name} as generation ${generation}${deal.tombstone ? ', a tombstone' : ''}`,
     );

@@ -45,7 +45,7 @@ export class Disk {
 }
 
 /** The store as a process uses it. */
-export function storePort({ checks, story, machines }: Simulation, node: Node, life: Life): Store {
+export function storePort({ checks, eventLog, machines }: Simulation, node: Node, life: Life): Store {
   const { disk } = node;
   const byTime = () => [...disk.due].sort(([, a], [, b]) => a - b);
   return {
@@ -64,7 +64,7 @@ export function storePort({ checks, story, machines }: Simulation, node: Node, l
         const [event] = record.history ?? [];
         disk.keep(slot, record, dueMs);
         if (event === undefined || event === before) return;
-        story.tell(node.name, () => `records: ${event.kind}`);
+        eventLog.tell(node.name, () => `records: ${event.kind}`);
         if (event.kind === 'erased') checks.erased(digestOf(record), node.token.of(slot).cleared);
       }),
     beginFeedAt: (cursor) => {

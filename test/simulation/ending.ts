@@ -12,7 +12,7 @@ import type { RecoveredByPasskey } from '../../src/protocol/quorum/client/passke
 import type { Recovered } from '../../src/protocol/quorum/client/recover.ts';
 import { pushActivation, pushConfirmation } from '../../src/protocol/quorum/client/resend.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
 import type { Deal } from './cryptography.ts';
 import type { Device } from './device.ts';
 import { finish, wait } from './finish.ts';
@@ -26,7 +26,7 @@ const NOTHING = { passcode: '', tombstone: false, authorised: false };
 /** More than the longest delay has seconds, because it must be over by then. */
 const WAITS_MAX = 12;
 
-/** @throws LawBroken */
+/** @throws InvariantBroken */
 export async function judge(simulation: Simulation): Promise<void> {
   const { owners } = simulation;
   // Lets outstanding messages arrive, and gives the nodes' tasks their turns.
@@ -47,11 +47,11 @@ export async function judge(simulation: Simulation): Promise<void> {
 }
 
 async function judgeSlot(simulation: Simulation, owner: Owner): Promise<void> {
-  const { story } = simulation;
+  const { eventLog } = simulation;
   const { slot, name } = owner;
   const activeRegistration = inForce(simulation, slot);
-  if (isSplit(simulation, slot)) return story.count('ending: split by compromised nodes');
-  story.tell(
+  if (isSplit(simulation, slot)) return eventLog.count('ending: split by compromised nodes');
+  eventLog.tell(
     'world',
     () =>
       `what stands for ${name}: ${activeRegistration === undefined ? 'nothing' : activeRegistration.name}`,
@@ -87,12 +87,12 @@ function allVoteAgain(simulation: Simulation): void {
   if (simulation.plan.profile !== 'bad days' && simulation.resyncs === undefined) return;
   for (const { votes, name, token } of honest(simulation)) {
     if (!votes)
-      throw new LawBroken(
+      throw new InvariantBroken(
         'liveness',
         `${name} does not vote again: ${token.quarantined ? 'quarantined' : 'starting'}`,
       );
   }
-  simulation.story.count('ending: all vote again');
+  simulation.eventLog.count('ending: all vote again');
 }
 
 function inForce(simulation: Simulation, slot: Id): Deal | undefined {
@@ -106,7 +106,7 @@ function inForce(simulation: Simulation, slot: Id): Deal | undefined {
   return latest === 0 || digest === undefined ? undefined : simulation.vault.dealOf(digest);
 }
 
-/** The digest of what is in force at this node, if its disk has kept up with its token. */
+/** The digest of what is active at this node, if its disk has kept up with its token. */
 function digestAt(node: Node, slot: Id): Id | undefined {
   const { counters, record } = node.view(slot);
   const activation =
@@ -128,7 +128,7 @@ function isSplit(simulation: Simulation, slot: Id): boolean {
   return new Set(registrations).size > new Set(registrations.map((one) => one.split(' ')[0])).size;
 }
 
-/** Law 2: an acknowledged registration is not lost. Only a later one can replace it. */
+/** Invariant 2: an acknowledged registration is not lost. Only a later one can replace it. */
 function acknowledgedStands(
   { vault, plan }: Simulation,
   owner: Owner,
@@ -143,8 +143,8 @@ function acknowledgedStands(
       activeRegistration === undefined ||
       activeRegistration.registration.generation < deal.registration.generation
     ) {
-      throw new LawBroken(
-        'law 2',
+      throw new InvariantBroken(
+        'invariant 2',
         `${deal.name} was acknowledged, and ${activeRegistration?.name ?? 'nothing'} stands`,
       );
     }
@@ -177,12 +177,12 @@ async function recoverable(simulation: Simulation, owner: Owner, activeRegistrat
     if (result.kind === 'unfinished') await wait(simulation, 9000);
   }
   if (neitherCertified(simulation, activeRegistration))
-    return simulation.story.count('ending: neither a success nor a lock has a quorum');
+    return simulation.eventLog.count('ending: neither a success nor a lock has a quorum');
   if (tooFewToLock(simulation, activeRegistration))
-    return simulation.story.count('ending: used up, and too few are left to state a lock');
+    return simulation.eventLog.count('ending: used up, and too few are left to state a lock');
   if (tooFewVoters(simulation, activeRegistration))
-    return simulation.story.count('ending: too few members vote on it any more');
-  throw new LawBroken(
+    return simulation.eventLog.count('ending: too few members vote on it any more');
+  throw new InvariantBroken(
     'liveness',
     `the right passcode of ${activeRegistration.name} gave: ${told.join(', ')}`,
   );
@@ -236,7 +236,7 @@ function tooFewVoters(simulation: Simulation, { registration }: Deal): boolean {
 function nobodyIsLockedAlone({ plan, fleet }: Simulation, locked: number, unlocked: number): void {
   if (plan.victim !== undefined || plan.compromised.length > 0) return;
   if (locked > 0 && unlocked >= fleet.quorum)
-    throw new LawBroken('convergence', `${locked} members are locked, and ${unlocked} are not`);
+    throw new InvariantBroken('convergence', `${locked} members are locked, and ${unlocked} are not`);
 }
 
 function isRight(
@@ -247,13 +247,15 @@ function isRight(
   if (activeRegistration.tombstone) return result.kind === 'nothing';
   if (result.kind === 'opened') {
     if (toHex(result.opened.secret) !== toHex(activeRegistration.secret))
-      throw new LawBroken('law 2', 'another secret came out');
+      throw new InvariantBroken('invariant 2', 'another secret came out');
     const isPasskey = activeRegistration.registration.core.place.method.kind === 'passkey';
-    simulation.story.count(isPasskey ? 'ending: passkey opens' : `ending: ${activeRegistration.by} recovers`);
+    simulation.eventLog.count(
+      isPasskey ? 'ending: passkey opens' : `ending: ${activeRegistration.by} recovers`,
+    );
     return true;
   }
   if (result.kind === 'last-guess' && lastNumberIsSplit(simulation, activeRegistration)) {
-    simulation.story.count('ending: the last number is split');
+    simulation.eventLog.count('ending: the last number is split');
     return true;
   }
   // Liars can prevent a quorum from stating the lock with equal counters. Then the guesses are used up, and
@@ -262,7 +264,7 @@ function isRight(
     result.kind === 'last-guess' && (simulation.plan.compromised.length === 0 || result.waitMs > 0);
   if ((result.kind !== 'locked' && result.kind !== 'last-guess') || settled) return false;
   usedUp(simulation, activeRegistration);
-  simulation.story.count(`ending: ${result.kind}`);
+  simulation.eventLog.count(`ending: ${result.kind}`);
   return true;
 }
 
@@ -288,7 +290,7 @@ function usedUp({ attemptsAsked, plan, checks }: Simulation, { registration, nam
   const last = checks.lastAcknowledgedOf(registration.digest);
   const used = asked.filter((attempt) => attempt > last).length;
   if (used < registration.core.policy.guesses) {
-    throw new LawBroken(
+    throw new InvariantBroken(
       'liveness',
       `${name} is locked after ${used} guesses since the last success that was acknowledged, number ${last}`,
     );
@@ -307,7 +309,7 @@ function agree(simulation: Simulation, slot: Id): void {
   const registrations = new Set(views.map((view) => `${view.active} ${view.digest}`));
   nobodyIsLockedAlone(simulation, views.length - unlocked.length, unlocked.length);
   if (registrations.size > 1 || cleared.size > 1) {
-    throw new LawBroken(
+    throw new InvariantBroken(
       'convergence',
       views
         .map((view) => `${view.active} ${view.digest} ${view.locked ? 'locked' : view.cleared}`)

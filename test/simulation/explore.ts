@@ -29,7 +29,7 @@ export async function explore(
     await (options.hostileServers ? simulation.play() : simulation.run()).catch((error) =>
       expect.fail(`seed ${plan.seed}: ${error.stack}`),
     );
-    for (const what of simulation.story.tally.keys()) missing.delete(what);
+    for (const what of simulation.eventLog.tally.keys()) missing.delete(what);
     played += 1;
     if (played >= count + (missing.size === 0 ? 0 : MORE_MAX)) break;
   }

@@ -73,7 +73,7 @@ export class Faults {
     this.#world.after(chance.between(1, Math.ceil(120_000 / this.rates.partitioned)), () => {
       if (this.rates.partitioned === 0) return;
       this.#cut = new Set(chance.some(nodes));
-      this.#world.story.tell(
+      this.#world.eventLog.tell(
         'network',
         () =>
           `is cut: ${nodes.flatMap((id, i) => (this.#cut.has(id) ? `node ${i + 1}` : [])).join(', ') || 'nobody'} apart`,
@@ -90,7 +90,7 @@ export class Faults {
     if (this.#healed) return;
     const cut = new Set(apart);
     this.#cut = cut;
-    this.#world.story.count('adversary cuts the network');
+    this.#world.eventLog.count('adversary cuts the network');
     this.#world.after(forMs, () => {
       if (this.#cut === cut) this.#cut = new Set();
     });
@@ -113,10 +113,10 @@ export class Faults {
   }
 
   delayMs(): number {
-    const { chance, story } = this.#world;
+    const { chance, eventLog } = this.#world;
     const { slow, held } = this.rates;
     if (held > 0 && chance.happens(held)) {
-      story.count('message held back');
+      eventLog.count('message held back');
       return chance.between(10_000, 200_000);
     }
     return slow > 0 && chance.happens(slow) ? chance.between(100, 4000) : chance.between(1, 12);

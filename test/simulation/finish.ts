@@ -1,6 +1,6 @@
 /** Waits for what a person began before the last fault. It ends in one way or another. */
 import type { ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
 import type { Device, Intent, Outcome } from './device.ts';
 import type { Simulation } from './simulation.ts';
 
@@ -21,9 +21,9 @@ export async function finish<T>(
     outcome = ended;
   });
   for (let i = 0; i < SECONDS_MAX && outcome === undefined; i += 1) await wait(simulation, 1000);
-  if (outcome === undefined) throw new LawBroken('liveness', `${device.name} is still waiting`);
+  if (outcome === undefined) throw new InvariantBroken('liveness', `${device.name} is still waiting`);
   const ended = outcome;
-  simulation.story.tell(device.name, () => `at the end: ${spellOutcome(ended)}`);
+  simulation.eventLog.tell(device.name, () => `at the end: ${spellOutcome(ended)}`);
   return ended;
 }
 

@@ -57,7 +57,7 @@ export class Hand {
     return vault.blind(this.newGuess(), world.chance.bytes(32));
   }
 
-  /** Reads every disk: what is in force, and how far one of the members has counted. */
+  /** Reads every disk: what is active, and how far one of the members has counted. */
   target(): Target | undefined {
     const { nodes, world, vault } = this.#simulation;
     const { record, counters } = world.chance.pick(nodes).view(this.device.slot);

@@ -79,9 +79,9 @@ export class HostileServers {
   }
 
   #plays(trick: (typeof TRICKS)[number] | ResyncTrick, probability: number): boolean {
-    const { world, story } = this.#simulation;
+    const { world, eventLog } = this.#simulation;
     const plays = world.chance.happens(probability);
-    if (plays) story.count(`server: ${trick}`);
+    if (plays) eventLog.count(`server: ${trick}`);
     return plays;
   }
 }

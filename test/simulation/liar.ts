@@ -35,11 +35,11 @@ export class Liar {
 
   /** @returns its answer, or undefined for silence */
   async serve(node: Node, call: Call, caller: Caller): Promise<CallResult | undefined> {
-    const { world, story, vault } = this.#simulation;
+    const { world, eventLog, vault } = this.#simulation;
     if (world.chance.happens(0.3)) return serve(node, call, caller);
     const lie = world.chance.pick(LIES);
-    story.count(`coordinator: ${lie}`);
-    story.tell(node.name, () => `lies about ${call.op}: ${lie}`);
+    eventLog.count(`coordinator: ${lie}`);
+    eventLog.tell(node.name, () => `lies about ${call.op}: ${lie}`);
     switch (lie) {
       case 'drop':
         return undefined;

@@ -36,10 +36,10 @@ export class Life {
 
   /** Whether the process is killed at this moment. */
   dies(before: string): boolean {
-    const { faults, story } = this.#simulation;
+    const { faults, eventLog } = this.#simulation;
     if (this.over || !faults.killsNow(CRITICAL.has(before))) return this.over;
-    story.count(`killed before ${before}`);
-    story.tell(this.#node.name, () => `is killed before ${before}`);
+    eventLog.count(`killed before ${before}`);
+    eventLog.tell(this.#node.name, () => `is killed before ${before}`);
     this.#simulation.killed(this.#node);
     return true;
   }

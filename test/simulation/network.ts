@@ -85,7 +85,7 @@ export class Network {
     }
     this.#carry(from?.id, to, sent, answer);
     if (this.#faults.rates.duplicated > 0 && this.#world.chance.happens(this.#faults.rates.duplicated)) {
-      this.#world.story.count('message duplicated');
+      this.#world.eventLog.count('message duplicated');
       this.#carry(from?.id, to, sent, answer);
     }
   }
@@ -107,16 +107,16 @@ export class Network {
   }
 
   #leg(from: Id | undefined, to: Id | undefined, arrive: () => void): void {
-    const { chance, story } = this.#world;
+    const { chance, eventLog } = this.#world;
     if (this.#faults.rates.lost > 0 && chance.happens(this.#faults.rates.lost))
-      return story.count('message lost');
+      return eventLog.count('message lost');
     const far = to ?? from;
     if (far !== undefined && this.#faults.apart(to === undefined ? undefined : from, far))
-      return story.count('message stopped by a partition');
+      return eventLog.count('message stopped by a partition');
     const at = this.#world.now + this.#faults.delayMs();
     const pair = `${from} ${to}`;
     const latest = this.#latest.get(pair) ?? 0;
-    if (at < latest) story.count('message reordered');
+    if (at < latest) eventLog.count('message reordered');
     else this.#latest.set(pair, at);
     this.#world.after(at - this.#world.now, arrive);
   }

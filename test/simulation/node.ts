@@ -235,7 +235,7 @@ export class Node {
   restoreDisk({ disk, token }: Snapshot): void {
     this.disk = disk.copy();
     if (!this.#isOutside) return;
-    this.#simulation.story.count('counters restored');
+    this.#simulation.eventLog.count('counters restored');
     this.token.forget(token);
   }
 
@@ -264,9 +264,9 @@ export class Node {
   }
 
   readonly #logEvent: LogEvent = (what, fields) => {
-    const { story, world } = this.#simulation;
-    story.count(`node: ${what}`);
-    story.tell(this.name, () => `traces ${what} ${JSON.stringify(fields)}`);
+    const { eventLog, world } = this.#simulation;
+    eventLog.count(`node: ${what}`);
+    eventLog.tell(this.name, () => `traces ${what} ${JSON.stringify(fields)}`);
     if (what === 'rejoined' || what === 'readmitted' || what === 'resynced') this.#rejoined = true;
     // Nothing in the simulation makes a task fail, or a peer unreachable in another way. So this is a bug.
     const unexpected =

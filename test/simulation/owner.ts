@@ -7,10 +7,10 @@ import { type Authority, deposit } from '../../src/protocol/quorum/client/deposi
 import type { ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
 import { pushActivation, pushConfirmation } from '../../src/protocol/quorum/client/resend.ts';
 import { type SlotAddress, slotId } from '../../src/protocol/registration/slot.ts';
+import { object } from './cancellation.ts';
 import type { SigningKey } from './cryptography.ts';
 import { Device, type Intent, type Outcome } from './device.ts';
 import { spellOutcome } from './finish.ts';
-import { object } from './objection.ts';
 import type { Simulation } from './simulation.ts';
 
 export class Owner {
@@ -56,7 +56,7 @@ export class Owner {
   }
 
   #act(device: Device, done: () => void): void {
-    const { world, story, activity } = this.#simulation;
+    const { world, eventLog, activity } = this.#simulation;
     // Until something was acknowledged there is little else to do.
     const begins =
       this.acknowledged.length === 0 && (this.passcodes.length === 0 || world.chance.happens(0.6));
@@ -72,10 +72,10 @@ export class Owner {
       meant: Intent,
       after: (outcome: Outcome<T>) => void = () => undefined,
     ) => {
-      story.tell(device.name, () => `begins: ${told}`);
+      eventLog.tell(device.name, () => `begins: ${told}`);
       device.run(machine, meant, (outcome) => {
-        story.tell(device.name, () => `ends: ${told}: ${spellOutcome(outcome)}`);
-        story.count(`owner: ${what} ${kindOf(outcome)}`);
+        eventLog.tell(device.name, () => `ends: ${told}: ${spellOutcome(outcome)}`);
+        eventLog.count(`owner: ${what} ${kindOf(outcome)}`);
         after(outcome);
         done();
       });

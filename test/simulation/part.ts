@@ -1,4 +1,4 @@
-/** Tests one part of the seeds: the laws hold, and every kind of fault occurred. */
+/** Tests one part of the seeds: the invariants hold, and every kind of fault occurred. */
 import { expect, test } from 'vitest';
 import { PARTS } from './plan.ts';
 import { runPart, SEEDS, spell } from './run.ts';
@@ -83,14 +83,14 @@ const MET = [
 
 /**
  * What a thousand seeds must reach, which is far below what they do. A simulation in which nothing succeeds
- * would not break a law either.
+ * would not break an invariant either.
  */
 const COMES_TO: Readonly<Record<string, number>> = {
   'owner: deposit deposited': 300,
   'owner: replace deposited': 60,
   'owner: recover opened': 150,
   'owner objects': 60,
-  'objection: cancelled': 20,
+  'cancellation: cancelled': 20,
   'node: locked': 60,
   'shares erased': 400,
   'passkey answered': 800,
@@ -101,7 +101,7 @@ const COMES_TO: Readonly<Record<string, number>> = {
 };
 
 export function testPart(part: number): void {
-  test(`the laws hold over ${SEEDS} seeds, part ${part + 1} of ${PARTS}`, async () => {
+  test(`the invariants hold over ${SEEDS} seeds, part ${part + 1} of ${PARTS}`, async () => {
     const tally = await runPart(part);
     process.stdout.write(`what the seeds of part ${part + 1} met\n${spell(tally)}\n`);
     // A smaller number of seeds may miss some.

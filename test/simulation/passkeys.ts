@@ -1,5 +1,5 @@
 /**
- * Authenticators in the simulation, and the laws for what nodes answer them. An authenticator signs only for
+ * Authenticators in the simulation, and the invariants for what nodes answer them. An authenticator signs only for
  * its owner. What it signed can be overheard and repeated. It gives the value that a deal has in place of a
  * passcode.
  */
@@ -16,7 +16,7 @@ import type { Effect, ResultOf } from '../../src/protocol/quorum/effects.ts';
 import { encodeCredential } from '../../src/protocol/registration/passkey-credential.ts';
 import type { Registration } from '../../src/protocol/registration/registration.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
-import { LawBroken, type Trust } from './checks.ts';
+import { InvariantBroken, type Trust } from './checks.ts';
 import type { Keys, SigningKey } from './cryptography.ts';
 import type { Life } from './life.ts';
 import type { World } from './world.ts';
@@ -109,10 +109,9 @@ export class Passkeys {
     { assertion, clientKey, element }: Shown,
   ): void {
     if (this.#trust.compromised.has(node)) return;
-    this.#world.story.count('passkey answered');
-    const broken = (what: string) => new LawBroken('passkey', what);
-    if (active !== generation)
-      throw broken(`generation ${generation} is answered, and ${active} is in force`);
+    this.#world.eventLog.count('passkey answered');
+    const broken = (what: string) => new InvariantBroken('passkey', what);
+    if (active !== generation) throw broken(`generation ${generation} is answered, and ${active} is active`);
     const { offered, nonces } = assertion;
     const signedWith = this.#signed.get(
       toHex(challengeOf({ fleet: this.#fleet, clientKey, offered, nonces })),

@@ -1,23 +1,23 @@
 /**
  * A simulator that misses planted faults would miss others too. So it must find each planted fault within a
- * few seeds, by the law that the fault breaks.
+ * few seeds, by the invariant that the fault breaks.
  */
 import { expect, test } from 'vitest';
 import { stride } from '../sweep.ts';
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
 import { planOf } from './plan.ts';
 import { PLANTED, type Planted } from './planted.ts';
 import { Simulation } from './simulation.ts';
 
 const SEEDS_MAX = 200;
 
-/** @returns the law that found it, and after how many seeds of its profiles */
+/** @returns the invariant that found it, and after how many seeds of its profiles */
 async function find({
   profiles,
   machines,
   breaks,
   from = 0,
-}: Planted): Promise<{ law: string; seeds: number } | undefined> {
+}: Planted): Promise<{ invariant: string; seeds: number } | undefined> {
   let seeds = 0;
   for (let seed = from; seeds < SEEDS_MAX; seed += 1) {
     const plan = planOf(seed);
@@ -26,10 +26,10 @@ async function find({
     try {
       await new Simulation(plan, { machines }).run();
     } catch (error) {
-      if (!(error instanceof LawBroken)) throw error;
-      // Many faults also stall the owner. That does not show that their own law is checked.
-      if (error.law === 'liveness' && !breaks.includes(error.law)) continue;
-      return { law: error.law, seeds };
+      if (!(error instanceof InvariantBroken)) throw error;
+      // Many faults also stall the owner. That does not show that their own invariant is checked.
+      if (error.invariant === 'liveness' && !breaks.includes(error.invariant)) continue;
+      return { invariant: error.invariant, seeds };
     }
   }
   return undefined;
@@ -39,5 +39,5 @@ const FAULTS = Object.entries(PLANTED).filter((_, i) => i % stride(4) === 0);
 
 test.each(FAULTS)('the simulation finds a member or client that %s', async (_, planted) => {
   const found = await find(planted);
-  expect(planted.breaks).toContain(found?.law);
+  expect(planted.breaks).toContain(found?.invariant);
 });

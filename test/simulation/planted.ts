@@ -1,5 +1,5 @@
 /**
- * The faults that the simulation must find: what each does wrong, in which profiles it shows, and which laws
+ * The faults that the simulation must find: what each does wrong, in which profiles it shows, and which invariants
  * may find it.
  */
 import { handleRequest } from '../../src/protocol/quorum/member/handler.ts';
@@ -11,7 +11,7 @@ import type { Profile } from './plan.ts';
 
 export interface Planted {
   readonly profiles: readonly Profile[];
-  /** Any of these laws may find it, and no other. */
+  /** Any of these invariants may find it, and no other. */
   readonly breaks: readonly string[];
   readonly machines: Machines;
   /** The seed to begin with, for faults that few seeds show: all seeds before it would take minutes. */
@@ -24,43 +24,43 @@ const hostile: readonly Profile[] = ['lying coordinators', 'compromised', 'resto
 export const PLANTED: Readonly<Record<string, Planted>> = {
   'votes twice for one number': {
     profiles: hostile,
-    breaks: ['vote once', 'law 1', 'delays'],
+    breaks: ['vote once', 'invariant 1', 'delays'],
     machines: replying(attempt.votesTwice),
   },
   'signs a repeat again when its store lost it': {
     profiles: ['restored disks'],
-    breaks: ['vote once', 'law 1', 'delays'],
+    breaks: ['vote once', 'invariant 1', 'delays'],
     machines: replying(attempt.signsARepeatAgain),
   },
   'ignores the budget': {
     profiles: hostile,
-    breaks: ['law 1', 'delays', 'only upwards'],
+    breaks: ['invariant 1', 'delays', 'only upwards'],
     machines: replying(attempt.ignoresTheBudget),
   },
   'answers without counting': {
     profiles: hostile,
-    breaks: ['law 3'],
+    breaks: ['invariant 3'],
     machines: replying(attempt.answersUncounted),
   },
   'answers without the votes of a quorum': {
     profiles: hostile,
-    breaks: ['law 1', 'liveness'],
+    breaks: ['invariant 1', 'liveness'],
     machines: replying(attempt.answersUncertified),
     from: 397,
   },
   'answers to votes from before a restart': {
     profiles: ['rolled back'],
-    breaks: ['law 1'],
+    breaks: ['invariant 1'],
     machines: replying(attempt.ignoresRestarts),
   },
   'counts what it refuses': {
     profiles: hostile,
-    breaks: ['law 5', 'delays'],
+    breaks: ['invariant 5', 'delays'],
     machines: replying(attempt.countsWhatItRefuses),
   },
   'folds counters field by field': {
     profiles: hostile,
-    breaks: ['law 1', 'delays', 'liveness', 'convergence'],
+    breaks: ['invariant 1', 'delays', 'liveness', 'convergence'],
     machines: replying(record.foldsFieldByField),
   },
   'activates an equal generation again': {
@@ -70,7 +70,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   },
   'confirms without a quorum certificate': {
     profiles: hostile,
-    breaks: ['law 1', 'law 8', 'delays', 'liveness', 'convergence'],
+    breaks: ['invariant 1', 'invariant 8', 'delays', 'liveness', 'convergence'],
     machines: replying(record.confirmsUncertified),
   },
   'counts guesses at once': {
@@ -80,12 +80,12 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   },
   'erases on its own view': {
     profiles: ['crashes'],
-    breaks: ['law 8', 'liveness'],
+    breaks: ['invariant 8', 'liveness'],
     machines: { ...REAL, ...record.locksOnItsOwnView },
   },
   'accepts catch-up unproven': {
     profiles: hostile,
-    breaks: ['law 1', 'delays', 'liveness', 'convergence'],
+    breaks: ['invariant 1', 'delays', 'liveness', 'convergence'],
     machines: { ...REAL, learn: record.learnsUnproven },
   },
   'replaces at once': {
@@ -98,9 +98,9 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     breaks: ['cooling-off'],
     machines: { ...REAL, moment: (read) => ({ ...read, run: '', steadyMs: read.wallMs }) },
   },
-  'forgets what its owner objected to': {
+  'forgets what its owner cancelled': {
     profiles: ['lying coordinators'],
-    breaks: ['objection'],
+    breaks: ['cancellation'],
     machines: { ...REAL, cancel: record.forgetsObjections },
     from: 5024,
   },
@@ -123,7 +123,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   },
   'rejoins on one word': {
     profiles: ['rolled back'],
-    breaks: ['law 1'],
+    breaks: ['invariant 1'],
     machines: { ...REAL, rejoin: record.rejoinsOnOneWord },
   },
   'quarantines itself for a lost start': {
@@ -133,7 +133,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   },
   'learns nothing from the others': {
     profiles: ['bad days'],
-    breaks: ['law 2', 'liveness', 'convergence'],
+    breaks: ['invariant 2', 'liveness', 'convergence'],
     machines: { ...REAL, learn: record.learnsNothing },
     from: 108,
   },
@@ -144,12 +144,12 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   },
   'takes its first start for its past': {
     profiles: ['rolled back'],
-    breaks: ['law 1'],
+    breaks: ['invariant 1'],
     machines: { ...REAL, remembersVouched: false },
   },
   'states a lock before it asked for confirmations': {
     profiles: ['rolled back'],
-    breaks: ['law 8', 'liveness', 'convergence'],
+    breaks: ['invariant 8', 'liveness', 'convergence'],
     machines: { ...REAL, asksBeforeLock: false },
   },
   'takes numbers from one liar': {

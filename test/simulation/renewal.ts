@@ -1,13 +1,13 @@
 /**
  * The end of every seed: whatever happened to the slot, its owner begins anew and gets the new secret back.
- * In an empty slot anybody may begin. Over a registration in force, the owner key decides at once, even if
+ * In an empty slot anybody may begin. Over an active registration, the owner key decides at once, even if
  * the slot is locked or split or its shares are gone. If the record of that registration is lost, the owner
  * waits.
  */
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { type Deposited, deposit } from '../../src/protocol/quorum/client/deposit.ts';
 import { PASSCODE, slotId } from '../../src/protocol/registration/slot.ts';
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
 import type { Deal } from './cryptography.ts';
 import type { Device, Outcome } from './device.ts';
 import { finish, spellOutcome, wait } from './finish.ts';
@@ -21,22 +21,22 @@ import type { Simulation } from './simulation.ts';
 const TRIES = 16;
 const LAST = 'the last passcode';
 
-/** @throws LawBroken */
+/** @throws InvariantBroken */
 export async function beginAnew(
   simulation: Simulation,
   owner: Owner,
   inForce: (slot: Id) => Deal | undefined,
 ): Promise<void> {
-  const { story, deals } = simulation;
+  const { eventLog, deals } = simulation;
   const device = owner.devices[0] as Device;
   const told: string[] = [];
   for (let tries = 0; tries < TRIES; tries += 1) {
     const passcode = inForce(slotId({ ...owner.place, method: PASSCODE }));
     const begun = passcode?.tombstone === false && passcode.by === owner.name;
-    if (owner.kept !== undefined && !begun) return story.count('ending: no passcode to add a code to');
+    if (owner.kept !== undefined && !begun) return eventLog.count('ending: no passcode to add a code to');
     const activeRegistration = inForce(owner.slot);
     const over = activeRegistration?.tombstone === false ? activeRegistration : undefined;
-    if (over !== undefined && over.by !== owner.name) return story.count('ending: a stranger decides');
+    if (over !== undefined && over.by !== owner.name) return eventLog.count('ending: a stranger decides');
     const intent = {
       passcode: LAST,
       tombstone: false,
@@ -57,10 +57,10 @@ export async function beginAnew(
     if ('result' in outcome && outcome.result.kind === 'refused') await closeVotes(simulation, owner);
     await wait(simulation, Math.max(4, secondsLeft(outcome)) * 1000);
   }
-  throw new LawBroken('liveness', `the owner cannot begin anew: ${told.join(', ')}`);
+  throw new InvariantBroken('liveness', `the owner cannot begin anew: ${told.join(', ')}`);
 }
 
-/** How long the owner may still object to what was announced. */
+/** How long the owner may still cancel what was announced. */
 function secondsLeft(outcome: Outcome<Deposited>): number {
   return 'result' in outcome && outcome.result.kind === 'waiting' ? outcome.result.secondsLeft : 0;
 }
@@ -85,11 +85,11 @@ async function closeVotes(simulation: Simulation, owner: Owner): Promise<void> {
 }
 
 /**
- * Loses every store at once while the tokens keep their counts. Nobody can show what was in force, or who the
+ * Loses every store at once while the tokens keep their counts. Nobody can show what was active, or who the
  * owner is.
  */
 export function loseStores(simulation: Simulation): Promise<void> {
-  simulation.story.count('ending: every store is lost');
+  simulation.eventLog.count('ending: every store is lost');
   for (const node of simulation.nodes) {
     if (simulation.lost.has(node)) continue;
     simulation.killed(node);
@@ -113,11 +113,14 @@ async function opens(
     });
     if ('result' in outcome && outcome.result.kind === 'opened') {
       if (toHex(outcome.result.opened.secret) !== toHex(secret))
-        throw new LawBroken('law 2', 'another secret came out');
-      return simulation.story.count('ending: owner begins anew');
+        throw new InvariantBroken('invariant 2', 'another secret came out');
+      return simulation.eventLog.count('ending: owner begins anew');
     }
     told.push(spellOutcome(outcome));
     await wait(simulation, 4000);
   }
-  throw new LawBroken('liveness', `${name} was deposited anew, and its passcode gave: ${told.join(', ')}`);
+  throw new InvariantBroken(
+    'liveness',
+    `${name} was deposited anew, and its passcode gave: ${told.join(', ')}`,
+  );
 }

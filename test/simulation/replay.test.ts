@@ -1,5 +1,5 @@
 /**
- * Prints the story of one seed: HOLDFAST_SEED=123. HOLDFAST_FAULT='votes twice for one number' plants a fault
+ * Prints the event log of one seed: HOLDFAST_SEED=123. HOLDFAST_FAULT='votes twice for one number' plants a fault
  * in it.
  */
 import { expect, test } from 'vitest';
@@ -17,16 +17,16 @@ async function storyOf(seed: number): Promise<readonly string[]> {
   try {
     await simulation.run();
   } catch {
-    // The story ends where a law broke. The test below says which.
+    // The event log ends where an invariant broke. The test below says which.
   }
-  return simulation.story.lines;
+  return simulation.eventLog.lines;
 }
 
 test('the same seed gives the same history, line by line', async () => {
   const seed = Number(asked ?? 4);
-  const story = await storyOf(seed);
-  if (asked !== undefined) process.stdout.write(`${story.join('\n')}\n`);
-  expect(story.length).toBeGreaterThan(20);
-  expect(await storyOf(seed)).toEqual(story);
+  const eventLog = await storyOf(seed);
+  if (asked !== undefined) process.stdout.write(`${eventLog.join('\n')}\n`);
+  expect(eventLog.length).toBeGreaterThan(20);
+  expect(await storyOf(seed)).toEqual(eventLog);
   await runSeed(seed, options);
 });

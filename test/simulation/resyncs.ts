@@ -55,14 +55,14 @@ export class Resyncs {
   /** @returns false if too few full voters would be left */
   #replaceToken(node: Node): boolean {
     const simulation = this.#simulation;
-    const { nodes, fleet, story } = simulation;
+    const { nodes, fleet, eventLog } = simulation;
     const waiting = nodes.filter((one) => one === node || one.token.quarantined).length;
     if (simulation.quiet || simulation.isCompromised(node)) return false;
     // Seldom, or no resynchronisation would end while there are faults.
     if (node.token.quarantined && !simulation.world.chance.happens(0.1)) return false;
     if (waiting > maxFaulty(fleet) || nodes.length - waiting < weakQuorum(fleet)) return false;
-    story.count(waiting > 1 ? 'token replaced beside another' : 'token replaced');
-    story.tell(node.name, () => 'goes on with a token without counters');
+    eventLog.count(waiting > 1 ? 'token replaced beside another' : 'token replaced');
+    eventLog.tell(node.name, () => 'goes on with a token without counters');
     node.kill();
     this.#replace(node, simulation);
     simulation.rollBack(node, undefined);
@@ -89,7 +89,7 @@ export class Resyncs {
       hand.askStatuses(target.digest);
       if (!this.#replaceToken(node)) return;
       this.#onceItVotes(node, () => {
-        this.#simulation.story.count(`resynced during a guess: ${variant}`);
+        this.#simulation.eventLog.count(`resynced during a guess: ${variant}`);
         this.#busyUntilMs = world.now + 1000;
         hand.askVotes(other, second);
         hand.askVotes(one.slice(1), first);
@@ -116,13 +116,13 @@ const NUMBERS = { voted: 32, active: 36, tried: 40, floor: -1, fences: -1, readm
  * can delay a resynchronisation for as long as it lies, so it stops when the faults do.
  */
 export function falsePage(
-  { world, story, quiet }: Simulation,
+  { world, eventLog, quiet }: Simulation,
   node: Node,
   reply: CountersReply,
 ): CountersReply {
   if ('obstacle' in reply || quiet) return reply;
   const inflates = world.chance.happens(0.6);
-  story.count(`compromised: ${inflates ? 'inflate' : 'deflate'} counters`);
+  eventLog.count(`compromised: ${inflates ? 'inflate' : 'deflate'} counters`);
   const head = decodeMessage('node/counters', reply.signed.bytes);
   const chosen = world.chance.shuffled(Object.keys(NUMBERS)).slice(0, world.chance.pick([1, 1, 2, 6]));
   const more = world.chance.pick([2, 9, 0x7f7f_7f7f]);

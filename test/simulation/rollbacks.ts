@@ -69,7 +69,7 @@ export class Rollbacks {
   }
 
   /**
-   * Attacks law 8 with the unlock key. Just a quorum acknowledges a success under the last number. Then one
+   * Attacks invariant 8 with the unlock key. Just a quorum acknowledges a success under the last number. Then one
    * of these members is put back to before it, and the others are cut off while the rest might lock.
    */
   forgetSuccess(): void {
@@ -164,7 +164,7 @@ export class Rollbacks {
     const victim = this.#victim;
     this.#simulation.world.after(250, () => {
       if (victim.votes) {
-        this.#simulation.story.count('rolled back unnoticed');
+        this.#simulation.eventLog.count('rolled back unnoticed');
         then();
       } else if (polls > 0 && !victim.token.quarantined) this.#onceItVotes(then, polls - 1);
       else this.#busy = false;

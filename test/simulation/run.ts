@@ -1,5 +1,5 @@
 /** Runs many seeds, and reports what they met. */
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
 import { PARTS, planOf } from './plan.ts';
 import { type Options, Simulation } from './simulation.ts';
 
@@ -11,17 +11,17 @@ export const SEEDS = Number(
   process.env['HOLDFAST_SEEDS'] ?? (process.env['HOLDFAST_LONG'] === '1' ? 20_000 : 56),
 );
 
-/** @throws with the command that prints this seed's story */
+/** @throws with the command that prints this seed's event log */
 export async function runSeed(seed: number, options: Options = {}): Promise<Simulation> {
   const simulation = new Simulation(planOf(seed), options);
   try {
     await simulation.run();
   } catch (error) {
     const { profile, size, quorum } = simulation.plan;
-    const law = error instanceof LawBroken ? error.message : `${error}`;
+    const invariant = error instanceof InvariantBroken ? error.message : `${error}`;
     const replay = `HOLDFAST_SEED=${seed} npx vitest run test/simulation/replay.test.ts`;
     throw new Error(
-      `${law}\n  seed ${seed}: ${profile}, ${size} nodes, quorum ${quorum}\n  replay: ${replay}`,
+      `${invariant}\n  seed ${seed}: ${profile}, ${size} nodes, quorum ${quorum}\n  replay: ${replay}`,
       { cause: error },
     );
   }
@@ -32,7 +32,7 @@ export async function runSeed(seed: number, options: Options = {}): Promise<Simu
 export async function runPart(part: number): Promise<ReadonlyMap<string, number>> {
   const tally = new Map<string, number>();
   for (let seed = part; seed < SEEDS; seed += PARTS) {
-    for (const [what, times] of (await runSeed(seed)).story.tally)
+    for (const [what, times] of (await runSeed(seed)).eventLog.tally)
       tally.set(what, (tally.get(what) ?? 0) + times);
   }
   return tally;

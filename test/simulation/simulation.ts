@@ -27,6 +27,7 @@ import { Checks } from './checks.ts';
 import { Compromised } from './compromised.ts';
 import { type Deal, Keys, Vault } from './cryptography.ts';
 import { judge } from './ending.ts';
+import type { EventLog } from './event-log.ts';
 import { Faults } from './faults.ts';
 import { serve } from './gateway.ts';
 import { HostileServers } from './hostile-servers.ts';
@@ -38,13 +39,12 @@ import { Owner } from './owner.ts';
 import { Passkeys } from './passkeys.ts';
 import type { Activity, Plan } from './plan.ts';
 import { falsePage, type Replace, Resyncs } from './resyncs.ts';
-import type { Story } from './story.ts';
 import { START_MS, World } from './world.ts';
 
 const SNAPSHOTS_MAX = 6;
 
 export interface Options {
-  /** Whether to write the story. */
+  /** Whether to write the event log. */
   readonly told?: boolean;
   readonly machines?: Machines;
   readonly hostileServers?: boolean;
@@ -61,7 +61,7 @@ export class Simulation {
   readonly resyncs: Options['resyncs'];
   readonly anchor: Options['anchor'];
   readonly world: World;
-  readonly story: Story;
+  readonly eventLog: EventLog;
   readonly faults: Faults;
   readonly keys = new Keys();
   readonly fleet: Fleet;
@@ -97,7 +97,7 @@ export class Simulation {
     this.plan = plan;
     this.machines = machines;
     this.world = new World(plan.seed, told);
-    this.story = this.world.story;
+    this.eventLog = this.world.eventLog;
     this.faults = new Faults(this.world, plan.rates);
     const identities = Array.from({ length: plan.size }, (_, i) => this.keys.make(`identity ${i}`));
     const fleetKeys = identities.map(({ publicKey }, i) => ({
@@ -147,11 +147,11 @@ export class Simulation {
     return this.plan.activity;
   }
 
-  /** Runs the time of faults. @throws LawBroken, or whatever a bug throws */
+  /** Runs the time of faults. @throws InvariantBroken, or whatever a bug throws */
   async play(): Promise<void> {
     const { world, plan } = this;
     const { seed, profile, size, quorum, tokenClass, policy, compromised, lying, victim } = plan;
-    this.story.tell('plan', () =>
+    this.eventLog.tell('plan', () =>
       JSON.stringify({ seed, profile, size, quorum, tokenClass, policy, compromised, lying, victim }),
     );
     for (const node of this.nodes) this.#start(node);
@@ -172,7 +172,7 @@ export class Simulation {
     await this.play();
     this.quiet = true;
     this.faults.heal();
-    this.story.tell('world', () => 'heals');
+    this.eventLog.tell('world', () => 'heals');
     // A liar's false sequences would quarantine it. It would then withhold its list, which is a fault too.
     for (const node of this.nodes.filter((one) => this.resyncs && this.isCompromised(one))) {
       node.kill();
@@ -183,7 +183,7 @@ export class Simulation {
     await judge(this);
   }
 
-  /** What the fleet entry in force says at this node. */
+  /** What the active fleet entry says at this node. */
   readmissionAt(node: Node): Readmission | undefined {
     if (this.acts === 0) return undefined;
     return {
@@ -234,7 +234,7 @@ export class Simulation {
     if (!plan.clocksJump) return;
     world.after(world.chance.between(1000, 20_000), () => {
       if (this.quiet) return;
-      this.story.count('clock jumps');
+      this.eventLog.count('clock jumps');
       node.clocks.jump(world.chance);
       this.#scheduleJumps(node);
     });
@@ -243,7 +243,7 @@ export class Simulation {
   #start(node: Node): void {
     if (this.plan.clocksJump && this.world.chance.happens(0.5)) node.clocks.startAnew(this.world.now);
     node.start();
-    this.story.tell(node.name, () => `starts, epoch ${node.token.sequence >> 32n}`);
+    this.eventLog.tell(node.name, () => `starts, epoch ${node.token.sequence >> 32n}`);
   }
 
   /**
@@ -252,8 +252,8 @@ export class Simulation {
   rollBack(node: Node, snapshot: Snapshot | undefined): void {
     if (this.quiet) return;
     node.kill();
-    this.story.count(snapshot === undefined ? 'node stopped' : 'token of class host restored');
-    this.story.tell(node.name, () =>
+    this.eventLog.count(snapshot === undefined ? 'node stopped' : 'token of class host restored');
+    this.eventLog.tell(node.name, () =>
       snapshot === undefined
         ? 'is stopped'
         : `is put back to ${snapshot.token.sequence >> 32n}|${snapshot.token.sequence & 0xffffffffn}`,
@@ -269,7 +269,7 @@ export class Simulation {
     node.kill();
     this.world.after(this.world.chance.between(20, this.world.chance.pick([200, 10_000])), () => {
       if (node.alive || this.lost.has(node)) return;
-      if (startLost && node.loseStart()) this.story.count('start lost');
+      if (startLost && node.loseStart()) this.eventLog.count('start lost');
       if (!this.quiet) this.#mayRestore(node);
       this.#start(node);
     });
@@ -282,12 +282,12 @@ export class Simulation {
     if (!plan.restores || old.length === 0 || !chance.happens(0.6)) return;
     const snapshot = chance.happens(0.6) ? (old.at(-1) as Snapshot) : chance.pick(old);
     if (plan.tokenClass === 'device') {
-      this.story.count('disk restored');
-      this.story.tell(node.name, () => 'finds an older disk');
+      this.eventLog.count('disk restored');
+      this.eventLog.tell(node.name, () => 'finds an older disk');
       node.restoreDisk(snapshot);
     } else if (node.position === plan.victim) {
-      this.story.count('token of class host restored');
-      this.story.tell(
+      this.eventLog.count('token of class host restored');
+      this.eventLog.tell(
         node.name,
         () =>
           `finds an older token and disk, at ${snapshot.token.sequence >> 32n}|${snapshot.token.sequence & 0xffffffffn}`,
@@ -310,8 +310,8 @@ export class Simulation {
       const kept = this.#snapshots.get(node) ?? [];
       this.#snapshots.set(node, [...kept, node.snapshot()].slice(-SNAPSHOTS_MAX));
       if (node.alive && world.chance.happens(this.plan.profile === 'restored disks' ? 0.25 : 0.1)) {
-        this.story.count('node stopped');
-        this.story.tell(node.name, () => 'is stopped');
+        this.eventLog.count('node stopped');
+        this.eventLog.tell(node.name, () => 'is stopped');
         this.killed(node);
       }
       this.#scheduleStops();

@@ -33,12 +33,12 @@ export const startSuccessor: Replace = (node, simulation) => {
     quarantined: true,
   });
   node.disk = new Disk();
-  if (incarnation > 1) simulation.story.count('successor replaced');
+  if (incarnation > 1) simulation.eventLog.count('successor replaced');
 };
 
 /** Uses each number twice: with the old token and one half of the others, and with the successor and the rest. */
 function runOldToken(node: Node, simulation: Simulation): void {
-  const { world, nodes, fleet, story, place } = simulation;
+  const { world, nodes, fleet, eventLog, place } = simulation;
   const old = new Node(simulation, node.fleetNode, node.key, node.position);
   Object.assign(old, node.snapshot(), { chain: node.chain, isCutOff: world.chance.happens(0.7) });
   const hand = new Hand(simulation, place);
@@ -47,7 +47,7 @@ function runOldToken(node: Node, simulation: Simulation): void {
     world.after(world.chance.between(300, 3000), () => round(left - 1));
     const target = hand.target();
     if (target === undefined) return;
-    story.count(node.votes ? 'old token asked beside a voting successor' : 'old token asked');
+    eventLog.count(node.votes ? 'old token asked beside a voting successor' : 'old token asked');
     const others = world.chance.shuffled(nodes.filter((one) => one !== node));
     for (const half of [
       [old, ...others.slice(0, fleet.quorum - 1)],
@@ -66,7 +66,7 @@ function runOldToken(node: Node, simulation: Simulation): void {
 
 /** Once the successor votes, its retired token signs a second and longer chain, whose last token says hello. */
 function forkLater(node: Node, simulation: Simulation): void {
-  const { keys, fleet, world, story } = simulation;
+  const { keys, fleet, world, eventLog } = simulation;
   let { key, chain = new Uint8Array() } = node;
   for (const incarnation of [1, 2].map((more) => incarnationOf(node) + more)) {
     const next = keys.make(`stray ${node.position} ${incarnationOf(node)} ${incarnation}`);
@@ -79,7 +79,7 @@ function forkLater(node: Node, simulation: Simulation): void {
   }
   world.after(world.chance.between(5000, 20_000), () => {
     if (simulation.quiet || !node.votes || incarnationOf({ chain }) > INCARNATION_MAX) return;
-    story.count('second chain');
+    eventLog.count('second chain');
     const stray = new Node(simulation, node.fleetNode, key, node.position);
     const token = Object.assign(new Token(), {
       sequence: BigInt(incarnationOf({ chain })) << INCARNATION_SHIFT,

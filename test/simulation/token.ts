@@ -56,7 +56,7 @@ export class Token {
 
 /** The token as a process uses it. */
 export function tokenPort(
-  { checks, story, vault, world, machines }: Simulation,
+  { checks, eventLog, vault, world, machines }: Simulation,
   node: Node,
   life: Life,
 ): MemberDependencies['token'] {
@@ -85,7 +85,7 @@ export function tokenPort(
     evaluate: (share, _, element) =>
       life.port('evaluate', () => {
         const digest = shareOf(share.ephemeralKey) ?? fail('share-refused', 'the share is of another token');
-        story.tell(
+        eventLog.tell(
           node.name,
           () => `answers a guess at ${vault.nameOf(digest)}: ${vault.passcodeOf(element) ?? toHex(element)}`,
         );
@@ -100,7 +100,7 @@ export function tokenPort(
           checks.committed(node.name, token.of(slot), counters);
           token.sequence += 1n;
           token.counters.set(slot, counters);
-          story.tell(node.name, () => `token: ${spell(counters)}`);
+          eventLog.tell(node.name, () => `token: ${spell(counters)}`);
           return token.sequence;
         }),
       get sequence() {

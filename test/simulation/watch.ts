@@ -1,4 +1,4 @@
-/** Runs a node's machines, and checks the laws after each effect (checks.ts). */
+/** Runs a node's machines, and checks the invariants after each effect (checks.ts). */
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { ProvenElement } from '../../src/protocol/oprf/checked.ts';
 import type { Effect, Machine } from '../../src/protocol/quorum/effects.ts';
@@ -12,7 +12,7 @@ import type { Node } from './node.ts';
 import type { Simulation } from './simulation.ts';
 
 export function watched(simulation: Simulation, node: Node, life: Life, machines: Machines): Machines {
-  const { checks, story, passkeys } = simulation;
+  const { checks, eventLog, passkeys } = simulation;
   /** Elements in the simulation are no points of a curve (cryptography.ts). */
   const unproven = (member: Member): Member => ({
     ...member,
@@ -72,7 +72,7 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
     checks.replaces(node.id, registration, current.registration.core.policy.coolingOffSeconds);
   };
 
-  /** Checks law 5: a refusal or an error has changed nothing. */
+  /** Checks invariant 5: a refusal or an error has changed nothing. */
   function* watch<T>(what: string, machine: Machine<T>, ask?: MemberRequest): Machine<T> {
     let changes = 0;
     try {
@@ -91,7 +91,7 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
       }
       const said: unknown = step.value;
       if (typeof said === 'object' && said !== null && isRefusal(said)) {
-        story.tell(node.name, () => `refuses ${what}: ${said.refused}, ${said.message}`);
+        eventLog.tell(node.name, () => `refuses ${what}: ${said.refused}, ${said.message}`);
         if (changes > 0) checks.refusedButChanged(node.name, `${what} (${said.refused})`);
       }
       life.dies('reply');
@@ -112,7 +112,7 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
       const peersSynced =
         machines.asksBeforeLock || ask.op !== 'lock' ? self.peersSynced : simulation.nodes.length;
       const said = yield* watch(ask.op, machines.reply(unproven(member), ask, { ...self, peersSynced }), ask);
-      if (ask.op === 'lock' && !isRefusal(said)) story.count('lock stated');
+      if (ask.op === 'lock' && !isRefusal(said)) eventLog.count('lock stated');
       return said;
     },
     cancel: (member, place, cancelled) => watch('cancel', machines.cancel(member, place, cancelled)),
@@ -120,7 +120,7 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
     learnLock: (member, statements) => watch('learn', machines.learnLock(member, statements)),
     *erase(member, place) {
       const erased = yield* watch('erase', machines.erase(member, place));
-      if (erased) story.count('shares erased');
+      if (erased) eventLog.count('shares erased');
       return erased;
     },
   };

@@ -1,11 +1,11 @@
 /**
  * Time and the order of events: a queue, one event after the other. All chance comes from one seed and no
- * clock is read, so the same seed gives the same story, event by event. Nodes use promises. Everything that
+ * clock is read, so the same seed gives the same event log, event by event. Nodes use promises. Everything that
  * an event starts runs until it waits, and then the next event comes.
  */
-import { LawBroken } from './checks.ts';
+import { InvariantBroken } from './checks.ts';
+import { EventLog } from './event-log.ts';
 import { Chance } from './random.ts';
-import { Story } from './story.ts';
 
 interface Event {
   readonly at: number;
@@ -25,7 +25,7 @@ const TURNS = 16;
 
 export class World {
   readonly chance: Chance;
-  readonly story: Story;
+  readonly eventLog: EventLog;
   now = START_MS;
   #heap: Event[] = [];
   #order = 0;
@@ -33,17 +33,17 @@ export class World {
 
   constructor(seed: number, told: boolean) {
     this.chance = new Chance(seed);
-    this.story = new Story(told, () => this.now - START_MS);
+    this.eventLog = new EventLog(told, () => this.now - START_MS);
   }
 
   after(delayMs: number, run: () => void): void {
     this.#push({ at: this.now + delayMs, order: this.#order++, run });
     if (this.#order > EVENTS_MAX)
-      this.fail(new LawBroken('liveness', `more than ${EVENTS_MAX} events: something feeds itself`));
+      this.fail(new InvariantBroken('liveness', `more than ${EVENTS_MAX} events: something feeds itself`));
   }
 
   /**
-   * A law is broken, or the program fails: `run` rejects with this error, even if somebody else might take it
+   * An invariant is broken, or the program fails: `run` rejects with this error, even if somebody else might take it
    * as an answer.
    */
   fail(error: unknown): void {

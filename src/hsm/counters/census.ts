@@ -13,7 +13,7 @@ const ENTRIES_PER_STEP = 2048;
 export interface Unlisted {
   /** The highest serial number of `voted` among them. */
   readonly voted: number;
-  /** How many of them have a generation in force. */
+  /** How many of them have an active generation. */
   readonly active: number;
 }
 

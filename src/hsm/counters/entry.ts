@@ -51,7 +51,7 @@ export function decodeCounters(bytes: Uint8Array, at: number): Counters {
 
 /**
  * Returns the counter that would go backwards, if any. `tried`, `cleared` and `locked` belong to the
- * generation in force, so they are only compared within one generation. An attempt of one generation can
+ * active generation, so they are only compared within one generation. An attempt of one generation can
  * never change the counters of another.
  */
 export function decrease(from: Counters, to: Counters): keyof Counters | undefined {

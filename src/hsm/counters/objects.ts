@@ -40,7 +40,7 @@
  * *Root.* The root names every page by its seal, and states through which sequence the page includes the
  * journal. `anchor` is the last journal object that no page needs any more. `sequence` is the last commit
  * when the root was written, so neither a page nor the root can be newer than the journal that is found.
- * `quarantine` and `readmitted` are the values in force. `version` is u32 count | u32 latest start, and the
+ * `quarantine` and `readmitted` are the active values. `version` is u32 count | u32 latest start, and the
  * highest wins. (Ceremonies, and releases up to 0.4, count in the lower half.)
  *
  * *Tree.* If the counters are outside of the token (src/hsm/counters/tree), the token has this object in

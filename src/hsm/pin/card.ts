@@ -1,5 +1,5 @@
 /**
- * Parses a custodian's card: a share of a token's PIN as a text (docs/spec/formats.md, "Custodian's card"). Its
+ * Parses a custodian's card: a share of a token's PIN in text form (docs/spec/formats.md, "Custodian's card"). Its
  * code is in rows. Each row ends with two check letters, so that somebody who types a card learns at once in
  * which row a letter is wrong. src/operator/ceremony/cards writes cards.
  */

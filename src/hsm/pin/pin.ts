@@ -67,7 +67,7 @@ export function readPinAtOnce({ pinFile, pin }: PinLocation, key = 'token'): Sec
   if (pin?.credential !== undefined) return fromCredential(pin.credential, key);
   return fail(
     'configuration',
-    `${key}.pin.custodians: only the program itself waits for custodians: give --pin-fd`,
+    `${key}.pin.custodians: only the program itself waits for custodians: pass --pin-fd`,
   );
 }
 

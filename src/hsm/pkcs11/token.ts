@@ -3,7 +3,7 @@
  * counters. All details of PKCS#11 stay in this folder. Nothing here blocks, because calls wait in a bounded
  * queue for the threads of another process.
  *
- * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is away.
+ * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is unavailable.
  */
 
 import { assert, type HoldfastError, type Id, type Secret } from '#protocol/base';
@@ -129,7 +129,7 @@ export interface Token {
   readonly died: Promise<HoldfastError>;
   /** The function of the HSM that answers every call with an error, if there is one. */
   readonly failing: FailingCall | undefined;
-  /** Whether the token is away because the disk with its files, or with the counters, is full. */
+  /** Whether the token is unavailable because the disk with its files, or with the counters, is full. */
   readonly isDiskFull?: boolean;
   /** Number of calls to the token by this process, without heartbeats. */
   readonly calls: number;

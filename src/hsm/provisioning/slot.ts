@@ -22,7 +22,7 @@ export interface SlotFacts {
   readonly firmware: string;
   /** The shortest and the longest PIN, as far as the token states them. */
   readonly pinLengths: readonly [number, number];
-  /** If its initialisation was cut short, or its PIN has expired. */
+  /** If its initialisation was interrupted, or its PIN has expired. */
   readonly awaitsPin?: true;
 }
 
@@ -75,7 +75,7 @@ export function initialiseToken(
   initToken(module, slot, label, soPin, pin);
 }
 
-/** Ends an initialisation that was cut short. Only the PIN that it gave the security officer can do that. */
+/** Ends an initialisation that was interrupted. Only the PIN that it gave the security officer can do that. */
 export function finishInitialisation(
   { module: path, label, serial, initString }: SlotConfig,
   soPin: Secret<string>,

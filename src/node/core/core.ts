@@ -186,7 +186,7 @@ export class Core implements CorePort {
     this.#loops?.copies.wake();
   }
 
-  /** Call it when another fleet entry comes into force. It may contain a readmission. */
+  /** Call it when another fleet entry becomes active. It may contain a readmission. */
   entryChanged(): void {
     this.#membership.wake();
   }

@@ -1,6 +1,6 @@
 /**
  * Diagnostics for operators: words and numbers, but never a secret or an access token. Nothing in them depends on
- * whether a guess was right (law 3).
+ * whether a guess was right (invariant 3).
  */
 import { withPriority } from '#platform/output';
 import { escapeInvisibleJson } from '#protocol/base';

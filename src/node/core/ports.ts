@@ -23,7 +23,7 @@ export interface OwnMember extends MemberPort {
 
 export interface CorePort {
   readonly member: OwnMember;
-  /** How many requests for statements the member has got. Repairs give way to them. */
+  /** How many requests for statements the member has got. They take priority over repairs. */
   readonly requests: number;
   /**
    * Starts the core's tasks. Call it once the server can reach its peers.

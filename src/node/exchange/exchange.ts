@@ -188,7 +188,7 @@ function whyUnfit(config: Config, claims: JWTPayload): string | undefined {
     return `the ID token lacks the claim ${name}: ask for a scope that has it, or have an administrator set it`;
   return isSubject(claims[name])
     ? undefined
-    : `the claim ${name} of the ID token must be a text of 1 to ${SUBJECT_BYTES_MAX} bytes`;
+    : `the claim ${name} of the ID token must be a string of 1 to ${SUBJECT_BYTES_MAX} bytes`;
 }
 
 /** Besides whose account it is, the access token says how the person signed in, for the nodes' `requiredClaims`. */

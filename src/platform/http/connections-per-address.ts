@@ -47,7 +47,7 @@ export class ConnectionsPerAddress {
   /**
    * Closes the oldest connection of the address that has most, unless the new connection's address would then have
    * more. (Attack: a few addresses, each within its limit, hold all connections.)
-   * @param socket an admitted connection, or one of a proxy, to which every address gives way
+   * @param socket an admitted connection, or one of a proxy, which takes priority over every address
    * @returns the closed connection
    */
   evictFor(socket: Socket): Socket | undefined {

@@ -94,7 +94,7 @@ export class Acceptor {
   }
 
   /**
-   * Where only known clients are served, a stranger gives way. (Attack: a few machines hold all
+   * Where only known clients are served, a stranger's connection is closed first. (Attack: a few machines hold all
    * connections without a handshake, and no peer can connect.) Elsewhere, the address that has most does.
    */
   #makeRoom(socket: Socket): boolean {

@@ -1,5 +1,5 @@
 /**
- * The connections of a listener whose handshake is not done, and which of them gives way when it is full.
+ * The connections of a listener whose handshake is not done, and which of them to close when it is full.
  * (Attack: a few machines keep connecting, so that a peer is the oldest stranger before the token has signed.)
  */
 import { LruCache } from '#protocol/base';

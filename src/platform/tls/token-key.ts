@@ -1,5 +1,5 @@
 /**
- * TLS keys that stay in a token. OpenSSL gets a text in place of the key, and asks this file for each
+ * TLS keys that stay in a token. OpenSSL gets a string in place of the key, and asks this file for each
  * signature of a handshake (provider.c). The token's own threads sign, so TLS recovers with them after an
  * outage.
  */

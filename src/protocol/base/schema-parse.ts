@@ -86,7 +86,7 @@ export function decodeJson<T>(
   return read.success ? read.output : fail('malformed', `${what}: ${describeIssue(read.issues[0], whole)}`);
 }
 
-/** As `decodeJson`, for callers who treat a wrong form like a text that is no JSON. @throws SyntaxError */
+/** As `decodeJson`, for callers who treat a wrong form like a string that is no JSON. @throws SyntaxError */
 export function parse<T>(schema: v.GenericSchema<unknown, T>, value: unknown): T {
   const read = v.safeParse(schema, value, FIRST);
   if (read.success) return read.output;

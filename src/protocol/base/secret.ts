@@ -30,7 +30,7 @@ export class Secret<T extends string | Uint8Array> {
   }
 
   /**
-   * Hides the secret in a text.
+   * Hides the secret in a string.
    * @returns the text `[secret]`
    * @example
    * new Secret('271828').toString(); // '[secret]'
@@ -54,7 +54,7 @@ export class Secret<T extends string | Uint8Array> {
   }
 
   /**
-   * @throws `alarm`, because a secret must not become part of a text
+   * @throws `alarm`, because a secret must not become part of a string
    * @example
    * const header = `Bearer ${accessToken}`; // throws: write accessToken.reveal()
    */

@@ -17,7 +17,7 @@ export const BUNDLE_HEADER = 'holdfast-bundle';
 /** Maximum length of a signed entry, because a leaf of the log has at most 65,535 bytes. */
 const ENTRY_LENGTH_MAX = 65_535;
 const ROOT_LENGTH_MAX = 64 * 1024;
-/** Maximum length of a request with a candidate. Escaped as JSON, a text may double its length. */
+/** Maximum length of a request with a candidate. Escaped as JSON, a string may double its length. */
 export const CANDIDATE_BYTES_MAX = 512 * 1024;
 
 /** An entry that the entry-signing keys signed, and all roots after the first one, as texts. */

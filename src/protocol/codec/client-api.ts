@@ -166,7 +166,7 @@ const envelopeJson = v.object({
   refused: v.pipe(v.array(refused), v.maxLength(NODES_MAX)),
   /** For `attempt`: the quorum certificate. */
   votes: v.exactOptional(votes),
-  /** For `status`: the registration in force at the coordinator, with its proof. */
+  /** For `status`: the active registration at the coordinator, with its proof. */
   standing: v.exactOptional(provenRegistration),
   /** For `status`: the lock's certificate of that registration, if there is one. */
   lock: v.exactOptional(votes),
@@ -180,7 +180,7 @@ const envelopeJson = v.object({
   spares: v.exactOptional(votes),
   /** For `status` and `events`: the certificate of each withdrawn spare. */
   withdrawals: v.exactOptional(withdrawals),
-  /** For `cancel`: the nodes at which the objection is recorded. */
+  /** For `cancel`: the nodes at which the cancellation is recorded. */
   stands: v.exactOptional(v.pipe(v.array(id), v.maxLength(NODES_MAX))),
   /** For `events`: each node's feed. Its statement names the SHA-256 of this JSON text. */
   events: v.exactOptional(

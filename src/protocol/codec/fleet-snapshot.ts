@@ -151,7 +151,7 @@ export interface SnapshotFile extends FleetSnapshot {
 export async function readSnapshot(lines: AsyncIterable<string>, verify: Verify): Promise<SnapshotFile> {
   const iterator = lines[Symbol.asyncIterator]();
   const nextLine = async (): Promise<string> =>
-    (await iterator.next()).value ?? fail('malformed', 'the snapshot is cut short');
+    (await iterator.next()).value ?? fail('malformed', 'the snapshot is truncated');
   const manifest = decodeText(snapshotManifest, await nextLine(), 'the first line of the snapshot');
   const entryFleet = fleetById(parseEntry(manifest.entry), manifest.fleet, { allowSimulated: true });
   const snapshot = verifySnapshot(entryFleet.fleet, manifest.parts, verify);

@@ -1,6 +1,6 @@
 /**
  * The order by which the tenant resets an account that somebody else registered (docs/spec/protocol.md, "The tenant
- * resets an account"). It is a text with one JSON statement per line. Two people each sign one statement for
+ * resets an account"). It is a string with one JSON statement per line. Two people each sign one statement for
  * every fleet, and the owner of the account presents all of them.
  */
 

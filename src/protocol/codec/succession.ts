@@ -1,6 +1,6 @@
 /**
  * The succession file of a member: all that its tokens have certified. Each ceremony that makes a spare adds
- * a step. The file holds no secret and is the same for the token in force and for its spare, because a token
+ * a step. The file holds no secret and is the same for the active token and for its spare, because a token
  * finds its own incarnation by its identity key (docs/spec/formats.md, "Succession file").
  */
 

@@ -29,7 +29,7 @@ export interface ClientCrypto {
 }
 
 /**
- * Derives the owner key of an account. It approves changes at once, and objects to announced ones.
+ * Derives the owner key of an account. It approves changes at once, and cancels announced ones.
  * @param backupKey 64 hex digits, or 32 bytes
  * @returns the option `owner` of `deposit` and `remove`
  * @throws as `ownerScalar`

@@ -1,4 +1,4 @@
-/** The succession of a site's HSM tokens: its spares, their drills, and which token is in force. */
+/** The succession of a site's HSM tokens: its spares, their drills, and which token is active. */
 
 export {
   DRILL_FORMAT,

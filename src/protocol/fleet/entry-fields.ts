@@ -80,7 +80,7 @@ const signature = v.pipe(
 const successionState = {
   /** The signatures of replaced tokens over `node/destroyed`, in ascending order. */
   destroyed: v.optional(v.array(v.strictObject({ incarnation: v.int(0), signature }))),
-  /** The successor in force does not sign this entry. */
+  /** The active successor does not sign this entry. */
   absent: v.optional(v.literal(true)),
   /**
    * The number of the entry that readmitted the successor. Earlier releases refuse an entry whose `readmitted`
@@ -117,7 +117,7 @@ export const succession = v.strictObject({
   /** The sealing keys of all spares for which a replacement has ever waited at the gate. */
   replaceable: v.optional(v.list(point, 1, WITHDRAWALS_MAX)),
   ...successionState,
-  /** The last token is in force, and has no spare yet. Its state is then in here (entry-successions.ts). */
+  /** The last token is active, and has no spare yet. Its state is then in here (entry-successions.ts). */
   takenOver: v.optional(v.strictObject(successionState)),
 });
 

@@ -22,7 +22,7 @@ export function incarnationInForce({ tokens, takenOver }: EntrySuccession | Publ
 }
 
 /**
- * Earlier releases take the last token for the spare. So while that token is in force, they are told that the node
+ * Earlier releases take the last token for the spare. So while that token is active, they are told that the node
  * is absent, and the true members are in `takenOver`. This puts those in their place.
  */
 export function withTakeover<T extends EntrySuccession | PublishedSuccession>(succession: T): T {

@@ -1,4 +1,4 @@
-/** Which token of a member is in force, and which is its spare. */
+/** Which token of a member is active, and which is its spare. */
 import type { Id } from '../base/bytes.ts';
 import type { Message } from '../statements/message.ts';
 import type { Signed } from '../statements/signed.ts';

@@ -16,7 +16,7 @@ export function successionOf(
   return successions?.find(({ node }) => node === id);
 }
 
-/** All tokens of a node, by incarnation. One after that in force is the spare. */
+/** All tokens of a node, by incarnation. The token after the active one is the spare. */
 export function tokensOf(fleet: EntryFleet, node: EntryNode): readonly EntryToken[] {
   return [node, ...(successionOf(fleet, node)?.tokens ?? [])];
 }
@@ -45,14 +45,14 @@ export function namedTokensOf(fleet: EntryFleet): readonly EntryNode[] {
   );
 }
 
-/** How often the node's token was replaced, which is the incarnation in force. */
+/** How often the node's token was replaced, which is the active incarnation. */
 export function replacementsOf(fleet: Pick<EntryFleet, 'successions'>, node: Pick<EntryNode, 'id'>): number {
   const succession = successionOf(fleet, node);
   return succession ? incarnationInForce(succession) : 0;
 }
 
 /**
- * Whether the token in force does not sign the entry. `absent` speaks of first tokens only, so that earlier
+ * Whether the active token does not sign the entry. `absent` speaks of first tokens only, so that earlier
  * releases take a replaced node for a dead one.
  */
 export function isAbsent(fleet: EntryFleet, node: Pick<EntryNode, 'id'>): boolean {

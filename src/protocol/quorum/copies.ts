@@ -46,7 +46,7 @@ export function copiesIn(statements: readonly Signed[] = []): readonly StoredCop
 
 /**
  * Chooses what to keep: the depositor's statement, and those of each member's two latest incarnations, which
- * are for its token in force and its spare. Of two that compete, that for the later spare stays, or else the first.
+ * are for its active token and its spare. Of two that compete, that for the later spare stays, or else the first.
  * @throws `malformed`
  */
 export function selectCopies(statements: readonly Signed[]): readonly Signed[] {

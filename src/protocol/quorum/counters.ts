@@ -16,7 +16,7 @@ export const GUESSES_LEFT = 3;
 export interface Counters {
   /** Highest generation for which this member voted. */
   readonly voted: number;
-  /** The generation in force; 0 if there is none. */
+  /** The active generation; 0 if there is none. */
   readonly active: number;
   /** Highest number of an attempt that this member counted in this generation. */
   readonly tried: number;
@@ -122,7 +122,7 @@ export function isExhausted(counters: Pick<Counters, 'tried' | 'cleared'>, guess
 }
 
 /**
- * Law 1: tells whether an attempt number is new here and within the guesses since the last success.
+ * Invariant 1: tells whether an attempt number is new here and within the guesses since the last success.
  * member/next-number.ts decides for which of these numbers the member votes now. A number that a quorum has
  * counted is accepted however far ahead it is.
  *
@@ -153,7 +153,7 @@ export function mustCount({ tried, cleared }: Counters, attempt: number, guesses
 /**
  * Returns the counters with the vote that the record shows. A power cut can take a vote from the token and
  * leave it on the disk. If the member trusted the token alone, it could vote a second time under one generation, or
- * accept an objection to a registration that it has voted for.
+ * accept a cancellation of a registration that it has voted for.
  */
 export function withVote(counters: Counters, { registerVote }: Pick<SlotRecord, 'registerVote'>): Counters {
   if (registerVote === undefined) return counters;

@@ -8,7 +8,7 @@ import type { SlotAddress } from '../registration/slot.ts';
 import type { Signed } from '../statements/signed.ts';
 
 /**
- * A registration with the proof that it is in force: the votes of a quorum, and the depositor's activation.
+ * A registration with the proof that it is active: the votes of a quorum, and the depositor's activation.
  */
 export interface ProvenRegistration {
   /** An encoded registration (registration/registration.ts). */
@@ -66,7 +66,7 @@ export interface Announcement {
 }
 
 /**
- * The owner's objection to an announced registration, signed by a key of the active registration at `by`,
+ * The owner's cancellation of an announced registration, signed by a key of the active registration at `by`,
  * which is a recovery method of the same account.
  */
 export interface Cancelled {
@@ -169,7 +169,7 @@ export interface SlotRecord extends Proof {
     readonly tried: number;
     readonly skipped: number;
   };
-  /** Use of the passkey in force. */
+  /** Use of the active passkey. */
   readonly passkey?: PasskeyUse;
   /** Newest first. The driver keeps it through all changes of the record. */
   readonly history?: readonly SlotEvent[];
@@ -231,7 +231,7 @@ export interface SlotEvent {
   readonly kind: EventKind;
   /** Generation of the registration. */
   readonly generation: number;
-  /** Digest of the registration. To object to an announced registration, the owner needs its digest. */
+  /** Digest of the registration. To cancel an announced registration, the owner needs its digest. */
   readonly digest: Id;
   /**
    * For guesses: the first number after the last success. All guesses until the next success are one line.

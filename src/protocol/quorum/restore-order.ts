@@ -1,4 +1,4 @@
-/** Tells from the votes for a registration which tokens were in force when it was made (docs/spec/restore.md). */
+/** Tells from the votes for a registration which tokens were active when it was made (docs/spec/restore.md). */
 import type { Id } from '../base/bytes.ts';
 import { incarnationOf } from '../statements/chain.ts';
 import { decodeMessage } from '../statements/message.ts';

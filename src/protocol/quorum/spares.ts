@@ -1,5 +1,5 @@
 /**
- * Reads the `node/spare` statements: which token of a member is in force, and which is its spare. They need
+ * Reads the `node/spare` statements: which token of a member is active, and which is its spare. They need
  * no trusted sender. Whoever withholds one only makes a client seal as it would have done earlier.
  */
 

@@ -6,7 +6,7 @@
  *   scalar = seed by FIPS 186-5, A.2.1
  *
  * Every registration of the account names the public key. The owner key approves registrations at once and
- * objects to announced ones. It opens nothing. It is the same in every fleet, so that a newer fleet
+ * cancels announced ones. It opens nothing. It is the same in every fleet, so that a newer fleet
  * recognises the owner when an account moves. So nodes of two fleets can link the accounts of one person, but
  * the account id links them anyway.
  */

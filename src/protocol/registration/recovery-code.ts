@@ -87,7 +87,7 @@ export function findCodes(typed: string): readonly string[] {
   return grouped.length > 0 ? grouped : runsOf(asSymbols(typed), SYMBOL, SEPARATOR, SYMBOLS).filter(isCode);
 }
 
-/** Returns the code in a text, or else what was meant as one, so that the error names the mistake in it. */
+/** Returns the code in a string, or else what was meant as one, so that the error names the mistake in it. */
 function codeIn(typed: string): string {
   const [code, another] = findCodes(typed);
   if (another !== undefined) fail('malformed', 'this text has more than one code: give one at a time');

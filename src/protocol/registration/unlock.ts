@@ -1,6 +1,6 @@
 /**
  * The unlock key: a P-256 key pair that only the correct passcode yields (hardening.ts). It signs
- * activations, confirmations and objections. The registration has its public key.
+ * activations, confirmations and cancellations. The registration has its public key.
  *
  * Signatures are ECDSA with SHA-256 (FIPS 186-5, section 6), as r and s of 32 bytes each. Nonces are
  * deterministic (RFC 6979), so a repeated statement has the same signature, and bad randomness on a device

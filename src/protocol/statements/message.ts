@@ -105,7 +105,7 @@ const shapes = {
     sequence: u64,
   },
   /**
-   * The generation is in force at this member. `opened` says whether its share opened. The other fields are
+   * The generation is active at this member. `opened` says whether its share opened. The other fields are
    * the final counters of the generation before.
    */
   'node/activation-ack': {
@@ -171,7 +171,7 @@ const shapes = {
    */
   'node/successor': { incarnation: u32, identityKey: point },
   /**
-   * Incarnation `incarnation` is in force, and takes shares under this sealing key and suite. The other two
+   * Incarnation `incarnation` is active, and takes shares under this sealing key and suite. The other two
    * keys are those of its spare. Only a ceremony signs it, together with the spare's link.
    */
   'node/spare': {
@@ -221,7 +221,7 @@ const shapes = {
    * key.
    */
   'tenant/free': { slot: id, owner: point, until: u64 },
-  /** The client has the quorum certificate and puts this generation in force. */
+  /** The client has the quorum certificate and activates this generation. */
   'unlock/activate': slotHead,
   /** The depositor's copies for the spares that it knows of. `recipient` is the spare's incarnation. */
   'unlock/copies': {
@@ -232,12 +232,12 @@ const shapes = {
   /** Attempt number `attempt` was a success. */
   'unlock/confirm': { ...slotHead, attempt: u32 },
   /**
-   * This registration may come into force at once, even against an objection. Signed by the account's owner
+   * This registration may become active at once, even against a cancellation. Signed by the account's owner
    * key.
    */
   'owner/approve': slotHead,
   /**
-   * The announced registration must never come into force. Signed by the owner key, or by the unlock key of
+   * The announced registration must never become active. Signed by the owner key, or by the unlock key of
    * any recovery method of the account.
    */
   'unlock/cancel': { ...slotHead, bySlot: id },

@@ -13,7 +13,7 @@ import { type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
 import { parseRoot, type Root } from './root.ts';
 
 export interface RootSources {
-  /** The pinned root, built into or configured in the client: a text of any version. */
+  /** The pinned root, built into or configured in the client: root.json of any version. */
   readonly pinned: string;
   /** The latest root that this client has followed. */
   readonly seen?: string | undefined;

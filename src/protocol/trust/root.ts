@@ -1,7 +1,7 @@
 /**
  * Parses a `root.json`: TUF root metadata (specification 1.0, sections 4.2.1 to 4.3) in OLPC canonical JSON,
  * with our member `holdfast` (docs/spec/transparency.md, "Roots"). This file checks the form and the rules of one
- * root. root-chain.ts decides whether it is in force.
+ * root. root-chain.ts decides whether it is active.
  *
  * Refused are: other encodings of the same JSON, key ids that do not fit their keys, a key in two places, a
  * threshold that one side can reach alone, and roles that contradict `holdfast`. Unknown members of TUF are

@@ -118,7 +118,7 @@ export function isReplacedUnlogged(fleet: EntryFleet, node: Pick<EntryNode, 'id'
   return lastSignedBy(fleet, node) === NO_ID && replacementsOf(fleet, node) > 0;
 }
 
-/** The node with the identity key of its token in force, for `nodeSignature` and `linesOf`. */
+/** The node with the identity key of its active token, for `nodeSignature` and `linesOf`. */
 export function signerOf(fleet: EntryFleet, node: EntryNode): EntryNode {
   const { identityKey } = tokensOf(fleet, node)[replacementsOf(fleet, node)] ?? node;
   return { ...node, identityKey };

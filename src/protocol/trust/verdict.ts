@@ -76,7 +76,7 @@ export interface VerifyBundleOptions {
 /** The verified keys and what belongs to them. */
 export interface Trusted {
   readonly bundle: Bundle;
-  /** The fleet entry in force. */
+  /** The active fleet entry. */
   readonly entry: FleetEntry;
   /** The fleet that takes registrations, or the one that the backup names. */
   readonly fleet: EntryFleet;

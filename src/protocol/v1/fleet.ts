@@ -1,6 +1,6 @@
 /**
  * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
- * objection and deletion. The client's protocol machines are today's; this file translates where the formats
+ * cancellation and deletion. The client's protocol machines are today's; this file translates where the formats
  * differ. The client loads it when a node shows a registration of that version. Nobody can make a client
  * fall back to it in a newer fleet, because that registration needs the votes of a quorum.
  */
@@ -62,7 +62,7 @@ export class Version1Fleet {
     const { opened, ...opening } = await openAnswers(answers, fleet.threshold, tryElement);
     if (opened === undefined) return opening;
     this.#unlockKeys.set(digest, opened.sign);
-    // Version 1 takes objections from the unlock key, and knows no owner key.
+    // Version 1 takes cancellations from the unlock key, and knows no owner key.
     return { ...opening, opened: { ...opened, owner: { publicKey: core.unlockKey, sign: opened.sign } } };
   }
 

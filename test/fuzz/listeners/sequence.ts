@@ -1,7 +1,7 @@
 /**
  * Plays a sequence of steps at both listeners of a node, for a new account. Every answer must be as
  * documented, and none may be an alarm. A request that fails, or comes with a stranger's pass, must leave the
- * counters as they were (law 5). statements.ts checks what was signed.
+ * counters as they were (invariant 5). statements.ts checks what was signed.
  */
 
 import { deepStrictEqual, ok } from 'node:assert';
@@ -72,15 +72,15 @@ export async function play(
     );
     // A coordinator does not wait until its own member has stored the acknowledgements of a success.
     await driver.locks.free();
-    const story = `${JSON.stringify(step)} got ${status} ${text.slice(0, 1000)} ${site.errors.join('')}`;
-    ok(status < 500 && !text.includes('"alarm"'), story);
+    const context = `${JSON.stringify(step)} got ${status} ${text.slice(0, 1000)} ${site.errors.join('')}`;
+    ok(status < 500 && !text.includes('"alarm"'), context);
     // A coordinator takes a member that throws for one that is out of reach.
-    ok(!traces.includes('peer-unreachable'), `a member threw: ${story}`);
-    hear(decodeText<unknown>(status === 200 ? reply : errorBody, text, story));
+    ok(!traces.includes('peer-unreachable'), `a member threw: ${context}`);
+    hear(decodeText<unknown>(status === 200 ? reply : errorBody, text, context));
     if (status === 200) served.push(path);
     // The valid parts of a proof count, even if a later part fails.
     if (isStranger || (status !== 200 && step.what !== 'teach'))
-      deepStrictEqual(await body.token.counters.read(slot), before, `law 5: ${story}`);
+      deepStrictEqual(await body.token.counters.read(slot), before, `invariant 5: ${context}`);
   }
 
   function hear(answer: unknown): void {

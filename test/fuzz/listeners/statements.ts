@@ -1,4 +1,4 @@
-/** All that members signed about one account, and the laws that these statements must keep. */
+/** All that members signed about one account, and the invariants that these statements must keep. */
 import { ok } from 'node:assert';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import {
@@ -30,7 +30,7 @@ export class Statements {
     return [...new Map(this.#read(type, says).map(({ signer, signed }) => [signer, signed])).values()];
   }
 
-  /** @param slot that of the passcode @throws if a law is broken */
+  /** @param slot that of the passcode @throws if an invariant is broken */
   check(slot: Id): void {
     for (const { signer, generation, digest } of this.#read('node/register-vote', { slot })) {
       const votes = this.#read('node/register-vote', { signer, slot, generation });
@@ -44,9 +44,12 @@ export class Statements {
         const rivals = this.#read(type, { digest, attempt, ...(type === 'node/attempt-vote' && { signer }) });
         ok(
           rivals.every((rival) => rival.element === element),
-          `law 1: ${type} for two guesses under one number`,
+          `invariant 1: ${type} for two guesses under one number`,
         );
-        ok(attempt <= (this.#successes.get(digest) ?? 0) + GUESSES, `law 1: ${type} for one guess too many`);
+        ok(
+          attempt <= (this.#successes.get(digest) ?? 0) + GUESSES,
+          `invariant 1: ${type} for one guess too many`,
+        );
       }
     }
   }

@@ -6,7 +6,7 @@ import { PAGES_MAX } from '../../../src/hsm/provisioning/capacity.ts';
 import { createPageStore } from '../../../src/hsm/provisioning/create-counters.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { failure, refused } from '../../refusal.ts';
-import { Cut, MemoryStorage } from './memory.ts';
+import { Interrupted, MemoryStorage } from './memory.ts';
 import { heldBy, newBank, options, PAGE_BYTES, PAGES, slot, voted } from './small.ts';
 
 describe('a counter store', () => {
@@ -80,7 +80,7 @@ describe('a counter store', () => {
         createPageStore(storage, PAGES, pageBytes);
         break;
       } catch (error) {
-        if (!(error instanceof Cut)) throw error;
+        if (!(error instanceof Interrupted)) throw error;
       }
       storage.fuse = Number.POSITIVE_INFINITY;
       if (![...storage.objects.values()].some(({ kind }) => kind === 'root'))

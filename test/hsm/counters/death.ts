@@ -12,7 +12,7 @@ import type { SoftHsm } from '../pkcs11/softhsm.ts';
 import { SLOTS } from './rounds.ts';
 
 /**
- * A short run kills at every fifth point. laws.test.ts and faults/every-call.test.ts reach all of them in
+ * A short run kills at every fifth point. invariants.test.ts and faults/every-call.test.ts reach all of them in
  * memory.
  */
 export const STRIDE = process.env['HOLDFAST_LONG'] === '1' ? 1 : 5;

@@ -1,11 +1,11 @@
 /**
- * The law of late writes (docs/spec/token.md): a write that was given up counts as a whole when the store is
+ * The invariant of late writes (docs/spec/token.md): a write that was given up counts as a whole when the store is
  * next open, or never. Whenever it reaches the token, it changes no count and keeps no store from opening.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
-import { Cut } from './memory.ts';
+import { Interrupted } from './memory.ts';
 import { type Site, sites } from './sites.ts';
 import { heldBy, type Model, slot, voted } from './small.ts';
 
@@ -60,7 +60,7 @@ class Run {
       this.#acknowledge(store);
       for (const one of steps) this.#perform(store, one);
     } catch (error) {
-      if (!(error instanceof Cut)) throw error;
+      if (!(error instanceof Interrupted)) throw error;
     }
   }
 
@@ -101,7 +101,7 @@ class Run {
     if (this.#link.writes-- > 0) return write();
     this.#onTheWay.push({ delay: this.#link.delay, arrive: write });
     this.#deliver(0);
-    throw new Cut();
+    throw new Interrupted();
   }
 
   #deliver(writes: number): void {

@@ -8,7 +8,7 @@ import { type Found, type Stored, TokenStorage } from '../../../src/hsm/counters
 import { type Handle, HsmError, P11 } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { equalBytes } from '../../../src/protocol/base/bytes.ts';
 
-export class Cut extends Error {}
+export class Interrupted extends Error {}
 
 export class MemoryStorage extends TokenStorage {
   readonly objects = new Map<string, { kind: Kind; value: Uint8Array }>();
@@ -38,14 +38,14 @@ export class MemoryStorage extends TokenStorage {
     if (this.#cut()) {
       if (this.torn > 0)
         this.objects.set(name, { kind, value: value.slice(0, Math.round(this.torn * value.length)) });
-      throw new Cut();
+      throw new Interrupted();
     }
     this.objects.set(name, { kind, value });
     return Buffer.from(name);
   }
 
   destroy(handle: Handle): void {
-    if (this.#cut()) throw new Cut();
+    if (this.#cut()) throw new Interrupted();
     if (!this.objects.delete(handle.toString()))
       throw new HsmError('C_DestroyObject', { code: P11.CKR_OBJECT_HANDLE_INVALID });
     this.#free.push(handle.toString());

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { checkOwner, takeOwnership } from '../../../src/hsm/counters/owner.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { refusalOf } from '../../refusal.ts';
-import { Cut, MemoryStorage } from './memory.ts';
+import { Interrupted, MemoryStorage } from './memory.ts';
 import { sites } from './sites.ts';
 import { slot, voted } from './small.ts';
 
@@ -36,7 +36,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     const store = site.open();
     store.beginCensus(NO_ID);
     site.storage.fuse = 0;
-    expect(() => store.commit([{ slot: slot(1), counters: voted(1) }])).toThrow(Cut);
+    expect(() => store.commit([{ slot: slot(1), counters: voted(1) }])).toThrow(Interrupted);
     site.storage.fuse = Number.POSITIVE_INFINITY;
     const calls = [
       () => store.quarantine(),

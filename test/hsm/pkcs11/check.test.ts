@@ -113,7 +113,7 @@ it('a node could run on AWS CloudHSM once it is told its constant for X9.63', as
   expect(inspectToken(cloud).objects).toEqual([]);
 });
 
-// The command, because a module that hangs would stop this process for good.
+// The CLI, because a module that hangs would stop this process for good.
 it.each([
   ['yubiHsm', 'signature, keyed tag, sealed share'],
   ['yubiHsmWithSessionKeys', 'sealed share'],

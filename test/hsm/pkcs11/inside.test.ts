@@ -1,5 +1,5 @@
 /**
- * Law 4: what the token itself says about a share while it is open, and about keys that were not made in it.
+ * Invariant 4: what the token itself says about a share while it is open, and about keys that were not made in it.
  */
 import { afterAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';

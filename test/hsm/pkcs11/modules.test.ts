@@ -41,7 +41,7 @@ const pinFile = (pin: string): string => {
 const check = (module: string, pin: string, ...more: string[]) =>
   holdfast('token', 'check', '--module', module, '--pin-file', pinFile(pin), ...more);
 
-it('a wrong PIN is reported as wrong, and the command exits with 7', async () => {
+it('a wrong PIN is reported as wrong, and the CLI exits with 7', async () => {
   const { code, err } = await check(SOFTHSM, '654321', '--label', 'node');
   expect({ code, err }).toEqual({
     code: 7,

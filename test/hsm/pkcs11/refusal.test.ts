@@ -245,7 +245,7 @@ describe("on a Luna's double", () => {
     expect(probe).toThrow(HsmError);
   });
 
-  test('counters go into no kind of object whose value comes back cut short', () => {
+  test('counters go into no kind of object whose value comes back truncated', () => {
     const { read } = Session.prototype;
     const cut: number[] = [];
     vi.spyOn(session, 'read').mockImplementation((object, type, ...rest) =>

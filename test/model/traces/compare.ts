@@ -12,7 +12,7 @@ const WALKS = {
 
 /**
  * A real sequence counts every commit, that of guesses.pml only guesses. So only the code finds a member that
- * forgot nothing but its lock statement. The model lets it vote again, and keeps the laws even so. The
+ * forgot nothing but its lock statement. The model lets it vote again, and keeps the invariants even so. The
  * comparison ends there.
  */
 function forgotOnlyALock(code: State, modelled: State): boolean {
@@ -20,7 +20,7 @@ function forgotOnlyALock(code: State, modelled: State): boolean {
   return Boolean(hasStated) && code['quarantined[0]'] === 1 && modelled['quarantined[0]'] === 0;
 }
 
-/** @returns how many events agree, and the story of the first one that does not */
+/** @returns how many events agree, and the steps up to the first one that does not */
 export async function compare(
   model: keyof typeof WALKS,
   seed: number,
@@ -35,11 +35,11 @@ export async function compare(
     const differing = Object.keys(code).filter((name) => code[name] !== modelled[name]);
     if (differing.length === 0) continue;
     if (forgotOnlyALock(code, modelled)) return { events };
-    const story = trace.slice(0, events + 1).map(({ member, steps }) => `${member}: ${steps.join(' ')}`);
+    const leadUp = trace.slice(0, events + 1).map(({ member, steps }) => `${member}: ${steps.join(' ')}`);
     const values = differing.map(
       (name) => `${name} is ${code[name]} in the code, and ${modelled[name]} in the model`,
     );
-    return { events, difference: [`seed ${seed}`, ...story, ...values].join('\n') };
+    return { events, difference: [`seed ${seed}`, ...leadUp, ...values].join('\n') };
   }
   return { events: length };
 }

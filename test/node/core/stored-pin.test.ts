@@ -1,5 +1,5 @@
 /**
- * The laws of docs/spec/token.md, "A stored PIN", on generated lives of a host. The token is a model, because SoftHSM can neither
+ * The invariants of docs/spec/token.md, "A stored PIN", on generated lives of a host. The token is a model, because SoftHSM can neither
  * hang nor count wrong PINs. test/docs/stored-pin.test.ts has real tokens and hosts.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -106,7 +106,7 @@ const event = fc.oneof(
   },
 );
 
-test('a host restarts by itself exactly when the laws say so', async () => {
+test('a host restarts by itself exactly when the invariants say so', async () => {
   const steps = fc.array(fc.tuple(event, fc.boolean(), faults), { minLength: 25, maxLength: 30 });
   await fc.assert(
     fc.asyncProperty(steps, async (life) => {

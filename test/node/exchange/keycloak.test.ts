@@ -80,14 +80,14 @@ async function byDeviceFlow(deployed: Awaited<ReturnType<typeof deploy>>, user: 
   return accounts;
 }
 
-test('an app and the command reach one account through the exchange', { timeout: SLOW_MS }, async () => {
+test('an app and the CLI reach one account through the exchange', { timeout: SLOW_MS }, async () => {
   const deployed = await deploy('Keycloak', 'example');
   const account = deployed.idOf(dana);
   expect(await byApp(deployed, 'example', 'dana')).toBe(account);
   expect(await byDeviceFlow(deployed, 'dana')).toEqual([account, account]);
 });
 
-test('with DPoP, the command needs no exchange', { timeout: SLOW_MS }, async () => {
+test('with DPoP, the CLI needs no exchange', { timeout: SLOW_MS }, async () => {
   const audience = {
     'included.custom.audience': 'https://holdfast.example.org',
     'access.token.claim': 'true',

@@ -238,7 +238,9 @@ test.each(['sub', 'oid'])(
     expect(await enter({ ...others, old: '7' })).toBe(accountId('example.org', signAs.issuer, '7'));
     await expect(enter(others)).rejects.toThrow('lacks the claim old');
     for (const old of [null, '', 42, ['42'], { id: '42' }, 'ä'.repeat(128), '\ud800'])
-      await expect(enter({ ...others, old })).rejects.toThrow('the claim old of the ID token must be a text');
+      await expect(enter({ ...others, old })).rejects.toThrow(
+        'the claim old of the ID token must be a string',
+      );
   },
 );
 

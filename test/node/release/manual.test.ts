@@ -23,7 +23,7 @@ test('a release has the pages that it cites, and its help says where', () => {
   expect(help).toContain(`  ${join(release, 'docs')}\n`);
 });
 
-test("the command's package in a release has them too", () => {
+test("the CLI's package in a release has them too", () => {
   execFileSync('sh', ['-c', 'tar -xzf "$0"/share/packages/holdfast-[0-9]*.tgz', release], { cwd: folder });
   expect(missingPages(join(folder, 'package'))).toEqual([]);
 });

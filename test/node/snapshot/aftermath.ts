@@ -4,7 +4,7 @@ import { slotId } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { placeOf } from './devices.ts';
 import { Disaster } from './disaster.ts';
-import { drawUsers, law, liveUntilDisaster, MONTH_MS, type Plan, TIMEOUT_MS } from './laws.ts';
+import { drawUsers, invariant, liveUntilDisaster, MONTH_MS, type Plan, TIMEOUT_MS } from './invariants.ts';
 import { untilVoting } from './spared-fleet.ts';
 import { generationIn, type User, WAYS } from './user.ts';
 
@@ -16,7 +16,7 @@ const digestIn = (proof: Proof | undefined): string | undefined =>
 
 class Accounts {
   readonly users: readonly User[];
-  /** The registrations that must be in force, for each of `WAYS`. */
+  /** The registrations that must be active, for each of `WAYS`. */
   readonly expected = new Map<User, readonly (string | undefined)[]>();
   readonly #disaster: Disaster;
   #step = 0;
@@ -95,7 +95,7 @@ export function testAftermath(plan: Plan): void {
   }, TIMEOUT_MS);
   afterAll(() => disaster?.fleet.first.close());
 
-  law(
+  invariant(
     'a returning node shows no record and answers no client, also if its entry comes while it runs',
     async () => {
       const { first: nodes } = disaster.fleet;
@@ -120,7 +120,7 @@ export function testAftermath(plan: Plan): void {
     },
   );
 
-  law('it takes every change, and brings back what it has of the other accounts', async () => {
+  invariant('it takes every change, and brings back what it has of the other accounts', async () => {
     const { first: nodes } = disaster.fleet;
     // Only the others' hellos tell this one of the restore.
     disaster.withOldEntry.add(disaster.sites('absent')[0]!);
@@ -134,7 +134,7 @@ export function testAftermath(plan: Plan): void {
     await accounts.carryOn('after the return');
   });
 
-  law('its shares and counts serve, also after a restart', async () => {
+  invariant('its shares and counts serve, also after a restart', async () => {
     const { first: nodes } = disaster.fleet;
     const returned = disaster.sites('absent');
     for (const site of returned) {
@@ -148,7 +148,7 @@ export function testAftermath(plan: Plan): void {
     for (const site of away) nodes.join(site);
   });
 
-  law('a store that heals undoes nothing, even if it is offered the lost records first', async () => {
+  invariant('a store that heals undoes nothing, even if it is offered the lost records first', async () => {
     const { first: nodes } = disaster.fleet;
     const site = disaster.sites('spare')[0]!;
     nodes.cut(site);
@@ -163,7 +163,7 @@ export function testAftermath(plan: Plan): void {
     await accounts.expectEverywhere('after a heal');
   });
 
-  law('nor does a later successor', async () => {
+  invariant('nor does a later successor', async () => {
     const { fleet } = disaster;
     for (const site of disaster.sites('spare')) await fleet.addSpare(site);
     fleet.announceSpares();
@@ -176,7 +176,7 @@ export function testAftermath(plan: Plan): void {
     await accounts.expectEverywhere('after a takeover');
   });
 
-  law(
+  invariant(
     'a second restore keeps what its snapshot or a survivor holds, and leaves three guesses again',
     async () => {
       const user = accounts.users[0]!;

@@ -1,5 +1,5 @@
 /**
- * Law 9 of docs/spec/restore.md. All stores go back to an older copy, so the accounts that changed since are lost.
+ * Invariant 9 of docs/spec/restore.md. All stores go back to an older copy, so the accounts that changed since are lost.
  * Then a spare takes over, and two others restore a snapshot. The tests build on each other.
  */
 import '../../client/fast-signatures.ts';

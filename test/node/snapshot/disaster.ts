@@ -19,7 +19,7 @@ export class Disaster {
   readonly withOldEntry = new Set<number>();
   takenMs = 0;
   fates: readonly Fate[];
-  /** Of each site's token in force. */
+  /** Of each site's active token. */
   readonly incarnations: number[];
   readonly #healing = new Set<number>();
   #restored: Restored | undefined;

@@ -1,4 +1,4 @@
-/** A read makes no change that was never in force, also where devices send their records to new tokens. */
+/** A read makes no change that was never active, also where devices send their records to new tokens. */
 import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { storesIn } from '../../../src/client/device-state/stores.ts';

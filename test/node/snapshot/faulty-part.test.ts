@@ -103,7 +103,7 @@ test('a part that lacks records makes up for no other', async () => {
 
 test('a token that fails for a moment leaves no part out', async () => {
   const steps = await approve('no part');
-  const failure = new HoldfastError('token-unavailable', 'the HSM is away');
+  const failure = new HoldfastError('token-unavailable', 'the HSM is unavailable');
   vi.spyOn(SnapshotCipher, 'open').mockRejectedValueOnce(failure);
   await expect(finish(steps)).rejects.toBe(failure);
 });

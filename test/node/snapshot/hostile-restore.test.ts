@@ -101,7 +101,7 @@ test('a device that was shown false copies brings the passcode back with the tru
   expect(await (await changed.device('tablet')).vault.recover(passcode)).toMatchObject({ key });
 });
 
-test('a rotation whose passcode was locked is a conflict, and takes nothing from the key in force', async () => {
+test('a rotation whose passcode was locked is a conflict, and takes nothing from the active key', async () => {
   expect(await rotated.call('phone', 'status')).toMatchObject({
     conflicts: expect.arrayContaining([expect.objectContaining({ kind: 'key-history' })]),
   });

@@ -1,5 +1,5 @@
 /**
- * Laws 3 to 6 of docs/spec/restore.md. Accounts live generated histories while nodes lag. Then all tokens die, and two
+ * Invariants 3 to 6 of docs/spec/restore.md. Accounts live generated histories while nodes lag. Then all tokens die, and two
  * spares restore the parts of two nodes, of which one is not their site's. The tests build on each other.
  */
 import { mkdtempSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Laws 1 and 2 of docs/spec/restore.md, and the drill. The tests build on each other. */
+/** Invariants 1 and 2 of docs/spec/restore.md, and the drill. The tests build on each other. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';

@@ -96,7 +96,7 @@ it.each([
   ['have not begun TLS', false],
   ['are idle after the handshake', true],
 ])(
-  'connections of a few addresses that %s give way to another address, and those of a proxy do not',
+  'connections of a few addresses that %s are closed for another address, and those of a proxy are not',
   async (_, isTls) => {
     const port = await serve(['127.0.0.9']);
     const hold = async (localAddress: string): Promise<Socket> => {

@@ -31,7 +31,7 @@ test('a crowd from any number of networks closes none from a network that has id
   expect([outlasts(strangers, crowd), outlasts(new Strangers(), crowd)]).toEqual([true, false]);
 });
 
-test('if all are from known networks, the oldest of the largest group gives way', () => {
+test('if all are from known networks, the oldest of the largest group is closed', () => {
   const strangers = new Strangers<number>();
   expect(strangers.nextToClose()).toBeUndefined();
   for (const [connection, network] of [...'ababb'].entries()) strangers.add(connection, network);

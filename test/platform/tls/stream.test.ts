@@ -92,7 +92,7 @@ test('each handshake waits for its own signature, in any order, and ends served 
       const waiting = people.map((one, i) => ({ ...one, turn: token.held[i]! }));
       expect(await outcomeOf(open)).toBe('served');
       for (const { expected, turn } of waiting.toSorted((a, b) => a.rank - b.rank))
-        if (expected === 'ECONNRESET') turn.reject(new Error('the token is away'));
+        if (expected === 'ECONNRESET') turn.reject(new Error('the token is unavailable'));
         else turn.resolve();
       expect(await Promise.all(outcomes)).toEqual(people.map(({ expected }) => expected));
     }),
@@ -165,7 +165,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   },
 );
 
-test('strangers who hold all connections give way to a known client, which keeps its own', async () => {
+test('strangers who hold all connections lose one to a known client, which keeps its own', async () => {
   const { port, call } = await listen({ clientCertificate: 'known', connectionsMax: 3 });
   const first = call(known);
   await outcomeOf(first);

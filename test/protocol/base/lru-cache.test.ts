@@ -13,17 +13,21 @@ it('a full cache drops the value that was not used for the longest time', () => 
 
 it('answers every sequence of calls as a list in the order of use would', () => {
   const call = fc.tuple(fc.constantFrom('get', 'find', 'keep', 'drop'), fc.nat(6), fc.nat());
-  const law = fc.property(fc.integer({ min: 1, max: 4 }), fc.array(call, { size: 'large' }), (max, calls) => {
-    const cache = new LruCache<number, number>(max);
-    let list: [number, number][] = [];
-    for (const [name, key, value] of calls) {
-      const found = list.find(([one]) => one === key)?.[1];
-      const kept = { get: found ?? value, find: found, keep: value, drop: undefined }[name];
-      const answer = name === 'get' ? cache.get(key, () => value) : cache[name](key, value);
-      if (name === 'get' || name === 'find') expect(answer).toBe(kept);
-      list = list.filter(([one]) => one !== key);
-      if (kept !== undefined) list = [...list, [key, kept] as [number, number]].slice(-max);
-    }
-  });
-  fc.assert(law, { seed: 1 });
+  const invariant = fc.property(
+    fc.integer({ min: 1, max: 4 }),
+    fc.array(call, { size: 'large' }),
+    (max, calls) => {
+      const cache = new LruCache<number, number>(max);
+      let list: [number, number][] = [];
+      for (const [name, key, value] of calls) {
+        const found = list.find(([one]) => one === key)?.[1];
+        const kept = { get: found ?? value, find: found, keep: value, drop: undefined }[name];
+        const answer = name === 'get' ? cache.get(key, () => value) : cache[name](key, value);
+        if (name === 'get' || name === 'find') expect(answer).toBe(kept);
+        list = list.filter(([one]) => one !== key);
+        if (kept !== undefined) list = [...list, [key, kept] as [number, number]].slice(-max);
+      }
+    },
+  );
+  fc.assert(invariant, { seed: 1 });
 });

@@ -44,7 +44,7 @@ test.each<readonly [string, v.Schema, unknown]>([
   expect(decode).not.toThrow(SECRET);
 });
 
-test('a text counts code points, and a URL loses the white space that parsers skip', () => {
+test('a string counts code points, and a URL loses the white space that parsers skip', () => {
   expect(v.parse(v.text(2), '🔑🔑')).toBe('🔑🔑');
   expect(v.parse(v.url(), ' https://a.exam\nple ')).toBe('https://a.example');
 });

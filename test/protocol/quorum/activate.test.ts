@@ -119,7 +119,7 @@ it('a member does not refill the guesses when the store lost the record', () => 
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
-it('a member keeps its vote for a later generation when an earlier one comes into force', () => {
+it('a member keeps its vote for a later generation when an earlier one becomes active', () => {
   const [a] = bench.members;
   const activeRegistration = bench.certify(second, bench.replacing(second, first));
   const third = bench.deal(3);
@@ -236,7 +236,7 @@ it('a member refuses an activation with too few votes, with another registration
   expect(c.changed).toBe(false);
 });
 
-it('a member refuses another registration under the generation in force, even if a quorum voted for it', () => {
+it('a member refuses another registration under the active generation, even if a quorum voted for it', () => {
   const [a, b, c] = bench.members;
   const { registration, unlock } = bench.deal(1);
   const { slot, generation, digest, bytes } = registration;

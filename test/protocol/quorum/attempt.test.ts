@@ -93,7 +93,7 @@ describe('a member that votes on a guess', () => {
     expect(decodeMessage('node/attempt-vote', own.bytes).signer).toBe(one.member.self);
   });
 
-  it('votes for the registration in force, not for the one in an old store', () => {
+  it('votes for the active registration, not for the one in an old store', () => {
     const [one] = bench.members;
     expect(refusalOf(() => one.handle(bench.attempt('attempt-vote', bench.deal(1), 1, element(1))))).toBe(
       'stale-generation',

@@ -1,5 +1,5 @@
 /**
- * Who may put a registration in force: the holder of the backup key at once, somebody with only a login after
+ * Who may activate a registration: the holder of the backup key at once, somebody with only a login after
  * a wait.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -34,11 +34,11 @@ const outcome = (deal: Deal, approval?: Signed): string => {
 /** The owner key of this deal approves it. */
 const approval = (deal: Deal) => bench.replacing(deal, deal);
 const object = (to: Deal, by: Deal, key = by.owner) => {
-  const objection = bench.objecting(to, by, key);
-  return a.run(cancel(a.member, to.registration.core.place, objection));
+  const cancellation = bench.cancelling(to, by, key);
+  return a.run(cancel(a.member, to.registration.core.place, cancellation));
 };
 
-describe('in an account where nothing is in force, a member', () => {
+describe('in an account where nothing is active, a member', () => {
   it('accepts the first passcode at once', () => {
     expect(outcome(first)).toBe('accepted');
   });
@@ -105,7 +105,7 @@ describe('somebody with only a login', () => {
     expect(outcome(bench.deal(2, true, { by: 'thief' }))).toBe('cooling-off');
   });
 
-  it('cannot object to anything, with a key of their own or the key of what they announced', () => {
+  it('cannot cancel anything, with a key of their own or the key of what they announced', () => {
     const mine = thief(2);
     requested(mine);
     const owners = bench.deal(3);
@@ -145,13 +145,13 @@ describe('the holder of the backup key', () => {
     expect(outcome(next, bench.replacing(next, first))).toBe('accepted');
   });
 
-  it('changes the owner key of the account only with the owner key in force', () => {
+  it('changes the owner key of the account only with the active owner key', () => {
     const other = bench.deal(2, false, { by: 'ada with a new key' });
     expect(outcome(other, approval(other))).toBe('cooling-off');
     expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
   });
 
-  it('can object to a pending change, and can overrule an objection', () => {
+  it('can cancel a pending change, and can overrule a cancellation', () => {
     const announced = bench.deal(2, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -163,7 +163,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(own, bench.replacing(own, first))).toBe('accepted');
   });
 
-  it('makes room for announcements by objecting; the latest objections are kept', () => {
+  it('makes room for announcements by cancelling; the latest cancellations are kept', () => {
     const { slot } = first.registration;
     const last = bench.deal(2, false, { by: 'thief' });
     expect(outcome(last)).toBe('cooling-off');
@@ -182,7 +182,7 @@ describe('the holder of the backup key', () => {
     expect(object(bench.deal(2), gone, gone.unlock)).toMatchObject({ refused: 'not-allowed' });
   });
 
-  it('makes objections that last, whatever comes into force meanwhile', () => {
+  it('makes cancellations that last, whatever becomes active meanwhile', () => {
     const announced = bench.deal(3, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -200,7 +200,7 @@ describe('the holder of the backup key', () => {
     expect(object(other, first)).toBe(true);
   });
 
-  it('cannot object to what is in force', () => {
+  it('cannot cancel what is active', () => {
     expect(object(first, first)).toMatchObject({ refused: 'stale-generation' });
     expect(object(bench.deal(1, false, { by: 'thief' }), first)).toMatchObject({
       refused: 'stale-generation',
@@ -210,9 +210,9 @@ describe('the holder of the backup key', () => {
   it('can object only in this account and slot', () => {
     const next = bench.deal(2, false, { by: 'thief' });
     const code = bench.deal(2, false, { method: RECOVERY_CODE });
-    const { cancel: objection, by } = bench.objecting(next, first);
+    const { cancel: cancellation, by } = bench.cancelling(next, first);
     const at = (place: typeof by, whose: typeof by) => () =>
-      a.run(cancel(a.member, place, { by: whose, cancel: objection }));
+      a.run(cancel(a.member, place, { by: whose, cancel: cancellation }));
     expect(at(by, { ...by, account: first.registration.digest })).toThrow(refused('not-allowed'));
     expect(at(code.registration.core.place, by)).toThrow(refused('malformed'));
   });
@@ -224,7 +224,7 @@ describe('the holder of the backup key', () => {
   });
 });
 
-describe('when the record of what is in force is lost, a member', () => {
+describe('when the record of what is active is lost, a member', () => {
   const next = () => bench.deal(2, false, { waits: 60 });
   /** Two other members are asked. At least one of them acknowledged whatever q members did. */
   const requested = (deal: Deal, peersSynced = 2, approval?: Signed) => {
@@ -350,7 +350,7 @@ describe('a member', () => {
     expect(outcome(near, bench.replacing(near, first))).toBe('accepted');
   });
 
-  it('keeps its vote and later announcements when an earlier generation comes into force', () => {
+  it('keeps its vote and later announcements when an earlier generation becomes active', () => {
     bench.activateEverywhere(first);
     const [next, later, waits] = [bench.deal(2), bench.deal(3), bench.deal(4, false, { by: 'thief' })];
     expect(outcome(bench.deal(2, false, { by: 'thief' }))).toBe('cooling-off');

@@ -390,8 +390,8 @@ export class Bench {
     return votes;
   }
 
-  /** The owner objects to an announced registration, with the key of one in force. */
-  objecting(to: Deal, by: Deal, key: SigningKey = by.owner): Cancelled {
+  /** The owner cancels an announced registration, with the key of an active one. */
+  cancelling(to: Deal, by: Deal, key: SigningKey = by.owner): Cancelled {
     const { slot, generation, digest } = to.registration;
     const fields = {
       fleet: this.fleet.id,

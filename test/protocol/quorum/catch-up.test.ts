@@ -30,10 +30,10 @@ const attemptOf = (member: BenchMember) => {
   return vote && decodeMessage('node/attempt-vote', vote.bytes).attempt;
 };
 
-it('a member learns the rest of a proof whose objection was signed by a former owner key', () => {
+it('a member learns the rest of a proof whose cancellation was signed by a former owner key', () => {
   const [heir, thief] = [bench.deal(2, false, { by: 'heir' }), bench.deal(3, false, { by: 'thief' })];
   bench.activateEverywhere(heir, bench.replacing(heir, deal));
-  expect(refusalOf(() => c.learn({ cancels: [bench.objecting(thief, deal)] }))).toBe('accepted');
+  expect(refusalOf(() => c.learn({ cancels: [bench.cancelling(thief, deal)] }))).toBe('accepted');
   expect(c.records.get(slot)?.cancels).toBeUndefined();
 });
 
@@ -105,7 +105,7 @@ it('a member keeps the latest success for those that missed it, and records it o
   expect(decodeMessage('unlock/confirm', confirm.bytes).attempt).toBe(2);
 });
 
-it('a status reports a vote for a later generation separately from the generation in force', () => {
+it('a status reports a vote for a later generation separately from the active generation', () => {
   const next = bench.deal(2);
   accepted(c.handle(bench.register(next, bench.replacing(next, deal))));
   const [status] = bench.statuses(deal, [c]);
@@ -129,7 +129,7 @@ describe('a member in quarantine', () => {
     c.membership = { newSince };
     return !isRefusal(c.handle(bench.attempt('attempt-vote', deal, 1, element(1))));
   };
-  /** The sequences of the register votes that put it in force. */
+  /** The sequences of the register votes that activate it. */
   const sequences = () =>
     new Map(
       (c.records.get(slot)?.activeRegistration?.votes ?? []).map(({ bytes }) => {

@@ -81,7 +81,7 @@ describe('a deposit that is based on a generation', () => {
   it.each([
     [1, 'deposited', 1],
     [2, 'superseded', 0],
-  ])('when %i nodes report a later one in force, is %s', (nodes, kind, activations) => {
+  ])('when %i nodes report a later one as active, is %s', (nodes, kind, activations) => {
     reporting(Array(nodes).fill({ generation: 2 }), {}, since('register'));
     expect([swap(), phone.sent('activate').length]).toEqual([kind, activations]);
   });
@@ -116,7 +116,7 @@ it('a confirmation that came too late for a lock is dropped', () => {
   expect([phone.run(pushConfirmation(phone.client)), phone.pending.confirmation]).toEqual([false, undefined]);
 });
 
-it('the key of another account or tenant signs no objection', () => {
+it('the key of another account or tenant signs no cancellation', () => {
   for (const place of [{ account: accountId('bench', 'issuer', 'bob') }, { tenant: 'other' }]) {
     const objector = bench.deal(1, false, { place });
     expect(() => phone.run(cancel(phone.client, bench.deal(2).registration, objector))).toThrow(

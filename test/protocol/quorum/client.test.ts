@@ -199,7 +199,7 @@ describe('a client that deposits', () => {
     expect(phone.pending.deposit).toBeUndefined();
   });
 
-  it('gives way when another registration has come into force under its generation', () => {
+  it('is abandoned when another registration has become active under its generation', () => {
     phone.instead = (call) => (call.op === 'activate' ? { said: [], refused: [] } : undefined);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
     phone.instead = () => undefined;
@@ -360,7 +360,7 @@ describe('a client that asks for the status of an account', () => {
     expect(() => phone.run(fetchStatus(phone.client))).toThrow(refused('no-quorum'));
   });
 
-  it('asks another node when the first one hides a registration that members say is in force', () => {
+  it('asks another node when the first one hides a registration that members say is active', () => {
     let turn = 0;
     altered(({ activeRegistration, ...rest }) => {
       turn += 1;
@@ -376,7 +376,7 @@ describe('a client that asks for the status of an account', () => {
     expect(phone.run(fetchStatus(phone.client)).registration).toBeUndefined();
   });
 
-  it('does not report an empty account while members say that something is in force', () => {
+  it('does not report an empty account while members say that something is active', () => {
     altered(({ activeRegistration: _, ...rest }) => rest);
     expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('no-quorum'));
   });
@@ -417,7 +417,7 @@ describe('a client that asks for the status of an account', () => {
 });
 
 describe('a client that objects', () => {
-  it('succeeds when a quorum of members confirms the objection', () => {
+  it('succeeds when a quorum of members confirms the cancellation', () => {
     bench.activateEverywhere(deal);
     const announced = bench.deal(2);
     const { slot, generation, digest, core } = announced.registration;

@@ -79,7 +79,7 @@ it('a member refuses the success of a registration that was replaced', () => {
   expect(countersOf(a)).toMatchObject({ active: 2, cleared: 0 });
 });
 
-it('a success that ends a lock leaves the registration in force', () => {
+it('a success that ends a lock leaves the active registration', () => {
   const votes = guess(1);
   for (const attempt of [2, 3]) guess(attempt);
   const { place } = deal.registration.core;

@@ -1,4 +1,4 @@
-/** A member answers at the contacts only for a request that has waited, and to which nobody objected. */
+/** A member answers at the contacts only for a request that has waited, and that nobody has cancelled. */
 import { describe, expect, it } from 'vitest';
 import { cancel } from '../../../src/protocol/quorum/member/cancel.ts';
 import { UNLIMITED_GUESSES } from '../../../src/protocol/registration/policy.ts';
@@ -24,7 +24,7 @@ function withContacts(waits = 60) {
     registration: { ...contacts.registration, generation: 2, digest: hash(ELEMENT) },
   };
   const object = (member: BenchMember) =>
-    member.run(cancel(member.member, contacts.registration.core.place, bench.objecting(request, passcode)));
+    member.run(cancel(member.member, contacts.registration.core.place, bench.cancelling(request, passcode)));
   return { bench, passcode, contacts, deal, vote, object };
 }
 
@@ -44,7 +44,7 @@ describe('a recovery by contacts', () => {
     expect([vote(bench.members[0]), vote(bench.members[0])]).toEqual(['cooling-off', 'accepted']);
   });
 
-  it('gets no answer for its votes from a member that has not waited, or has an objection', () => {
+  it('gets no answer for its votes from a member that has not waited, or has a cancellation', () => {
     const { bench, contacts, vote, object } = withContacts();
     const [a, b] = bench.members;
     for (const member of [a, b]) vote(member);
@@ -84,13 +84,13 @@ describe('an announcement of contacts', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('does not let an objection withdraw a vote for a registration', () => {
+  it('does not let a cancellation withdraw a vote for a registration', () => {
     const { bench, passcode, deal, vote } = withContacts();
     const [[a], later] = [bench.members, deal(3)];
     accepted(a.handle(bench.register(later, bench.replacing(later, passcode))));
     vote(a);
-    const objection = bench.objecting(later, passcode);
-    expect(codeOf(a.run(cancel(a.member, later.registration.core.place, objection)))).toBe(
+    const cancellation = bench.cancelling(later, passcode);
+    expect(codeOf(a.run(cancel(a.member, later.registration.core.place, cancellation)))).toBe(
       'stale-generation',
     );
   });

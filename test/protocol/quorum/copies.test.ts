@@ -167,7 +167,7 @@ it('a member whose share did not open tries again with each new copy, and a succ
   expect(opened(a)).toBe(false);
 });
 
-it('a member signs its own copy only for the registration in force, and while it has the share', () => {
+it('a member signs its own copy only for the active registration, and while it has the share', () => {
   const keep = (of: Deal) => a.run(keepOwnCopy(a.member, { ...headOf(of), incarnation: 0, ...wrapping() }));
   expect(keep(deal)).toBe(false);
   const activeRegistration = bench.activateEverywhere(deal);

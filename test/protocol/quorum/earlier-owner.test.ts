@@ -44,7 +44,7 @@ describe('between the votes for the owner’s first deposit and its activation',
     expect(outcome(again, bench.replacing(again, own))).toBe('accepted');
   });
 
-  it('somebody else can register if the owner’s deposit has not come into force after an hour', () => {
+  it('somebody else can register if the owner’s deposit has not become active after an hour', () => {
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_599_999);
@@ -112,7 +112,7 @@ it('a holder of the old backup key cannot use withheld votes for a recovery code
   expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
 });
 
-it('a thief who registered first cannot use withheld votes for a recovery code once the owner’s announced replacement is in force', () => {
+it('a thief who registered first cannot use withheld votes for a recovery code once the owner’s announced replacement is active', () => {
   const [first, code] = [thief(1), thief(1, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
@@ -193,7 +193,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(bench.members[0].changed).toBe(false);
   });
 
-  it('gets no votes when another registration comes into force meanwhile', () => {
+  it('gets no votes when another registration becomes active meanwhile', () => {
     const [second, third] = [bench.deal(3), bench.deal(4, false, { by: 'ada with a new key' })];
     bench.pass(3_600_000);
     const earlier = bench.certify(second, bench.replacing(second, first as Deal));
@@ -218,7 +218,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(byOld(bench.deal(3))).toBe('cooling-off');
     bench.pass(1);
     expect(byOld(bench.deal(3))).toBe('accepted');
-    expect(byOld(bench.deal(4)), 'with the key in force nothing goes').toBe('accepted');
+    expect(byOld(bench.deal(4)), 'with the active key nothing goes').toBe('accepted');
   });
 
   it('is not blocked if the new key was only announced, not approved', () => {
@@ -241,7 +241,7 @@ it('the owner can delete everything, whatever votes are outstanding', () => {
   expect(outcome(gone, bench.replacing(gone, first))).toBe('accepted');
 });
 
-it('votes for the deletion of a deposit that never came into force delay no other deposit', () => {
+it('votes for the deletion of a deposit that never became active delay no other deposit', () => {
   bench.certify(bench.deal(1));
   const gone = bench.deal(2, true, { by: 'thief' });
   expect(outcome(gone)).toBe('cooling-off');

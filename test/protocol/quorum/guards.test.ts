@@ -110,7 +110,7 @@ describe('a vote for a registration', () => {
     expect(recordOf(a).announcements?.map(({ digest }) => digest)).toEqual([other.registration.digest]);
   });
 
-  it('is announced once, and drops announcements that can no longer come into force', () => {
+  it('is announced once, and drops announcements that can no longer become active', () => {
     const next = bench.deal(2);
     const waiting = { waited: startWaiting(bench.now), objectors: NO_ID };
     const announcements = [
@@ -140,7 +140,7 @@ it('a readmission raises each generation, whatever was raised in the one before'
   expect(skippedIn(record, { ...counters, active: 1, cleared: 7 })).toBe(0);
 });
 
-describe('an objection', () => {
+describe('a cancellation', () => {
   const announce = () => {
     const next = bench.deal(2, false, { by: 'thief' });
     expect(codeOf(a.handle(bench.register(next)))).toBe('cooling-off');
@@ -150,16 +150,16 @@ describe('an objection', () => {
 
   it('removes its own announcement only, and is stored once', () => {
     const [one, other] = [announce(), announce()];
-    const object = () => a.run(cancel(a.member, place(), bench.objecting(one, deal)));
+    const object = () => a.run(cancel(a.member, place(), bench.cancelling(one, deal)));
     expect([object(), waiting()]).toEqual([true, [other.registration.digest]]);
     expect([object(), a.changed]).toEqual([true, false]);
   });
 
-  it('needs a way in of the same account and tenant, which is in force and is the one that it names', () => {
+  it('needs a way in of the same account and tenant, which is active and is the one that it names', () => {
     const next = announce();
-    const objection = bench.objecting(next, deal);
+    const cancellation = bench.cancelling(next, deal);
     const by = (changed: object) =>
-      a.run(cancel(a.member, place(), { ...objection, by: { ...place(), ...changed } }));
+      a.run(cancel(a.member, place(), { ...cancellation, by: { ...place(), ...changed } }));
     expect(() => by({ tenant: 'other' })).toThrow(refused('not-allowed'));
     expect(by({ method: RECOVERY_CODE })).toMatchObject({ refused: 'not-found' });
     const code = bench.deal(1, false, { method: RECOVERY_CODE });
@@ -170,23 +170,23 @@ describe('an objection', () => {
   it('is refused if the token voted in that generation, and the store hides for what', () => {
     const next = announce();
     a.counters.set(deal.registration.slot, { ...a.counters.get(deal.registration.slot)!, voted: 2 });
-    expect(a.run(cancel(a.member, place(), bench.objecting(next, deal)))).toMatchObject({
+    expect(a.run(cancel(a.member, place(), bench.cancelling(next, deal)))).toMatchObject({
       refused: 'stale-generation',
     });
   });
 
   it('arrives by catch-up. One by an earlier owner is skipped, and a foreign one refused', () => {
     const next = announce();
-    a.learn({ cancels: [bench.objecting(next, deal, next.owner)] });
+    a.learn({ cancels: [bench.cancelling(next, deal, next.owner)] });
     expect(waiting()).toHaveLength(1);
-    const objection = bench.objecting(next, deal);
-    expect(() => a.learn({ cancels: [{ ...objection, by: { ...place(), tenant: 'other' } }] })).toThrow(
+    const cancellation = bench.cancelling(next, deal);
+    expect(() => a.learn({ cancels: [{ ...cancellation, by: { ...place(), tenant: 'other' } }] })).toThrow(
       refused('not-allowed'),
     );
-    a.learn({ cancels: [objection] });
+    a.learn({ cancels: [cancellation] });
     expect(waiting()).toEqual([]);
     c.records.clear();
-    c.learn({ cancels: [objection] });
+    c.learn({ cancels: [cancellation] });
     expect(c.changed).toBe(false);
   });
 });
@@ -228,7 +228,7 @@ describe('catch-up', () => {
 });
 
 describe('a lock', () => {
-  it('is learned once, for the registration in force, and raises a token that stated a lower one', () => {
+  it('is learned once, for the active registration, and raises a token that stated a lower one', () => {
     expect(c.run(learnLock(c.member, lockOf(bench.deal(1))))).toBe(false);
     const { slot } = deal.registration;
     c.counters.set(slot, { ...c.counters.get(slot)!, tried: 3, locked: true });

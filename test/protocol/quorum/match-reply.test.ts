@@ -36,7 +36,7 @@ it('a coordinator counts an answer only if the member that sent it signed it, fo
       counts({ ...own, signature: b.key.sign(own.bytes) }, a.key.id),
       `${ask.op} under another key`,
     ).toBe(false);
-    expect(counts({ ...own, bytes: own.bytes.subarray(1) }, a.key.id), `${ask.op} cut short`).toBe(false);
+    expect(counts({ ...own, bytes: own.bytes.subarray(1) }, a.key.id), `${ask.op} truncated`).toBe(false);
     for (const [j, other] of answers.entries())
       if (i !== j) expect(counts(other, a.key.id), `${ask.op} by another answer`).toBe(false);
   }

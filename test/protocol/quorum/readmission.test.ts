@@ -47,7 +47,7 @@ describe('when a member first touches a slot after a readmission', () => {
     );
   });
 
-  it('it changes nothing where nobody can guess or nothing is in force', () => {
+  it('it changes nothing where nobody can guess or nothing is active', () => {
     for (const one of [registration(1, 0x7fff_ffff), registration(1, 10, true), registration(2)])
       expect(raiseForReadmission(7, counters(0), BARE, one)).toBeUndefined();
     expect(raiseForReadmission(0, counters(0), BARE, FIRST)).toBeUndefined();

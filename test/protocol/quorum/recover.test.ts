@@ -80,7 +80,7 @@ describe('a client that recovers', () => {
     expect(phone.sent('attempt')).toEqual([]);
   });
 
-  it('begins a new guess when another registration has come into force since an interruption', () => {
+  it('begins a new guess when another registration has become active since an interruption', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, new Uint8Array(33).fill(attempt), bench.members);
     phone.instead = (call) => (call.op === 'attempt' ? { said: [], refused: [] } : undefined);
     phone.run(recover(phone.client));

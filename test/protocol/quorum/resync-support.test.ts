@@ -41,7 +41,7 @@ const set = (changed: object) =>
   c.counters.set(deal.registration.slot, { ...NEW_COUNTERS, voted: 1, active: 1, ...changed });
 const record = () => c.records.get(deal.registration.slot);
 
-it('a readmission supports the count to which it raises, and only for the registration in force', () => {
+it('a readmission supports the count to which it raises, and only for the active registration', () => {
   set({ tried: 2, cleared: 2 });
   const supported = (wanted: Target, readmitted: number) =>
     c.run(withSupport(c.member, wanted, [], readmitted)).supported.tried;
@@ -106,7 +106,7 @@ it('no number counts as skipped without a readmission', () => {
   expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 7, guess: 0n });
 });
 
-it('a vote is followed one step beyond the generation in force, and a new generation begins without doubt', () => {
+it('a vote is followed one step beyond the active generation, and a new generation begins without doubt', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({
     voted: 40 + GENERATION_STEP,
     guess: 0n,

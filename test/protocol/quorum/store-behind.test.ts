@@ -93,7 +93,7 @@ describe('numbers that only a success makes valid', () => {
   });
 });
 
-it('a request names the registration in force, or is told whether it is early or late', () => {
+it('a request names the active registration, or is told whether it is early or late', () => {
   const code = (
     counters: Counters,
     record: SlotRecord | undefined,
@@ -109,12 +109,12 @@ it('a request names the registration in force, or is told whether it is early or
       hasRoom: true,
     } as const;
     const found = activeRegistrationFor(a.member, state, { generation, digest });
-    return isRefusal(found) ? `${found.refused}: ${found.message}` : 'in force';
+    return isRefusal(found) ? `${found.refused}: ${found.message}` : 'active';
   };
   const record = recordOf(a);
-  expect(code(counted({}), record, 1)).toBe('in force');
-  expect(code(counted({}), record, 2)).toMatch(/^unknown-generation: .*not in force here yet/);
-  expect(code(NEW_COUNTERS, undefined, 1)).toMatch(/^unknown-generation: .*not in force here yet/);
+  expect(code(counted({}), record, 1)).toBe('active');
+  expect(code(counted({}), record, 2)).toMatch(/^unknown-generation: .*not active here yet/);
+  expect(code(NEW_COUNTERS, undefined, 1)).toMatch(/^unknown-generation: .*not active here yet/);
   expect(code(NEW_COUNTERS, undefined, 0)).toMatch(/^not-found/);
   expect(code(counted({}), record, 0)).toMatch(/^stale-generation: a later/);
   expect(code(counted({}), record, 1, bench.deal(1).registration.digest)).toMatch(
@@ -145,7 +145,7 @@ it('a record is lost if the token has a later registration, or a success without
   ]);
 });
 
-it('the history adds what the token counts, for the registration in force only', () => {
+it('the history adds what the token counts, for the active registration only', () => {
   const lines = (counters: Partial<Counters>) =>
     countedEvents(recordOf(a), counted(counters), false).map(
       ({ kind, attempt, count }) => `${kind} ${attempt} x${count}`,
@@ -207,7 +207,7 @@ it('a member that votes because of statuses stores them before it counts', () =>
   expect(recordOf(c).shown).toEqual(shown);
 });
 
-it('an activation without shares is taken only for the generation in force, or in quarantine', () => {
+it('an activation without shares is taken only for the active generation, or in quarantine', () => {
   const next = bench.deal(2);
   const whole = bench.certify(next, bench.replacing(next, deal));
   const activeRegistration = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
@@ -306,7 +306,7 @@ it('a record that gets its own share back keeps the shares of others', () => {
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
-it('an activation that was cut short before its acknowledgement loses no share to a sender without any', () => {
+it('an activation that was interrupted before its acknowledgement loses no share to a sender without any', () => {
   const { activationAck: _, ...record } = recordOf(a);
   const { activeRegistration = expect.fail('nothing is active') } = record;
   a.records.set(deal.registration.slot, record);

@@ -156,7 +156,7 @@ describe('an act of two people of the tenant', () => {
         { fleet: bench.fleet.id, signer: unlock.id, slot, generation, digest },
         unlock.sign,
       );
-    /** A registration that members voted for because of the act, and that is in force. */
+    /** A registration that members voted for because of the act, and that is active. */
     const resetOrder = (deal: Deal) => {
       const votes = bench.members.map((member) => accepted(member.handle(ask(deal, act))));
       const activeRegistration = {
@@ -175,7 +175,7 @@ describe('an act of two people of the tenant', () => {
 
     it.each([
       [
-        'when it is in force',
+        'when it is active',
         () =>
           bench.members.map((member) =>
             accepted(member.handle({ op: 'activate', activeRegistration: code })),

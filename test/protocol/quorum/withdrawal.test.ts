@@ -84,7 +84,7 @@ test('whatever their order, the latest certificate binds, and no earlier pin und
     { numRuns: 30 },
   ));
 
-test.for(['signed', 'pinned'])('nothing withdraws a successor that is in force, as %s', async (how) => {
+test.for(['signed', 'pinned'])('nothing withdraws a successor that is active, as %s', async (how) => {
   const fleet = withoutSuccessors(made);
   if (how === 'pinned') fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
   else
@@ -131,7 +131,7 @@ test('a certificate needs the site and a quorum for the same withdrawal, within 
   await expect(certifySpare(succession, own, newSpare(), certificates[0])).rejects.toThrow(/another spare/);
 });
 
-test('a member votes for one replacement, and only a pin of the spare as in force releases it', async () => {
+test('a member votes for one replacement, and only a pin of the spare as active releases it', async () => {
   const fleet = withoutSuccessors(made);
   const known = acceptWithdrawal(fleet, verify, request, []);
   expect(acceptWithdrawal(fleet, verify, request, known)).toBe(known);
@@ -345,7 +345,7 @@ test('a stored vote survives a start with an earlier pin', () => {
   expect(followed(fleet)).not.toContain(1);
 });
 
-test('a stored vote yields to a pin that names the spare as in force', () => {
+test('a stored vote yields to a pin that names the spare as active', () => {
   const file = memoryFile();
   new KnownWithdrawals(withoutSuccessors(made), verify, file).accept(request);
   const fleet = withoutSuccessors(made);

@@ -92,7 +92,7 @@ test('pinned keys take the place of a false chain that came first', () => {
   expect(followChain(fleet, member, real[2]!.chain, verify)).toEqual(real[2]!.identityKey);
 });
 
-test('a false chain no longer says which token is in force once pinned keys replace it', () => {
+test('a false chain no longer says which token is active once pinned keys replace it', () => {
   const fleet = withoutSuccessors(made);
   followChain(fleet, member, stray[3]!.chain, verify);
   expect(fleet.successors.inForce(member.id)).toBe(2);

@@ -1,5 +1,5 @@
 /**
- * Law 5 for signed messages: each meaning has one encoding, each encoding one meaning, and nothing else is
+ * Invariant 5 for signed messages: each meaning has one encoding, each encoding one meaning, and nothing else is
  * read.
  */
 import fc from 'fast-check';

@@ -1,5 +1,5 @@
 /**
- * Law 5 for registrations: one that parses is well-formed and within its bounds, and its digest covers every
+ * Invariant 5 for registrations: one that parses is well-formed and within its bounds, and its digest covers every
  * byte.
  */
 

@@ -281,7 +281,7 @@ describe('entry bundles', () => {
     );
   });
 
-  test('of another width, cut short, or with a leaf too long are refused', () => {
+  test('of another width, truncated, or with a leaf too long are refused', () => {
     const bytes = encodeEntries([Uint8Array.of(1, 2), new Uint8Array(LEAF_BYTES_MAX)]);
     expect(parseEntries(bytes, 2)[1]).toHaveLength(LEAF_BYTES_MAX);
     expect(refusalOf(() => parseEntries(bytes, 1))).toBe('malformed');

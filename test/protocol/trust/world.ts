@@ -43,7 +43,7 @@ import type { VerifyBundleOptions } from '../../../src/protocol/trust/verdict.ts
 import { entryFleet, publicKey } from '../fleet/entries.ts';
 import { cosignatureKey, ed25519Key, type LogKey, noteKey } from '../tlog/keys.ts';
 
-// As the command does.
+// As the CLI does.
 verifyEd25519WithOpenSsl();
 
 export const NAMESPACE = 'example.org/vault';

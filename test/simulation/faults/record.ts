@@ -138,7 +138,7 @@ export const learnsUnproven: typeof learn = function* (member, proof): Machine<v
   yield* learn(member, proof);
 };
 
-/** Lets anyone with a login replace what is in force at once. */
+/** Lets anyone with a login replace what is active at once. */
 export const replacesAtOnce: Reply = function* (member, ask, self) {
   const account =
     ask.op === 'register-vote' && (yield* loadAccount(member, ask.caller.place, self.peersSynced));
@@ -157,7 +157,7 @@ export const replacesAtOnce: Reply = function* (member, ask, self) {
   );
 };
 
-/** Tells the owner that the objection stands, and keeps the announcement. */
+/** Tells the owner that the cancellation stands, and keeps the announcement. */
 export const forgetsObjections: Machines['cancel'] = (...given) => {
   let before: SlotRecord | undefined;
   return altered(cancel(...given), (effect) => {

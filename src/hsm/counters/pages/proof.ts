@@ -1,6 +1,6 @@
 /**
  * Proves that the objects in a token form a complete counter store, or refuses and names what is missing.
- * Pure; the laws are in test/hsm/counters/laws.test.ts.
+ * Pure; the invariants are in test/hsm/counters/invariants.test.ts.
  *
  * The proof relies on how counters/counter-store.ts writes. Every acknowledged commit is in one complete
  * journal object. The journal is a chain from the root's anchor. A root is written after the pages that it

@@ -53,7 +53,7 @@ export function claimsWithin(token: Named, made: Claims): Claims {
  */
 export function listedAs(token: Named, recorded: Listed): Listed {
   const claims = claimsWithin(token, recorded);
-  // Earlier releases recorded HA groups with class `device`, and those entries are still in force.
+  // Earlier releases recorded HA groups with class `device`, and those entries are still active.
   const hasJoinedGroup = isHaGroup(token) && !isHaGroup(recorded);
   return { ...claims, ...(hasJoinedGroup && { class: 'host' }), model: recorded.model };
 }

@@ -149,7 +149,7 @@ export class Pool {
     return this.#failures.worst;
   }
 
-  /** Whether the token is away because the disk with its files, or with the counters, is full. */
+  /** Whether the token is unavailable because the disk with its files, or with the counters, is full. */
   get isDiskFull(): boolean {
     return this.#isDiskFull;
   }

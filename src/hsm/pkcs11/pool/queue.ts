@@ -5,7 +5,7 @@
  * for the next one. So many counter commits become one write to the token.
  *
  * Calls fail with `overloaded` if the queue is full, with `timeout` if the answer is late (the commit may
- * still happen), and with the error of `pause` while the HSM is away. The queue knows neither threads nor
+ * still happen), and with the error of `pause` while the HSM is unavailable. The queue knows neither threads nor
  * PKCS#11.
  */
 import { HoldfastError } from '#protocol/base';

@@ -9,8 +9,8 @@ export const codeOf = (error: unknown): string | undefined =>
 
 export const awayError = (cause: HoldfastError | undefined): HoldfastError =>
   cause?.code === 'disk-full'
-    ? new HoldfastError('token-unavailable', 'the token is away, because its disk is full', {}, cause)
-    : new HoldfastError('token-unavailable', 'the token is away', cause?.evidence ?? {}, cause);
+    ? new HoldfastError('token-unavailable', 'the token is unavailable, because its disk is full', {}, cause)
+    : new HoldfastError('token-unavailable', 'the token is unavailable', cause?.evidence ?? {}, cause);
 
 /** Only a login can show that the PIN is wrong, whatever code another call returns. */
 export const isPinRefused = (error: unknown): boolean =>

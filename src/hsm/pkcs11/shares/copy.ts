@@ -72,7 +72,7 @@ function wrapAndTry(
 }
 
 /**
- * Tries all that a token does as the one in force and as a spare: it copies a test share of each sealing suite
+ * Tries all that a token does as the active one and as a spare: it copies a test share of each sealing suite
  * to a second key, and from there to a third. A node without a spare needs none of this.
  * @throws `token-unsuitable` naming the call that the HSM refuses
  */

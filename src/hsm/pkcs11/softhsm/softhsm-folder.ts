@@ -1,7 +1,7 @@
 /**
  * Guards a token of SoftHSM against a full disk. SoftHSM 2.6 truncates a file, writes it through a buffer,
  * and ignores whether the last flush works (`writeAttributes` in ObjectFile.cpp). So it reports success for
- * an object whose file is empty or cut short, and may even serve it from memory until it is loaded again.
+ * an object whose file is empty or truncated, and may even serve it from memory until it is loaded again.
  * Every login rewrites token.object in the same way (`loginUser` in Token.cpp), and without that file no key
  * of the token opens.
  */

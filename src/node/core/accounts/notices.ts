@@ -16,7 +16,7 @@ import type { Outbox } from '../store/outbox.ts';
 
 /**
  * @param time milliseconds since 1970
- * @param active the registration in force
+ * @param active the active registration
  */
 export function noticeOf(
   slot: Id,

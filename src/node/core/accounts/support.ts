@@ -110,7 +110,7 @@ export interface MethodReport {
   }[];
 }
 
-/** @param current the registration in force, if there is one */
+/** @param current the active registration, if there is one */
 export function reportMethod(
   record: SlotRecord,
   current: Registration | undefined,

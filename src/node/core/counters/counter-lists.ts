@@ -1,7 +1,7 @@
 /**
  * Makes and signs the list of all counters for a member that resynchronises (quorum/resync/list.ts). The
  * server names the slots and the token gives their counters. A census of the token (hsm/counters/census.ts) then
- * finds entries that the server left out or has lost. If one has a registration in force, the core looks for its
+ * finds entries that the server left out or has lost. If one has an active registration, the core looks for its
  * slot in slot-index.ts, and signs no list without it.
  *
  * A list is made in the background and kept in memory, 48 bytes a slot.

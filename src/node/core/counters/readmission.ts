@@ -1,5 +1,5 @@
 /**
- * Readmission by the operator and the witness: what the fleet entry in force says, and when this node records
+ * Readmission by the operator and the witness: what the active fleet entry says, and when this node records
  * it (quorum/member/readmission.ts).
  */
 

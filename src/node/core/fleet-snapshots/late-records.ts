@@ -85,7 +85,7 @@ export class LateRecords {
     if (isNewSuccessor) this.#driver.deferred.add(slot, generation);
     return refuse(
       'share-refused',
-      'this registration is from replaced tokens, and lacks copies for those in force',
+      'this registration is from replaced tokens, and lacks copies for the active tokens',
     );
   }
 

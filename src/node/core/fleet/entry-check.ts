@@ -141,7 +141,7 @@ export function requireAccurateEntry(
 }
 
 /**
- * Checks that a new entry names this token as the one in force, and its spare. (Attack: the operator hides a
+ * Checks that a new entry names this token as the active one, and its spare. (Attack: the operator hides a
  * token that can open this node's shares.)
  * @throws `untrue-entry`
  */

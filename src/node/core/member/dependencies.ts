@@ -15,14 +15,14 @@ import type { Machines } from './machines.ts';
 
 export interface MemberDependencies {
   readonly fleet: Fleet;
-  /** `Member.elsewhere`, from the fleet entry in force now. By default there is no other fleet. */
+  /** `Member.elsewhere`, from the active fleet entry now. By default there is no other fleet. */
   readonly elsewhere?: () => readonly Fleet[];
   readonly self: Id;
   /** `Member.chain`. */
   readonly chain?: Uint8Array | undefined;
   /** Returns the spare that this very token certified, if it has one by now. Shares are copied to no other. */
   readonly spare?: () => Spare | undefined;
-  /** Returns the restore in the fleet entry in force, if any. */
+  /** Returns the restore in the active fleet entry, if any. */
   readonly restored?: () => Restored | undefined;
   /** Returns its readmission, if any. */
   readonly readmission?: () => Readmission | undefined;

@@ -30,7 +30,7 @@ export interface DueRules {
   readonly expiryMs?: number;
 }
 
-/** @param current the registration in force, if the stored proof verifies */
+/** @param current the active registration, if the stored proof verifies */
 export function nextDueAction(
   record: SlotRecord,
   current: Registration | undefined,
@@ -60,7 +60,7 @@ function lockOrErase(
 }
 
 /**
- * The owner of a deleted slot may read its history as long as anybody could have objected. Then it is
+ * The owner of a deleted slot may read its history as long as anybody could have cancelled the deletion. Then it is
  * deleted. With an announcement it is kept until that has expired, because the owner sees it only there.
  */
 function forgetting(

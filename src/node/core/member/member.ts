@@ -157,7 +157,7 @@ export class MemberService implements MemberPort {
     const outcome = await this.#driver.run(slots, (member) =>
       this.#machines.cancel(member, address, cancelled),
     );
-    return outcome === false ? refuse('not-found', 'there is nothing to object to') : outcome;
+    return outcome === false ? refuse('not-found', 'there is nothing to cancel') : outcome;
   }
 
   async events(request: SignedRequest): Promise<EventsReply> {
@@ -285,7 +285,7 @@ export class MemberService implements MemberPort {
   }
 }
 
-/** @returns undefined if the slot has no registration in force here, or cannot be read */
+/** @returns undefined if the slot has no active registration here, or cannot be read */
 function holdingOf(
   slot: Id,
   record: SlotRecord,

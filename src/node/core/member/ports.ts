@@ -25,10 +25,10 @@ import type { SlotAddress } from '#protocol/registration';
 import type { CountersReply } from '#protocol/resync';
 import type { Signed } from '#protocol/statements';
 
-/** What a member holds of a slot with a registration in force. */
+/** What a member holds of a slot with an active registration. */
 export interface Holding {
   readonly slot: Id;
-  /** The generation in force. */
+  /** The active generation. */
   readonly generation: number;
   /**
    * `missing`: the share did not open here, never arrived, or its record is behind the token.
@@ -48,7 +48,7 @@ export interface SpareCount {
   readonly node: Id;
   /** The name in the fleet entry. */
   readonly name?: string;
-  /** Of the token in force. */
+  /** Of the active token. */
   readonly incarnation: number;
   readonly hasSpare: boolean;
   /** The site's shares of which no other node has a copy for the next incarnation. */
@@ -86,7 +86,7 @@ export interface InventoryPage {
 /** What other members call on this one. */
 export interface MemberPort {
   ask(request: StatementRequest): Promise<Reply>;
-  /** Returns true when this member has stored the objection. */
+  /** Returns true when this member has stored the cancellation. */
   cancel(address: SlotAddress, cancelled: Cancelled): Promise<true | Refusal>;
   events(request: SignedRequest): Promise<EventsReply>;
   /** Learns a proof. @throws the reason if a part does not verify; that part then changes nothing */
@@ -132,7 +132,7 @@ export interface StatusOutcome extends Replies {
 }
 
 export interface CancelOutcome {
-  /** The members that have stored the objection. */
+  /** The members that have stored the cancellation. */
   readonly storedBy: readonly Id[];
   readonly refused: Replies['refused'];
 }

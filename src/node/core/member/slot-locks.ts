@@ -1,6 +1,6 @@
 /**
  * Locks for slots, so that only one machine at a time works on a slot. Nobody else may count between reading
- * the counters and committing them (law 1). If a machine needs several slots, it takes them in a fixed order,
+ * the counters and committing them (invariant 1). If a machine needs several slots, it takes them in a fixed order,
  * so that two callers cannot deadlock.
  */
 import { fail, type Id } from '#protocol/base';

@@ -7,7 +7,7 @@ import type { MemberDependencies } from './dependencies.ts';
 
 /**
  * The function returns the registration if a quorum voted for it, its depositor activated it, and it belongs to this
- * slot. (Attack: somebody who can write to the disk puts their own unlock key in force, confirms wrong
+ * slot. (Attack: somebody who can write to the disk activates their own unlock key, confirms wrong
  * guesses with it, and then restores the row.)
  */
 export function storedRegistrations(

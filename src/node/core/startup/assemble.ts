@@ -72,7 +72,7 @@ export async function takeToken(setup: Setup, heal: boolean) {
     isDefault: countersDir === undefined,
     heal,
   };
-  // Only a new core compares the counters with the anchor. (Attack: swap them while the token is away.)
+  // Only a new core compares the counters with the anchor. (Attack: swap them while the token is unavailable.)
   let mayReconnect = agent === undefined;
   let sealing: string | undefined;
   const watch = {
@@ -81,7 +81,7 @@ export async function takeToken(setup: Setup, heal: boolean) {
     heartbeatMs: HEARTBEAT_MS,
     deadlineMs: 1000 * config.tokenTimeoutSeconds,
     onAway: ({ message, evidence }: HoldfastError) =>
-      log.warn({ why: message, ...evidence }, 'the token is away'),
+      log.warn({ why: message, ...evidence }, 'the token is unavailable'),
   };
   const open = () =>
     openToken({ module, label, serial, profile, initString, pin, workers, outside, ...watch });
@@ -112,7 +112,7 @@ export async function takeToken(setup: Setup, heal: boolean) {
     await requireOpensCopies(token);
     await enterEpoch(token.counters, successor);
   }
-  // Earlier releases wrote class `device` for HA groups into entries that are still in force. A member that has
+  // Earlier releases wrote class `device` for HA groups into entries that are still active. A member that has
   // left its group may be behind the others.
   const tokenClass = [token.description, recorded].some(isHaGroup) ? 'host' : description.class;
   mayReconnect ||= tokenClass === 'device';
@@ -124,7 +124,7 @@ export async function takeToken(setup: Setup, heal: boolean) {
 
 export type Identity = Awaited<ReturnType<typeof takeToken>>;
 
-/** @throws `configuration` if the store is another token's, or the entry in force permits other code only */
+/** @throws `configuration` if the store is another token's, or the active entry permits other code only */
 export async function assemble(
   setup: Setup,
   identity: Identity,

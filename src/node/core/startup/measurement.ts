@@ -14,7 +14,7 @@ export interface RunningCode {
   /** Zeros in development. */
   readonly measurement: Id;
   /**
-   * The measurements that the fleet entry in force permits: several during an upgrade, none if the entry does
+   * The measurements that the active fleet entry permits: several during an upgrade, none if the entry does
    * not say. It changes with a newer entry.
    */
   readonly permitted: readonly Id[];
@@ -40,7 +40,7 @@ export function ownMeasurement(environment: NodeJS.ProcessEnv): Id {
 }
 
 /**
- * @param ownFleet returns this node's fleet in the entry in force
+ * @param ownFleet returns this node's fleet in the active entry
  * @throws `configuration` if the entry permits other code only
  */
 export function ownCode(measurement: Id, ownFleet: () => Pick<EntryFleet, 'measurements'>): RunningCode {

@@ -37,7 +37,7 @@ export function checkCoreFiles(config: Config): void {
     checkAccountService(service);
 }
 
-/** Checks the code, unless the entry in force may be one that only the server's store has. */
+/** Checks the code, unless the active entry may be one that only the server's store has. */
 export function checkCode(config: Config, entry: FleetEntry, measurement: Id): void {
   if (entry.fleets.length > 1) return;
   const own = namedFleet(config, entry);

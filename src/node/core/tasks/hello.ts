@@ -21,7 +21,7 @@ export interface HelloOptions {
   readonly random: Random;
   /** How many others must vouch. */
   readonly answers: number;
-  /** Returns the readmission in the fleet entry in force, if any. */
+  /** Returns the readmission in the active fleet entry, if any. */
   readonly readmission: () => Readmission | undefined;
   /** The measurement of the running code. Peers compare it, but nothing depends on it. */
   readonly measurement: Id;

@@ -1,4 +1,4 @@
-/** Repeats a task, one turn at a time. The pause can be cut short, and `stop` waits for the running turn. */
+/** Repeats a task, one turn at a time. The pause can be interrupted, and `stop` waits for the running turn. */
 
 import { systemTimer } from '../timers.ts';
 

@@ -61,7 +61,7 @@ type Generations = readonly (readonly HoldingOf[])[];
 /**
  * A spare lacks a share unless another node has its copy, because a site may lose its disk with its token. A
  * site that does not answer may have held any share, and so may a successor that has not read the slot yet.
- * @param generations of one slot: the holdings of each generation that may be in force
+ * @param generations of one slot: the holdings of each generation that may be active
  */
 function countLacking(
   spares: (Omit<SpareCount, 'lacking'> & { lacking: number })[],
@@ -115,7 +115,7 @@ async function countOnce(
  * if more nodes report it than may lie. (Attack: one node reports that everybody has moved, and the operator
  * destroys the fleet.)
  * @returns the holdings of the latest generation if it has shares, and of any later one that too few report. That
- *   may be in force all the same, if a member of its quorum does not answer.
+ *   may be active all the same, if a member of its quorum does not answer.
  */
 function count(
   counts: Counts & { erased: number; deleted: number; moved: number; slots: number[] },

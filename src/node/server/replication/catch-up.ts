@@ -1,5 +1,5 @@
 /**
- * Learns what happened at one peer while this member was away or not asked. It reads the peer's change feed
+ * Learns what happened at one peer while this member was unavailable or not asked. It reads the peer's change feed
  * page by page, and verifies each proof as untrusted input.
  *
  * The saved cursor covers only changes that are durable here. A busy slot is set aside and tried again in
@@ -168,7 +168,7 @@ export function catchUpTask(
       if (outcome === 'noRoom') drop(cursor);
       return outcome === 'learnt';
     };
-    // An objection verifies under the key of another slot, which an earlier change may bring and a later one
+    // A cancellation verifies under the key of another slot, which an earlier change may bring and a later one
     // may replace. So it keeps its place in the order.
     let from = 0;
     for (const [at, change] of changes.entries()) {

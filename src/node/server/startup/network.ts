@@ -248,7 +248,7 @@ async function connect({
   );
   const failed = (error: unknown) => logger.warn({ why: messageOf(error) }, 'TLS renewal failed');
   const issue = () => call('certificate', undefined);
-  // A server that starts while the HSM is away waits for it. If it ended, its parent would lose the PIN.
+  // A server that starts while the HSM is unavailable waits for it. If it ended, its parent would lose the PIN.
   const firstLeaf = async () => {
     for (;;) {
       const credentials = await leafCredentials(issue, clock, { key }, failed).catch(failed);

@@ -52,7 +52,7 @@ const BUNDLE = 'CREATE TABLE served (one INTEGER PRIMARY KEY CHECK (one = 1), bu
 
 /** Sets up or checks the store. @throws `configuration` if the file has another version */
 export function prepare(database: DatabaseSync): void {
-  // FULL: a commit returns after fsync of the log, because a vote must survive a power cut (law 7).
+  // FULL: a commit returns after fsync of the log, because a vote must survive a power cut (invariant 7).
   // secure_delete: an erased share is overwritten in the file, and not only unlinked.
   database.exec(
     'PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON; PRAGMA trusted_schema = OFF;',

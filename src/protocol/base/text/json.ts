@@ -18,7 +18,7 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^[/#]/, 'JSON has no comments'],
   [/^`/, 'remove the backticks around it'],
   [/^['\u2018-\u201f\u00ab\u00bb]/, 'text needs straight double quotes (")'],
-  [/^"/, 'a text in quotes does not end on its line: a quote is missing or curly, or the line was wrapped'],
+  [/^"/, 'a string in quotes does not end on its line: a quote is missing or curly, or the line was wrapped'],
   [/^</, 'this looks like a web page or XML'],
 ];
 
@@ -71,10 +71,10 @@ export function parseJsonText(text: string, name: string): unknown {
     if (what === undefined)
       return fail(
         'malformed',
-        `${name} is not JSON: a value is missing, or a backslash in a text is not doubled`,
+        `${name} is not JSON: a value is missing, or a backslash in a string is not doubled`,
       );
     const why = what.startsWith('Bad escaped')
-      ? 'write a backslash in a text twice'
+      ? 'write a backslash in a string twice'
       : what.charAt(0).toLowerCase() + what.slice(1);
     return fail('malformed', `${name} is not JSON: line ${lineAt(text, Number(position))}: ${why}`);
   }

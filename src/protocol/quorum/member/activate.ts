@@ -34,7 +34,7 @@ export function* activate(
   const state = yield* perform('load', { slot });
   const { counters, record } = state;
   if (generation < counters.active) {
-    return refuse('stale-generation', 'a later generation is in force', { active: counters.active });
+    return refuse('stale-generation', 'a later generation is active', { active: counters.active });
   }
   // The digest does not cover the sealed shares, only their hashes. (Attack: a coordinator cuts the shares
   // off an activation. If members accepted it, neither the old nor the new passcode would work.)
@@ -127,7 +127,7 @@ function* supersede(
 }
 
 /**
- * Completes the record of the generation in force after a crash before the acknowledgement, or a rollback of
+ * Completes the record of the active generation after a crash before the acknowledgement, or a rollback of
  * the disk. It leaves the counters unchanged: setting them to zero again would refill the guesses.
  */
 function* completeRecord(
@@ -141,7 +141,7 @@ function* completeRecord(
     state.record?.activeRegistration && registrationOf(state.record.activeRegistration, member.fleet);
   const isSame = stored?.digest === digest;
   if (stored?.generation === generation && !isSame) {
-    return refuse('stale-generation', 'another registration is in force under this generation');
+    return refuse('stale-generation', 'another registration is active under this generation');
   }
   const opened = yield* opens(member, state, active, registration);
   const ack = yield* acknowledge(member, registration, opened, state);

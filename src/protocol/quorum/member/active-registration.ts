@@ -6,14 +6,14 @@ import type { SlotState } from '../effects.ts';
 import { registrationOf } from '../proofs.ts';
 import { isRefusal, type Member, type Refusal, refuse } from '../requests.ts';
 
-/** Returns the registration in force, or a refusal that says why there is none. */
+/** Returns the active registration, or a refusal that says why there is none. */
 export function activeRegistration(member: Member, state: SlotState): Registration | Refusal {
   const { counters, record } = state;
-  if (counters.active === 0) return refuse('not-found', 'no registration is in force in this slot');
+  if (counters.active === 0) return refuse('not-found', 'no registration is active in this slot');
   if (record?.activeRegistration === undefined)
-    return refuse('unknown-generation', 'the store has no record of the generation in force');
+    return refuse('unknown-generation', 'the store has no record of the active generation');
   const registration = registrationOf(record.activeRegistration, member.fleet);
-  // The disk may have been rolled back. The token decides which generation is in force.
+  // The disk may have been rolled back. The token decides which generation is active.
   if (registration.generation !== counters.active) {
     return refuse('unknown-generation', 'the store is behind the token', {
       active: counters.active,
@@ -23,7 +23,7 @@ export function activeRegistration(member: Member, state: SlotState): Registrati
   return registration;
 }
 
-/** Returns the registration in force if it is the one that the request names, otherwise a refusal. */
+/** Returns the active registration if it is the one that the request names, otherwise a refusal. */
 export function activeRegistrationFor(
   member: Member,
   state: SlotState,
@@ -36,11 +36,11 @@ export function activeRegistrationFor(
   // reports that it is behind, and not that nothing is registered.
   if (isRefusal(registration) && !(isBehind && registration.refused === 'not-found')) return registration;
   if (isBehind || isRefusal(registration))
-    return refuse('unknown-generation', 'that generation is not in force here yet', { active });
+    return refuse('unknown-generation', 'that generation is not active here yet', { active });
   if (registration.generation !== requested.generation)
-    return refuse('stale-generation', 'a later generation is in force', { active: registration.generation });
+    return refuse('stale-generation', 'a later generation is active', { active: registration.generation });
   if (registration.digest !== requested.digest)
-    return refuse('stale-generation', 'another registration is in force under this generation');
+    return refuse('stale-generation', 'another registration is active under this generation');
   return registration;
 }
 

@@ -47,7 +47,7 @@ export function* reportOwners(member: Member, request: MemberRequest & { op: 'ow
 }
 
 /**
- * Decides about a registration for an account in which nothing is in force here. A deletion needs something
+ * Decides about a registration for an account in which nothing is active here. A deletion needs something
  * to delete. (Attack: with a stolen login, the thief gets votes for deletions of nothing. Each takes the
  * number that the owner's first deposit was about to use.)
  * @returns undefined if it may become active, otherwise the refusal
@@ -102,7 +102,7 @@ export function checkAdmission(
 }
 
 /**
- * Returns the owner keys of the account in another fleet. A registration in force is known to a quorum there,
+ * Returns the owner keys of the account in another fleet. An active registration is known to a quorum there,
  * so of n-q+1 members that answer, at least one is honest and knows it.
  *
  * @returns undefined unless that many members recently reported the same

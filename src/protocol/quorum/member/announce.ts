@@ -32,7 +32,7 @@ interface RequestedChange extends Pick<Announcement, 'generation' | 'digest'> {
 
 /**
  * Announces a change, unless it is announced and has not expired.
- * @returns undefined once it has waited without an objection
+ * @returns undefined once it has waited without a cancellation
  */
 export function* checkCoolingOff(
   member: Member,

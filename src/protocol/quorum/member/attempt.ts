@@ -88,7 +88,7 @@ export function* voteForAttempt(
   const kept = shown === undefined ? before : { ...before, shown: verifiedStatuses(member, shown) };
   if (shown !== undefined) yield* perform('save', { slot, record: kept });
 
-  // Laws 1 and 3: count the guess in the token before any message about it leaves the node.
+  // Invariants 1 and 3: count the guess in the token before any message about it leaves the node.
   let { sequence } = state;
   if (mustCount(counters, attempt, guesses)) {
     const counted = afterGuess(counters, attempt, { element: request.element, mark });
@@ -166,7 +166,7 @@ export function* answerAttempt(member: Member, request: MemberRequest & { op: 'a
 }
 
 /**
- * Returns the registration in force if it can be guessed. A deletion cannot: the guess would be counted and
+ * Returns the active registration if it can be guessed. A deletion cannot: the guess would be counted and
  * never answered.
  */
 function guessableRegistration(
@@ -187,7 +187,7 @@ function guessableRegistration(
 }
 
 /**
- * Makes a recovery by contacts wait for an objection, as an announced change does (docs/spec/protocol.md, "Recovery
+ * Makes a recovery by contacts wait for a cancellation, as an announced change does (docs/spec/protocol.md, "Recovery
  * contacts"). The announcement names the blinded element, which only somebody with the contacts' codes can make.
  * Otherwise a thief could let the waiting time pass first, and ask the contacts when the owner has stopped looking.
  * The announcement is stored under the next generation, so that a new registration removes it.

@@ -1,11 +1,11 @@
 /**
- * Decides who may put a registration in force in a slot of an account (docs/spec/protocol.md, "Who controls an
+ * Decides who may activate a registration in a slot of an account (docs/spec/protocol.md, "Who controls an
  * account").
  *
  * The owner of the backup key has the account's owner key, and decides at once. Somebody who only has a login
  * must announce a registration and wait, and the owner can object during this time. So a login alone neither
  * replaces a recovery method nor adds one. (Attack: a thief with a stolen login locks the passcode, registers the
- * first recovery code, and objects to everything that the owner announces.)
+ * first recovery code, and cancels everything that the owner announces.)
  */
 
 import { concatBytes, equalBytes, type Id } from '../../base/bytes.ts';
@@ -25,14 +25,14 @@ import { isRefusal, type Member, type Refusal } from '../requests.ts';
 import { activeRegistration } from './active-registration.ts';
 import { passedMs } from './cooling-off.ts';
 
-/** The registrations in force in an account, without deletions. */
+/** The active registrations in an account, without deletions. */
 export interface Account {
   /** The registration in the slot that the request is about. */
   readonly current: Registration | undefined;
   /** The registrations in the other slots of the account. */
   readonly others: readonly Registration[];
   /**
-   * Slots in which this member voted for a registration that is not in force. Somebody who holds the votes of
+   * Slots in which this member voted for a registration that is not active. Somebody who holds the votes of
    * a quorum can activate it at any time.
    */
   readonly open: readonly (Pick<SlotRecord, 'heirs'> & {
@@ -112,8 +112,8 @@ export function ownersAfter({ others }: Account, { core: next }: Registration): 
 }
 
 /**
- * Returns the owner key of a first deposit that this member voted for and that is not in force yet. It
- * decides as if the deposit were in force. (Attack: between the votes for the owner's first deposit and its
+ * Returns the owner key of a first deposit that this member voted for and that is not active yet. It
+ * decides as if the deposit were active. (Attack: between the votes for the owner's first deposit and its
  * activation, a thief gets votes for another one, and activates it afterwards.)
  */
 export function firstDepositorKey({
@@ -127,7 +127,7 @@ export function firstDepositorKey({
 }
 
 /**
- * Returns an id of the owner keys that can object to an announcement. Waiting time counts only while these
+ * Returns an id of the owner keys that can cancel an announcement. Waiting time counts only while these
  * keys stay the same. (Attack: a thief with a login registers first, announces a replacement, lets it wait,
  * and deletes the account. The owner deposits a key, and the replacement would take its place at once.)
  */
@@ -157,7 +157,7 @@ export function isApproved(
 }
 
 /**
- * How long a registration that this member voted for counts as in force before it is. The device sends its
+ * How long a registration that this member voted for counts as active before it is. The device sends its
  * activation at once, and repeats it until it succeeds.
  */
 const ACTIVATION_SECONDS = 3600;
@@ -206,10 +206,10 @@ export function hasKey(keys: readonly Uint8Array[], wanted: Uint8Array): boolean
 }
 
 /**
- * Tells whether only the owner key may put this registration in force: that of a passkey, of contacts or of
+ * Tells whether only the owner key may activate this registration: that of a passkey, of contacts or of
  * secrets. Otherwise a login alone could occupy all these slots in the tokens, whose entries are never freed. A
  * person who lost every key can still announce the deletion of such a registration, even if it only has votes and
- * is not in force, or its record may be lost.
+ * is not active, or its record may be lost.
  */
 export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,
@@ -223,7 +223,7 @@ export function needsOwnerKey(
 }
 
 /**
- * Returns how long a registration without approval waits for an objection: as long as the owner's own
+ * Returns how long a registration without approval waits for a cancellation: as long as the owner's own
  * registrations demand. If one of them is lost, the tenant's maximum counts.
  */
 export function coolingOffSeconds({ coolingOff }: Member, account: Account): number {

@@ -1,5 +1,5 @@
 /**
- * Accepts the owner's objection to an announced registration. It is signed by the unlock key of any recovery method of
+ * Accepts the owner's cancellation of an announced registration. It is signed by the unlock key of any recovery method of
  * the account, or by the owner key.
  */
 
@@ -15,14 +15,14 @@ import { givesAuthority } from './authority.ts';
 import { storedStatement } from './sign.ts';
 
 /**
- * Maximum number of objections in a slot. The oldest are dropped first; what they object to is long outdated
+ * Maximum number of cancellations in a slot. The oldest are dropped first; what they cancel is long outdated
  * by then.
  */
 const CANCELS_MAX = 32;
 
 /**
- * Records the objection. The driver locks all slots of the account during this.
- * @returns true once the objection is recorded
+ * Records the cancellation. The driver locks all slots of the account during this.
+ * @returns true once the cancellation is recorded
  */
 export function* cancel(
   member: Member,
@@ -31,7 +31,7 @@ export function* cancel(
 ): Machine<boolean | Refusal> {
   if (by.account !== address.account || by.tenant !== address.tenant)
     fail('not-allowed', 'that recovery method belongs to another account');
-  if (!givesAuthority(by)) return refuse('not-allowed', 'that slot gives no right to object');
+  if (!givesAuthority(by)) return refuse('not-allowed', 'that slot gives no right to cancel');
   const authority = yield* perform('load', { slot: slotId(by) });
   const registration = activeRegistration(member, authority);
   if (isRefusal(registration)) return registration;
@@ -41,11 +41,11 @@ export function* cancel(
     fail('malformed', 'the cancellation names other slots');
   const { record, counters } = yield* perform('load', { slot });
   if (generation <= counters.active)
-    return refuse('stale-generation', 'that generation, or a later one, is in force', {
+    return refuse('stale-generation', 'that generation, or a later one, is active', {
       active: counters.active,
     });
-  // A vote cannot be withdrawn. (Attack: a quorum confirms the owner's objection, but votes from before the
-  // objection and votes of members that it did not reach form a quorum for the registration.)
+  // A vote cannot be withdrawn. (Attack: a quorum confirms the owner's cancellation, but votes from before the
+  // cancellation and votes of members that it did not reach form a quorum for the registration.)
   if (mayHaveVotedFor(member, { record, counters }, { slot, generation, digest })) {
     return refuse('stale-generation', 'this member may have voted for that registration before', {
       voted: counters.voted,

@@ -48,7 +48,7 @@ function* learnParts(member: Member, proof: Proof, mayLackShare: boolean): Machi
 }
 
 /**
- * An objection outlives the key that signed it. A member that missed it while that key was in force cannot
+ * A cancellation outlives the key that signed it. A member that missed it while that key was active cannot
  * verify it any more, and goes on without it: a quorum has it. If it refused the whole proof, the sender
  * would never count as answering, and no lock could ever be settled.
  */

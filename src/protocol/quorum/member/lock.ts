@@ -3,7 +3,7 @@
  * confirmation for the generation only if a quorum acknowledged it. The statements of a quorum are a lock's
  * certificate. After the grace time, members that hold it erase their shares. No member erases because of its
  * own view alone, so it never happens that a quorum acknowledged a confirmation and the shares are erased
- * (law 8).
+ * (invariant 8).
  */
 
 import { dropShares } from '../../registration/registration.ts';

@@ -1,6 +1,6 @@
 /**
  * Votes for a registration: once in each generation, and only after the member's own share has opened in its
- * token (docs/spec/protocol.md, "Register and activate"). The registration in force stays in force until the new one
+ * token (docs/spec/protocol.md, "Register and activate"). The active registration stays active until the new one
  * is activated.
  */
 

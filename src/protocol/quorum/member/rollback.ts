@@ -96,7 +96,7 @@ export function* areFromLatestEpochs(
   return true;
 }
 
-/** Checks rule 3: whether this member may vote on attempts at the registration in force. */
+/** Checks rule 3: whether this member may vote on attempts at the active registration. */
 export function mayVoteOn(
   member: Member,
   { membership, record }: SlotState,

@@ -4,7 +4,7 @@
  * that no kind pushes out another.
  *
  * (Attack: somebody with the login guesses at the recovery code until the owner no longer sees what happened
- * to the passcode, and so has no digest to object to.)
+ * to the passcode, and so has no digest to cancel.)
  */
 import type { Id } from '../../base/bytes.ts';
 import type { MethodKind } from '../../registration/slot.ts';

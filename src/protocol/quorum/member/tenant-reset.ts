@@ -1,6 +1,6 @@
 /**
  * Lets the tenant reset an account that somebody else registered before its owner (docs/spec/protocol.md, "The tenant
- * resets an account"). Two people of the tenant sign the order. It is announced, nobody can object to it, and it
+ * resets an account"). Two people of the tenant sign the order. It is announced, nobody can cancel it, and it
  * waits for the tenant's maximum waiting time. After that, the registrations in the account no longer count,
  * and the owner registers again. The order opens no backup.
  *
@@ -29,7 +29,7 @@ const SIGNERS_MIN = 2;
 
 /**
  * Tells whether the tenant's signed order lets a registration become active at once.
- * @param isEmpty true if nothing is in force in the account. Then nothing needs to be announced, and an
+ * @param isEmpty true if nothing is active in the account. Then nothing needs to be announced, and an
  *   announced act has no more waiting time. (Attack: the thief deletes the registration, and registers again
  *   without the order, or puts something else in its place.)
  * @returns a refusal while the order waits, or if it is missing

@@ -77,7 +77,7 @@ export function acceptWithdrawal(
 
 /**
  * Binds a member to a vote from before its start, even if it now knows other spares of that site, as from an
- * earlier entry. Only a source that names the spare as in force outranks the vote.
+ * earlier entry. Only a source that names the spare as active outranks the vote.
  */
 export function recallWithdrawal(fleet: Fleet, verify: Verify, request: Signed): void {
   if (tryVerify(() => acceptWithdrawal(fleet, verify, request, []))) return;

@@ -58,8 +58,8 @@ const byPosition = (a: Position, b: Position): number => a.active - b.active || 
 /**
  * Limits a reported `voted` or floor. Votes that led to no registration leave no proof, so a liar could report any
  * number, and use up the slot's generations. The member therefore goes only as far beyond the supported number as
- * it would follow a client. If a higher report was true, a generation may get a second certificate, which law 1
- * tolerates (docs/spec/resync.md, "Why law 1 holds").
+ * it would follow a client. If a higher report was true, a generation may get a second certificate, which invariant 1
+ * tolerates (docs/spec/resync.md, "Why invariant 1 holds").
  */
 const withinStep = (reported: number, supported: number): number =>
   Math.min(reported, supported + GENERATION_STEP);
@@ -212,7 +212,7 @@ export function* withSupport(
   if (isRefusal(registration) || registration.generation !== active || byPosition(target, supported) <= 0)
     return target;
   const { guesses } = registration.core.policy;
-  // No law limits the guesses at a recovery code, and a member follows any number that a quorum certified.
+  // No invariant limits the guesses at a recovery code, and a member follows any number that a quorum certified.
   if (!isGuessable(guesses)) return { ...target, tried: supported.active === active ? supported.tried : 0 };
   const proof = shown.find((statuses) => statusesProveCounted(member, registration, tried - 1, statuses));
   if (proof !== undefined)

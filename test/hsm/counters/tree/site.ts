@@ -4,7 +4,7 @@ import type { CounterStore } from '../../../../src/hsm/counters/counter-store.ts
 import type { OpenOptions } from '../../../../src/hsm/counters/pages/open-pages.ts';
 import { Disk, type Row } from '../../../../src/hsm/counters/tree/disk.ts';
 import { openTree } from '../../../../src/hsm/counters/tree/open-tree.ts';
-import { Cut, type MemoryStorage } from '../memory.ts';
+import { Interrupted, type MemoryStorage } from '../memory.ts';
 import { newBank } from '../small.ts';
 
 /** Its power fails with that of the token. A write is there as a whole or not at all. */
@@ -32,7 +32,7 @@ class CutDisk extends Disk {
     this.#storage.fuse -= 1;
     const isCut = this.#storage.fuse < 0;
     if (!isCut || this.#storage.torn > 0.5) write();
-    if (isCut) throw new Cut();
+    if (isCut) throw new Interrupted();
   }
 }
 

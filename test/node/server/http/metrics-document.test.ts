@@ -247,13 +247,13 @@ it('a node reports the number of the entry that it serves, and none before it se
 });
 
 it('Prometheus pages for each new entry, and one node of three neither silences nor raises that', () => {
-  const story = (nodes: string[], fires: number) => ({
+  const scenario = (nodes: string[], fires: number) => ({
     interval: '1h',
     input_series: nodes.map((values, i) => ({ series: `holdfast_entry_sequence{instance="${i}"}`, values })),
     promql_expr_test: [0, fires, 0].map((value, i) => firing('HoldfastNewEntry', i + 1, value)),
   });
   const [same, next, restarted] = ['4x72', '4x40 5x31', '4x38 _x3 5x30'];
-  expectPassed([story([next, restarted, same], 1), story([next, same, same], 0)], '1h');
+  expectPassed([scenario([next, restarted, same], 1), scenario([next, same, same], 0)], '1h');
 });
 
 it('every alarm has a severity', () => {
@@ -274,7 +274,7 @@ it.for([
     series: `holdfast_${metric}{node="node-1",instance="${instance}",copy="${copy}"}`,
     values: `${value.toFixed()}x2`,
   });
-  const story = (honest: number[], lie: number, fires: number) => ({
+  const scenario = (honest: number[], lie: number, fires: number) => ({
     interval: '1d',
     input_series: [
       ...honest.map((value, i) => series(i, value)),
@@ -282,20 +282,23 @@ it.for([
     ],
     promql_expr_test: [firing(alert, 2, fires)],
   });
-  expectPassed([story([bad, bad], good, 1), story([bad], good, 1), story([good, good], bad, 0)], '1d');
+  expectPassed(
+    [scenario([bad, bad], good, 1), scenario([bad], good, 1), scenario([good, good], bad, 0)],
+    '1d',
+  );
 });
 
 it('Prometheus raises an alarm if it has no target, or a target has no metrics of a node', () => {
-  const story = (names: string[], fires: number) => ({
+  const scenario = (names: string[], fires: number) => ({
     interval: '1d',
     input_series: names.map((name) => ({ series: `${name}{job="holdfast",instance="1"}`, values: '1x2' })),
     promql_expr_test: [firing('HoldfastMetricsAbsent', 2, fires)],
   });
-  expectPassed([story([], 1), story(['up'], 1), story(['up', 'holdfast_ready'], 0)], '1d');
+  expectPassed([scenario([], 1), scenario(['up'], 1), scenario(['up', 'holdfast_ready'], 0)], '1d');
 });
 
 it('a certificate of one day raises an alarm only after half of it', () => {
-  const story = (hoursLeft: number, fires: number) => ({
+  const scenario = (hoursLeft: number, fires: number) => ({
     interval: '1d',
     input_series: [
       { series: 'holdfast_certificate_ends_timestamp_seconds', values: `${hoursLeft * 3600}` },
@@ -303,7 +306,7 @@ it('a certificate of one day raises an alarm only after half of it', () => {
     ],
     promql_expr_test: [firing('HoldfastCertificateEnds', 0, fires)],
   });
-  expectPassed([story(13, 0), story(11, 1)], '1d');
+  expectPassed([scenario(13, 0), scenario(11, 1)], '1d');
 });
 
 function expectPassed(tests: readonly object[], evaluation_interval: string): void {

@@ -252,7 +252,7 @@ test('the listener sheds a status before its pass is checked, and logs no more t
 });
 
 describe('the public listener passes on', () => {
-  test('status, with the registration in force', async () => {
+  test('status, with the active registration', async () => {
     const { status, body } = await post('/v1/status', spell('status'));
     expect([status, decodeJson(envelope, body, 'the answer')]).toEqual([
       200,

@@ -40,7 +40,7 @@ async function saveAndKill(site: Site, from: number, afterMs: number): Promise<M
 }
 
 test.each(kinds)(
-  'law 7: a store on $name keeps everything that it acknowledged before a kill',
+  'invariant 7: a store on $name keeps everything that it acknowledged before a kill',
   async (kind) => {
     const site = await kind.site();
     let from = 1;

@@ -22,7 +22,7 @@ const newCode = await record(1, NEW, { method: RECOVERY_CODE });
 
 const restored = (absent: TokenName[] = []) => restoredMember('a1', { restored: restoreBy(NEW), absent });
 
-/** @returns the code of the refusal, or whether the record is in force afterwards */
+/** @returns the code of the refusal, or whether the record is active afterwards */
 async function send(member: LoneMember, proof: Certified, from: string): Promise<string | boolean> {
   const reply =
     from === 'client'
@@ -42,7 +42,7 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
     ['after a change of its slot', [change], late, [], 'stale-generation'],
     ['after a change of another slot', [first, newCode], late, [], 'stale-generation'],
     ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
-    ['one that is in force already', [late, newCode], bare, [], true],
+    ['one that is active already', [late, newCode], bare, [], true],
     ['a further change', [first, newCode], { activeRegistration: change.activeRegistration }, [], true],
   ])('%s', async (_, held, proof, absent, outcome) => {
     const member = await restored(absent);

@@ -181,7 +181,7 @@ test('it brings no deletion if its entry has only an earlier restore', async () 
   expect(await holds(first)).toBe(true);
 });
 
-test('it brings no deletion because one peer shows an earlier deletion than the record in force', async () => {
+test('it brings no deletion because one peer shows an earlier deletion than the active record', async () => {
   const lateDeletion = await record(4, OLD, { isDeletion: true });
   const { stale, lists, service, holds } = await returning([lateDeletion], [third]);
   await service.teach(deletion);
@@ -190,7 +190,7 @@ test('it brings no deletion because one peer shows an earlier deletion than the 
   expect(await holds(third)).toBe(true);
 });
 
-test('a peer that lags does not hide that the record in force is closed', async () => {
+test('a peer that lags does not hide that the active record is closed', async () => {
   const [lateDeletion, lockedFifth] = [
     await record(4, OLD, { isDeletion: true }),
     locked(await record(5, OLD)),

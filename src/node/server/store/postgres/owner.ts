@@ -81,7 +81,7 @@ async function watch(
     const readStartMs = performance.now();
     const now = await read();
     if (now.batch !== seen.batch || now.owner !== seen.owner) return now;
-    // The database was away, so the owner could not write either.
+    // The database was unavailable, so the owner could not write either.
     if (performance.now() - readStartMs > silenceMs / 4) untilMs = performance.now() + silenceMs;
   }
   return undefined;

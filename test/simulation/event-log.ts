@@ -1,5 +1,5 @@
 /** What happened: in words if somebody wants to read it, and always in numbers. */
-export class Story {
+export class EventLog {
   readonly #told: boolean;
   readonly #elapsedMs: () => number;
   readonly #lines: string[] = [];
@@ -10,7 +10,7 @@ export class Story {
     this.#elapsedMs = elapsedMs;
   }
 
-  /** @param what makes the words. It is called only if the story is written. */
+  /** @param what makes the words. It is called only if the event log is written. */
   tell(who: string, what: () => string): void {
     if (!this.#told) return;
     const number = String(this.#lines.length + 1).padStart(5);

@@ -1,5 +1,5 @@
 /**
- * Laws 5 to 8 of docs/spec/restore.md, with thieves. Fleets are dear and accounts are cheap, so many accounts live through one
+ * Invariants 5 to 8 of docs/spec/restore.md, with thieves. Fleets are dear and accounts are cheap, so many accounts live through one
  * restore, each with its own script. The tests build on each other.
  */
 
@@ -25,7 +25,7 @@ export interface Plan {
   readonly fixed: readonly Partial<Script>[];
 }
 
-export const law = (name: string, check: () => Promise<void>): void => test(name, check, TIMEOUT_MS);
+export const invariant = (name: string, check: () => Promise<void>): void => test(name, check, TIMEOUT_MS);
 
 export function drawUsers(disaster: Disaster, { fates, generated, fixed }: Plan): readonly User[] {
   const seed = (fc.readConfigureGlobal().seed ?? 0) + fates.length;
@@ -169,7 +169,7 @@ export function testRestore(plan: Plan): () => readonly User[] {
   }, TIMEOUT_MS);
   afterAll(() => disaster?.fleet.first.close());
 
-  law(
+  invariant(
     'until the fleet opens, no account looks empty, and no call leaves a record that does not open',
     async () => {
       let step = 0;
@@ -187,7 +187,7 @@ export function testRestore(plan: Plan): () => readonly User[] {
     },
   );
 
-  law('neither a stolen key nor a record without copies changes a restored account', async () => {
+  invariant('neither a stolen key nor a record without copies changes a restored account', async () => {
     for (const user of users) {
       if ((await inForce(user)) === undefined) continue;
       const before = (await user.records()).map(generationIn);
@@ -198,7 +198,7 @@ export function testRestore(plan: Plan): () => readonly User[] {
     }
   });
 
-  law(
+  invariant(
     'one call brings back the passcode that a device has seen, and one by each brings back every slot',
     async () => {
       for (const user of users) await comeBack(user);
@@ -207,18 +207,18 @@ export function testRestore(plan: Plan): () => readonly User[] {
     },
   );
 
-  law('while a rotation is missing, the old key keeps its recovery code and its secrets', async () => {
+  invariant('while a rotation is missing, the old key keeps its recovery code and its secrets', async () => {
     for (const user of users) await expectNothingTaken(user);
   });
 
-  law(
+  invariant(
     "a new device hears the snapshot's time before its guess, no read has spent one, and the key opens",
     async () => {
       for (const user of users) await expectNoticeAndKey(user, disaster.takenMs);
     },
   );
 
-  law('after the waiting time, a key that was rotated out deletes nothing', async () => {
+  invariant('after the waiting time, a key that was rotated out deletes nothing', async () => {
     disaster.fleet.first.laterMs += MONTH_MS;
     for (const user of complete().filter(({ current, inSnapshot }) => current?.key !== inSnapshot?.key)) {
       await user.call('thief', 'delete');
@@ -226,7 +226,7 @@ export function testRestore(plan: Plan): () => readonly User[] {
     }
   });
 
-  law(
+  invariant(
     'a device that comes after a change undoes nothing, and reports the conflict until it is dismissed',
     async () => {
       for (const user of users) if (!complete().includes(user)) await changeThenComeBack(user);

@@ -39,7 +39,7 @@ async function operate(plan = plans(3).next().value, planted: Partial<AnchorPort
   const votes = new Map<Node, Set<string>>();
   const answers = new Map<unknown, Set<unknown>>();
   const successes: Proof[] = [];
-  // In place of the laws for one token at each site.
+  // In place of the invariants for one token at each site.
   checks.signed = () => undefined;
   checks.evaluated = (node, _, __, ___, element) =>
     void answers.set(element, (answers.get(element) ?? new Set()).add(node));

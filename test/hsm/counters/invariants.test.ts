@@ -1,5 +1,5 @@
 /**
- * Laws 1 and 7 on a store in memory, over all schedules of commits, power cuts, and objects that are removed
+ * Invariants 1 and 7 on a store in memory, over all schedules of commits, power cuts, and objects that are removed
  * or rolled back.
  */
 import fc from 'fast-check';
@@ -8,7 +8,7 @@ import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
 import { decrease } from '../../../src/hsm/counters/entry.ts';
 import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import { Cut, MemoryStorage } from './memory.ts';
+import { Interrupted, MemoryStorage } from './memory.ts';
 import { sites } from './sites.ts';
 import { batch, commit, heldBy, type Model, newBank, options } from './small.ts';
 
@@ -47,7 +47,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
               sequence = store.state.sequence;
             }
           } catch (error) {
-            if (!(error instanceof Cut)) throw error;
+            if (!(error instanceof Interrupted)) throw error;
           }
           storage.fuse = Number.POSITIVE_INFINITY;
           const store = site.open();

@@ -1,6 +1,6 @@
 /**
  * Three nodes in one process: the owner learns of a stranger's replacement from the nodes' signed feeds, and
- * objects to it.
+ * cancels it.
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -29,7 +29,7 @@ async function authorityOf(person: Person, passcode: string) {
   return { registration: got.registration, opened: got.opened };
 }
 
-test('an announcement shows in the feed with its digest, and never comes into force after the owner objects to it', async () => {
+test('an announcement shows in the feed with its digest, and never becomes active after the owner cancels it', async () => {
   const [owner, thief] = [await Person.of(fleet, 'owner'), await Person.of(fleet, 'owner')];
   await owner.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -44,14 +44,14 @@ test('an announcement shows in the feed with its digest, and never comes into fo
     [0, 1, 2].map((node) => fleet.idOf(node)).toSorted(),
   );
   expect(pendingAnnouncements((await owner.events()).events, 1)).toEqual([]);
-  // The same objection again still stands.
+  // The same cancellation again still stands.
   expect(await owner.cancel(announced!, authority)).toMatchObject({ kind: 'cancelled' });
   fleet.laterMs += 3_601_000;
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'refused' });
   expect(await owner.recover('135790')).toMatchObject({ kind: 'opened' });
 });
 
-test('somebody who sets the clocks of all nodes does not bring a replacement into force earlier', async () => {
+test('somebody who sets the clocks of all nodes does not activate a replacement earlier', async () => {
   const [owner, thief] = [await Person.of(fleet, 'clocks'), await Person.of(fleet, 'clocks')];
   await owner.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -70,7 +70,7 @@ test('somebody who sets the clocks of all nodes does not bring a replacement int
   });
 });
 
-test('an unapproved replacement comes into force when its time has passed, even if all machines restarted meanwhile', async () => {
+test('an unapproved replacement becomes active when its time has passed, even if all machines restarted meanwhile', async () => {
   const [owner, other] = [await Person.of(fleet, 'noted'), await Person.of(fleet, 'noted')];
   await owner.deposit('135790', secret);
   expect(await other.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -101,7 +101,7 @@ test('every event names the registration that it is about', async () => {
   expect(told.toSorted()).toEqual(['deleted 2 false', 'guess 1 true', 'registered 1 true', 'success 1 true']);
 });
 
-test('an objection to what is in force comes too late', async () => {
+test('a cancellation of what is active comes too late', async () => {
   const person = await Person.of(fleet, 'late');
   await person.deposit('135790', secret);
   const authority = await authorityOf(person, '135790');
@@ -111,7 +111,7 @@ test('an objection to what is in force comes too late', async () => {
   });
 });
 
-test('an objection is not reported as accepted when fewer than a quorum can be reached', async () => {
+test('a cancellation is not reported as accepted when fewer than a quorum can be reached', async () => {
   const person = await Person.of(fleet, 'alone');
   await person.deposit('135790', secret);
   fleet.cut(1);

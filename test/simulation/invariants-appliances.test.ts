@@ -78,7 +78,7 @@ test('clean restarts, and power cuts with any old disk at a minority, cost no gu
     for (let round = 0; round < 6; round += 1) {
       await guess();
       for (const node of nodes) old.get(node)!.push(node.snapshot());
-      // As if half a year had passed. laws-custody.test.ts has the allowances.
+      // As if half a year had passed. invariants-custody.test.ts has the allowances.
       for (const node of nodes) node.tpm = { ...node.tpm, resets: [] };
       const minority = chance.shuffled(nodes).slice(plan.quorum);
       if (chance.happens(0.4)) await restart(chance.some(nodes), 'cleanly');
@@ -115,7 +115,7 @@ test(
   },
 );
 
-/** Guesses, puts old disks back at a majority, and guesses again. Law 1 is checked at each answer. */
+/** Guesses, puts old disks back at a majority, and guesses again. Invariant 1 is checked at each answer. */
 async function attack(plan: Plan, anchor?: (agent: AnchorPort) => AnchorPort) {
   const { simulation, nodes, guess, restart, starts } = await operate(plan, anchor);
   const { chance } = simulation.world;
@@ -157,5 +157,5 @@ test.for(Object.keys(PLANTED))('the attack finds an agent that %s', PATIENT, asy
   const all = async () => {
     for (const plan of plans(40)) await attack(plan, planted);
   };
-  await expect(all()).rejects.toMatchObject({ law: 'law 1' });
+  await expect(all()).rejects.toMatchObject({ invariant: 'invariant 1' });
 });

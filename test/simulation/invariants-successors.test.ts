@@ -1,4 +1,4 @@
-/** The laws hold while tokens are replaced and old ones come back, and afterwards all successors vote. */
+/** The invariants hold while tokens are replaced and old ones come back, and afterwards all successors vote. */
 import { test } from 'vitest';
 import { explore, plansOf } from './explore.ts';
 import type { Plan, Profile } from './plan.ts';

@@ -1,4 +1,4 @@
-/** The laws of docs/spec/spares.md on real cores, under crashes and partitions. Each core knows only what it has seen. */
+/** The invariants of docs/spec/spares.md on real cores, under crashes and partitions. Each core knows only what it has seen. */
 
 import { expect, test } from 'vitest';
 import { KnownWithdrawals } from '../../src/node/core/fleet/withdrawals.ts';
@@ -139,7 +139,7 @@ test('the race finds cores that forget their votes', LONG, async () => {
 });
 
 test(
-  'the replacement takes over, the laws of the protocol hold, and owners get their keys',
+  'the replacement takes over, the invariants of the protocol hold, and owners get their keys',
   LONG,
   async () => {
     let replaced = 0;

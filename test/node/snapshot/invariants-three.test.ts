@@ -3,7 +3,7 @@ import '../../client/fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { recoverKey } from '../../../src/backup/device/account/recovery.ts';
 import { PASSCODE } from '../../../src/client/index.ts';
-import { testRestore } from './laws.ts';
+import { testRestore } from './invariants.ts';
 
 const users = testRestore({
   fates: ['spare', 'spare', 'spare'],
@@ -45,7 +45,7 @@ const users = testRestore({
   ],
 });
 
-test("the command gives the snapshot's time before it asks, and again after a wrong passcode", async () => {
+test("the CLI gives the snapshot's time before it asks, and again after a wrong passcode", async () => {
   const { vault } = await users()[0]!.device('new');
   const lines: string[] = [];
   const ask = async (): Promise<string> => {

@@ -1,4 +1,4 @@
-/** The laws hold while tokens resynchronise, and afterwards all of them vote. */
+/** The invariants hold while tokens resynchronise, and afterwards all of them vote. */
 import { expect, test } from 'vitest';
 import { explore, plansOf } from './explore.ts';
 import { type Machines, REAL } from './machines.ts';
@@ -67,7 +67,7 @@ test('tokens resynchronise under crashes, during guesses and beside each other',
 );
 
 test.for([3, 5] as const)(
-  'a lying reporter among %i gains no more than law 1 allows, and costs no key',
+  'a lying reporter among %i gains no more than invariant 1 allows, and costs no key',
   { timeout: 1_800_000 },
   (size) => {
     const withLiar = plansOf(
@@ -108,5 +108,5 @@ test('the simulation finds a token that takes nothing from the lists', { timeout
       await new Simulation(plan, { machines, resyncs: loseCounters }).play();
     }
   };
-  await expect(all()).rejects.toMatchObject({ law: 'law 1' });
+  await expect(all()).rejects.toMatchObject({ invariant: 'invariant 1' });
 });

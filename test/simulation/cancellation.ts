@@ -1,6 +1,6 @@
 /**
- * The owner reads the account's feed and objects to everything that others announced. The feed must contain
- * what members announced, and nothing comes into force after a quorum accepted an objection to it.
+ * The owner reads the account's feed and cancels everything that others announced. The feed must contain
+ * what members announced, and nothing becomes active after a quorum accepted its cancellation.
  */
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { cancel } from '../../src/protocol/quorum/client/cancel.ts';
@@ -18,7 +18,7 @@ export function* object(
   device: Device,
   { registration, opened }: Authority,
 ): ClientMachine<number> {
-  const { vault, story, checks, plan } = simulation;
+  const { vault, eventLog, checks, plan } = simulation;
   const before = announcedByMost(simulation, device.slot);
   const { events } = yield* fetchEvents(device.client);
   const announced = events.filter(({ kind }) => kind === 'announced');
@@ -39,10 +39,10 @@ export function* object(
   });
   let stand = 0;
   for (const one of strange.slice(0, OBJECTIONS_MAX)) {
-    story.tell(device.name, () => `objects to ${vault.nameOf(one.digest)}`);
-    story.count('owner objects');
+    eventLog.tell(device.name, () => `objects to ${vault.nameOf(one.digest)}`);
+    eventLog.count('owner objects');
     const outcome = yield* cancel(device.client, one, { registration, owner: opened.owner });
-    story.count(`objection: ${outcome.kind}`);
+    eventLog.count(`cancellation: ${outcome.kind}`);
     if (outcome.kind !== 'cancelled') continue;
     stand += 1;
     checks.objected(one.digest);
