@@ -1,7 +1,8 @@
 /**
  * Starts the bundled command from `program.js` beside it (programs.ts copies this file there). Node's own
  * compile cache is made before a module runs, so it lacks nearly all functions of a bundle. This one is made
- * afterwards, for each subcommand, unless command.ts has made one of all functions.
+ * afterwards, for each subcommand. Until then a subcommand uses the cache of the outermost function, which saves
+ * parsing the bundle. A cache of all functions would take longer to load than a program takes to compile its own.
  */
 const { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } =
   process.getBuiltinModule('node:fs');
@@ -9,9 +10,9 @@ const { Script } = process.getBuiltinModule('node:vm');
 
 const filename = `${import.meta.dirname}/program.js`;
 const words = process.argv.slice(2, 4).filter((word) => /^[a-z]{1,20}$/.test(word));
-const complete = `${filename}.complete`;
-const cache = existsSync(complete) ? complete : `${filename}.${words.join('-')}.cache`;
-const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
+const cache = `${filename}.${words.join('-')}.cache`;
+const isFirstRun = !existsSync(cache);
+const cachedData = readFileSync(isFirstRun ? `${filename}.outermost` : cache);
 const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
 
 function save() {
@@ -26,5 +27,5 @@ function save() {
   }
 }
 
-if (cachedData === undefined) process.once('exit', (code) => code === 0 && save());
+if (isFirstRun) process.once('exit', (code) => code === 0 && save());
 await script.runInThisContext()(import.meta);

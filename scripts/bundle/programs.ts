@@ -22,11 +22,13 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type BuildOptions, build, transform } from 'esbuild';
+import { Script } from 'node:vm';
+import { type BuildOptions, build } from 'esbuild';
 import { asAscii } from '../packages/bundle.ts';
 import { linker } from '../packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
+const COMMAND = join(ROOT, 'src/cli/main.ts');
 const BUNDLES = join(ROOT, '.cache/program');
 const ENTRY_URL = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
 /** Another run may be about to use a bundle of earlier sources. */
@@ -90,17 +92,41 @@ export function redirect(text: string, path: string, base: string): string {
   );
 }
 
-/** Makes the command a script, for code-cache.mjs. */
-async function writeCommand(path: string, text: string): Promise<void> {
-  const { code } = await transform(text, {
+/** Builds the command as a script for code-cache.mjs, with a code cache of its outermost function. */
+async function buildCommand(options: BuildOptions): Promise<void> {
+  const { outputFiles } = await build({
+    ...options,
+    entryPoints: [COMMAND],
+    write: false,
     define: { 'import.meta': 'importMeta' },
     supported: { 'dynamic-import': false },
     minifyWhitespace: true,
     lineLimit: 200,
+    // V8 compiles a function in parentheses at once, but not an arrow function.
+    banner: { js: `(async function (importMeta) { 'use strict'; ${requireAt('importMeta.url')}` },
+    footer: { js: '})' },
   });
-  writeFileSync(join(path, '../program.js'), asAscii(`(async (importMeta) => { 'use strict'; ${code}\n})`));
-  copyFileSync(join(import.meta.dirname, 'code-cache.mjs'), path);
+  for (const { path, text } of outputFiles) {
+    const program = join(path, '../program.js');
+    const code = asAscii(text);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(program, code);
+    writeFileSync(`${program}.outermost`, new Script(code).createCachedData());
+    copyFileSync(join(import.meta.dirname, 'code-cache.mjs'), path);
+  }
 }
+
+async function buildModules(options: BuildOptions, entryPoints: string[]): Promise<void> {
+  const banner = { js: requireAt('import.meta.url') };
+  const { outputFiles } = await build({ ...options, entryPoints, write: false, banner });
+  for (const { path, text } of outputFiles) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, asAscii(text));
+  }
+}
+
+const requireAt = (url: string): string =>
+  `const require = process.getBuiltinModule('module').createRequire(${url});`;
 
 async function bundle(sources: Sources, folder: string): Promise<void> {
   const entries = [...sources].flatMap(([path, text]) =>
@@ -119,7 +145,6 @@ async function bundle(sources: Sources, folder: string): Promise<void> {
     format: 'esm',
     platform: 'node',
     external: ['pg-native', 'vitest'],
-    banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },
     plugins: [
       {
         name: 'paths-of-the-checkout',
@@ -146,12 +171,8 @@ async function bundle(sources: Sources, folder: string): Promise<void> {
     ],
   };
   // Each program is one file, because Node takes a millisecond to find and link a file.
-  const { outputFiles } = await build({ ...options, entryPoints: [...new Set(entries)], write: false });
-  for (const { path, text } of outputFiles) {
-    mkdirSync(dirname(path), { recursive: true });
-    if (path.endsWith('/src/cli/main.js')) await writeCommand(path, text);
-    else writeFileSync(path, asAscii(text));
-  }
+  const modules = [...new Set(entries)].filter((entry) => entry !== COMMAND);
+  await Promise.all([buildCommand(options), buildModules(options, modules)]);
   try {
     renameSync(join(unfinished, 'bundle'), folder);
   } catch (error) {
