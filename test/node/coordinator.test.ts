@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { registrationOf } from '../../src/protocol/quorum/proofs.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
+import { FROM_QUORUM } from '../../src/protocol/quorum/requests.ts';
 import { accountId } from '../../src/protocol/registration/slot.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted } from '../protocol/quorum/bench.ts';
@@ -21,8 +22,8 @@ beforeEach(async () => {
 });
 afterEach(() => node.close());
 
-const request = (operation: 'status' | 'events') => {
-  const about = { ...deal.registration, generation: 0, digest: NO_ID };
+const request = (operation: 'status' | 'events', generation = 0) => {
+  const about = { ...deal.registration, generation, digest: NO_ID };
   return node.bench.request(operation, about, 0, NO_ID);
 };
 
@@ -32,6 +33,15 @@ describe('a client that asks for the status of an account', () => {
     node.bench.activateEverywhere(next, node.bench.replacing(next, deal));
     const { activeRegistration: shown, said: statements } = await node.clients.status(request('status'));
     expect(statements).toHaveLength(3);
+    expect(shown && registrationOf(shown, node.bench.fleet).generation).toBe(2);
+  });
+
+  it('hears only a quorum if it allows that, until a member knows a later registration', async () => {
+    expect((await node.clients.status(request('status', FROM_QUORUM))).said).toHaveLength(2);
+    const next = node.bench.deal(2);
+    node.bench.activateEverywhere(next, node.bench.replacing(next, deal));
+    const { activeRegistration: shown, said } = await node.clients.status(request('status', FROM_QUORUM));
+    expect(said).toHaveLength(3);
     expect(shown && registrationOf(shown, node.bench.fleet).generation).toBe(2);
   });
 

@@ -1,19 +1,28 @@
 /** Reads the status of a slot, and exchanges records between the fleet and this device (kept-registration.ts). */
-import { type Client, fetchStatus, type SlotStatus, sendActivation } from '#protocol/client';
+import {
+  type Client,
+  type ClientMachine,
+  fetchStatus,
+  type SlotStatus,
+  sendActivation,
+} from '#protocol/client';
 import { slotId } from '#protocol/registration';
 import { generationOf, keepSeen, loadKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import { loadOnDemand } from './load-on-demand.ts';
 import type { RunAt } from './session.ts';
 
+export type StatusFetcher = (client: Client) => ClientMachine<SlotStatus>;
+
 /** Brings back what the fleet has lost if this device has it, and keeps a newer record. */
 export async function statusWithRepair(
   pendingStore: PendingStore,
   client: Client,
   run: RunAt,
+  fetchFirst: StatusFetcher = fetchStatus,
 ): Promise<SlotStatus> {
   const { method } = client.place;
-  const status = await takeStatus(pendingStore, client, run, await run(method, fetchStatus));
+  const status = await takeStatus(pendingStore, client, run, await run(method, fetchFirst));
   if (!status.lost) return status;
   const slot = slotId(client.place);
   // If the tokens count an unfinished deposit, it was active, and only its acknowledgements were lost. But a

@@ -13,7 +13,7 @@ import {
 } from '#protocol/client';
 import { emptyIfUnknown } from '../old-names.ts';
 import type { RecoverOptions } from './options.ts';
-import { statusWithRepair, takeStatus } from './read-slot.ts';
+import { type StatusFetcher, statusWithRepair, takeStatus } from './read-slot.ts';
 import type { Inputs, RunAt, Session } from './session.ts';
 
 /** The parts of the client that a recovery needs, for one slot. */
@@ -26,11 +26,12 @@ export interface SlotClient {
   push(): Promise<boolean>;
 }
 
-const read = ({ session, client, runAt }: SlotClient): Promise<SlotStatus> =>
-  statusWithRepair(session.pendingStore, client, runAt);
+const read = ({ session, client, runAt }: SlotClient, fetchFirst?: StatusFetcher): Promise<SlotStatus> =>
+  statusWithRepair(session.pendingStore, client, runAt, fetchFirst);
 
-export async function readSlotStatus(slot: SlotClient): Promise<SlotStatus> {
-  return requireShown(slot.client, await read(slot).catch(emptyIfUnknown(slot.client.place.method)));
+export async function readSlotStatus(slot: SlotClient, fetchFirst?: StatusFetcher): Promise<SlotStatus> {
+  const status = await read(slot, fetchFirst).catch(emptyIfUnknown(slot.client.place.method));
+  return requireShown(slot.client, status);
 }
 
 export async function readContents(slot: SlotClient): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {

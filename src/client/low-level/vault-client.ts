@@ -13,6 +13,7 @@ import {
   type Deposited,
   fetchGuessDelay,
   fetchHasOwner,
+  fetchQuorumStatus,
   type Input,
   type Objected,
   type Objector,
@@ -122,6 +123,11 @@ export class VaultClient {
    */
   async status(method: RecoveryMethodId): Promise<WithOldNames<SlotStatus>> {
     return withOldNames(await readSlotStatus(this.#at(method)));
+  }
+
+  /** @internal As `status`, with the limits of `fetchQuorumStatus`. */
+  quorumStatus(method: RecoveryMethodId): Promise<SlotStatus> {
+    return readSlotStatus(this.#at(method), fetchQuorumStatus);
   }
 
   /**

@@ -64,7 +64,7 @@ export class Coordinator {
         const record = this.#self.records.get(slotId(caller.place));
         const { activeRegistration, lock } = record ?? {};
         const replies = this.#converse(
-          coordinateStatus(fleet, verify, { ...body, caller }, record, TIMEOUTS),
+          coordinateStatus(fleet, verify, { ...body, caller }, record, TIMEOUTS, this.#self.id),
         );
         return { ...replies, ...(activeRegistration && { activeRegistration }), ...(lock && { lock }) };
       }

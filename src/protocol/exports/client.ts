@@ -66,6 +66,7 @@ export { versionOf } from '../quorum/client/slot-version.ts';
 export {
   credibleMax,
   type FromSnapshot,
+  fetchQuorumStatus,
   fetchStatus,
   isAtMost,
   isHidden,

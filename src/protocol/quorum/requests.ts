@@ -176,3 +176,9 @@ export interface Member extends TenantRules {
   /** For a token that a restore names. `passedMs` counts from its first vote (member/restored.ts). */
   readonly restore?: (Pick<Restored, 'tokens'> & { readonly passedMs: number }) | undefined;
 }
+
+/**
+ * A client sends this as the generation of a status request if the reports of a quorum that agrees are enough
+ * for it (coordinator/quorum-first.ts). Earlier releases ignore it.
+ */
+export const FROM_QUORUM = 0xffff_fffe;

@@ -58,9 +58,19 @@ export class LaggingFleet {
       for (const [slot, { place }] of records) if (place.method.kind === kind) records.delete(slot);
   }
 
-  /**
-   * Isolates the node with this URL from its peers during `serve`, which must reach the node synchronously.
-   */
+  /** @returns a function that makes one node forget all later changes, without noticing it */
+  checkpoint(index: number): () => void {
+    const { records, counters } = this.#fleets.flat()[index] as MemoryNode;
+    const saved = { records: new Map(records), counters: new Map(counters) };
+    return () => {
+      records.clear();
+      counters.clear();
+      for (const [slot, record] of saved.records) records.set(slot, record);
+      for (const [slot, counted] of saved.counters) counters.set(slot, counted);
+    };
+  }
+
+  /** Isolates the node with this URL from its peers during `serve`, which must reach the node synchronously. */
   isolate<T>(url: string, serve: () => T): T {
     const peers = this.#fleets.flat().filter(({ id, isUp }) => isUp && !url.includes(id.slice(0, 16)));
     this.isDegraded = true;

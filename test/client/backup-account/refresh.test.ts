@@ -3,6 +3,7 @@ import './world.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type AccountState, generateKey, memoryTexts, openBackupAccount } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { MemoryNode } from '../../../src/client/testing/node.ts';
 import { type Phone, USER } from './phone.ts';
 import { DAY_MS, kindsOf, World } from './world.ts';
 
@@ -39,6 +40,44 @@ test('refresh takes two requests for an unchanged account, whatever its past', a
     expect(await requestsOf(phone, 'prepareBackup')).toBe(0);
   }
 });
+
+test('only a quorum reports the status of an unchanged account', async () => {
+  const { phone } = await turnedOn();
+  await phone.account.refresh();
+  const handle = vi.spyOn(MemoryNode.prototype, 'handle');
+  onTestFinished(() => handle.mockRestore());
+  await phone.account.refresh();
+  expect(handle.mock.calls.map(([{ op }]) => op)).toEqual(['status', 'status']);
+});
+
+/** Leaves a change only at one node, as if another had missed it and the third one lied. */
+async function knownOnlyTo(honest: number, world: World, change: () => Promise<unknown>): Promise<void> {
+  const forgetful = [0, 1, 2].filter((node) => node !== honest).map((node) => world.fleet.checkpoint(node));
+  await change();
+  for (const forget of forgetful) forget();
+}
+
+test.for([0, 1, 2])('a refresh tells of a reset that only node %i reports', async (honest) => {
+  const { world, phone } = await turnedOn();
+  await phone.account.refresh();
+  await knownOnlyTo(honest, world, async () => (await world.stranger()).startOver());
+  await phone.account.refresh();
+  expect((await phone.account.prepareBackup()).urgentAlerts).toMatchObject([
+    { kind: 'pending-change', methods: ['passcode'] },
+    { kind: 'pending-change', methods: ['recovery-code'] },
+  ]);
+});
+
+test.for([0, 1, 2])(
+  'a refresh reads all slots after a rotation that only node %i reports',
+  async (honest) => {
+    const { world, phone, other } = await turnedOn();
+    await other.account.unlock({ passcode: world.passcodes[0] as string });
+    await phone.account.refresh();
+    await knownOnlyTo(honest, world, () => other.account.reportLostDevice(world.newPasscode()));
+    expect(await requestsOf(phone, 'refresh')).toBeGreaterThan(2);
+  },
+);
 
 test.for([0, 0.4, 1, 1.9])(
   'a daily backup reports a reset that is requested on day %s, with four days left to cancel it',

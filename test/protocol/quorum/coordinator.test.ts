@@ -195,7 +195,7 @@ it('a coordinator asks for the status again after it updated a member that was b
   const { slot } = deal.registration;
   const authorised = bench.request('status', deal.registration, 0, deal.registration.digest);
   const { said: all } = converse(
-    coordinateStatus(bench.fleet, bench.keys.verify, authorised, a.records.get(slot), patience),
+    coordinateStatus(bench.fleet, bench.keys.verify, authorised, a.records.get(slot), patience, a.key.id),
     {
       reached: [c, a, b],
     },
@@ -210,7 +210,7 @@ it('a coordinator sends its proof to no member that is level, ahead, or in anoth
   const authorised = bench.request('status', deal.registration, 0, deal.registration.digest);
   const asked = () => {
     let count = 0;
-    converse(coordinateStatus(bench.fleet, bench.keys.verify, authorised, record, patience), {
+    converse(coordinateStatus(bench.fleet, bench.keys.verify, authorised, record, patience, a.key.id), {
       instead: () => void count++,
     });
     return count;

@@ -7,6 +7,7 @@ import {
   type Owner,
   openKept,
   ownerOf,
+  type SlotStatus,
   type SlotVersion,
   type Status,
   versionOf,
@@ -66,12 +67,22 @@ const CATCH_UP_PAUSES_MS = [0, 0, 500, 2000];
  * Reads one slot, and retries through other nodes while their answers disagree.
  * @throws `no-quorum` unless a quorum signs that no later registration is active
  */
-export async function readSlot(
+export function readSlot(at: Account, method: RecoveryMethodId): Promise<Slot> {
+  return slotFrom(at, method, at.client.status(method), CATCH_UP_PAUSES_MS);
+}
+
+/** Reads a slot like `readSlot`, but only to look for changes: the result may lack the reports beyond a quorum. */
+export function readSlotFromQuorum(at: Account, method: RecoveryMethodId): Promise<Slot> {
+  return slotFrom(at, method, at.client.quorumStatus(method), CATCH_UP_PAUSES_MS);
+}
+
+async function slotFrom(
   at: Account,
   method: RecoveryMethodId,
-  pausesMs = CATCH_UP_PAUSES_MS,
+  reading: Promise<SlotStatus>,
+  pausesMs: readonly number[],
 ): Promise<Slot> {
-  const status = await at.client.status(method).catch(unlessLost);
+  const status = await reading.catch(unlessLost);
   const generation = status?.registration?.generation ?? 0;
   // Nodes of an earlier release give no reports for a slot that they lack.
   const version = status?.reports.length === 0 ? 'unused' : status && versionOf(at, status);
@@ -104,7 +115,7 @@ export async function readSlot(
     fail('no-quorum', `the nodes that answer disagree about the latest ${method.kind}`);
   at.client.switchCoordinator();
   await sleep(pauseMs, at.signal);
-  return readSlot(at, method, later);
+  return slotFrom(at, method, at.client.status(method), later);
 }
 
 /** Reads a slot like `readSlot`, but throws `record-lost` if its record is lost. */

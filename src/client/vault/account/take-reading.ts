@@ -26,7 +26,7 @@ import {
   currentPasscodeAmong,
   isMadeWith,
   isSettledWithoutHistory,
-  readSlot,
+  readSlotFromQuorum,
   readSlots,
   requireKnownFleets,
   type Slot,
@@ -52,7 +52,7 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
   const { previous, isThorough } = options;
   const keys = (options.keys ?? []).map(secretOf);
   const readAtMs = account.clock();
-  const passcode = await readSlot(account, PASSCODE);
+  const passcode = await readSlotFromQuorum(account, PASSCODE);
   const { events } = await client.events(PASSCODE);
   const fingerprint = fingerprintOf(passcode, events, keys, options);
   const details =

@@ -80,7 +80,7 @@ export class Coordinator implements CoordinatorPort {
 
   async status(request: SignedRequest): Promise<StatusOutcome> {
     const slot = slotId(request.caller.place);
-    const { fleet, verify } = this.#dependencies;
+    const { fleet, verify, self } = this.#dependencies;
     this.#firstTries.expect(request.caller);
     let record = await this.#dependencies.core.member.proofOf(slot);
     const machine = coordinateStatus(
@@ -89,13 +89,14 @@ export class Coordinator implements CoordinatorPort {
       request,
       record,
       this.#timeouts(this.#limits.answerLingerMs),
+      self,
     );
     const replies = await runConversation(this.#members, machine, this.#stop);
     const own = this.#generation(record?.activeRegistration);
     // The members may know a later generation that this one missed. The client needs its registration to
     // continue.
     if (replies.said.some(({ signed }) => this.#saysLater(signed, own))) {
-      await this.#members.sync(this.#dependencies.self, slot, this.#signal());
+      await this.#members.sync(self, slot, this.#signal());
       record = await this.#dependencies.core.member.proofOf(slot);
     }
     const { activeRegistration, lock, copies } = record ?? {};

@@ -12,6 +12,7 @@ import { maxFaulty } from '../certificate.ts';
 import type { FOR_DEPOSIT } from '../eras.ts';
 import { verifyLock, verifyProvenRegistration } from '../proofs.ts';
 import type { ProvenRegistration } from '../record.ts';
+import { FROM_QUORUM } from '../requests.ts';
 import { send, signQuery, verifiedStatements } from './calls.ts';
 import { type CallResult, type Client, type ClientMachine, switchCoordinator } from './effects.ts';
 import { explainRefusals, failWithCause } from './refusals.ts';
@@ -103,7 +104,10 @@ function descending(reports: readonly number[]): readonly number[] {
  * Reads the state of the slot, through as many nodes as it takes.
  * @throws `no-quorum` if too few nodes answer; another code if the nodes agree why they refuse
  */
-export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): ClientMachine<SlotStatus> {
+export function* fetchStatus(
+  client: Client,
+  generation?: typeof FOR_DEPOSIT | typeof FROM_QUORUM,
+): ClientMachine<SlotStatus> {
   const slot = slotId(client.place);
   let best: SlotStatus | undefined;
   let refusals: CallResult['refused'] = [];
@@ -143,6 +147,14 @@ export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): C
     explainRefusals(client, refusals),
     `fewer than ${client.fleet.quorum} nodes report the status of this account`,
   );
+}
+
+/**
+ * Reads the state like `fetchStatus`, but may lack the reports beyond a quorum that agrees. Use it only to look for
+ * changes, together with the events. A guess or a write chooses its numbers from all reports.
+ */
+export function fetchQuorumStatus(client: Client): ClientMachine<SlotStatus> {
+  return fetchStatus(client, FROM_QUORUM);
 }
 
 /**

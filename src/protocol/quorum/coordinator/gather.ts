@@ -93,8 +93,18 @@ export interface GatherOptions {
    * registration.
    */
   isBehind?(reply: Reply, from: Id): boolean;
-  /** Asks these members first, and the others only if one of these gives no answer by `lateMs`. */
-  readonly first?: { readonly members: readonly Id[]; readonly lateMs: number } | undefined;
+  readonly first?: FirstChoice | undefined;
+}
+
+/** The members to ask first. The others are asked only if these give too few answers by `lateMs`. */
+export interface FirstChoice {
+  readonly members: readonly Id[];
+  readonly lateMs: number;
+  /**
+   * Tells whether these statements make all others needless. If those of the first members do not, the others
+   * are asked too.
+   */
+  isConclusive?(statements: ReadonlyMap<Id, Signed>): boolean;
 }
 
 /**
@@ -124,7 +134,10 @@ export function* gather(
     counted >= enough ||
     (counted + successors >= enough &&
       (originals === undefined || (originals === 'preferred' && counted + outstanding < enough)));
-  function* askOthers(): CoordinatorMachine<void> {
+  /** Members that are asked later get as much more time, if their statements may matter beyond `enough`. */
+  let headStartMs = 0;
+  function* askOthers(now: number): CoordinatorMachine<void> {
+    if (first?.isConclusive && unasked.length > 0) headStartMs = now - startMs;
     outstanding += unasked.length;
     for (const to of unasked.splice(0)) yield* perform('ask', { to, ask: request });
   }
@@ -134,7 +147,7 @@ export function* gather(
     const { arrival, now } = yield* perform('next', { untilMs: byMs });
     if (arrival === undefined) {
       if (byMs === untilMs) break;
-      yield* askOthers();
+      yield* askOthers(now);
       continue;
     }
     const { from, reply } = arrival;
@@ -157,8 +170,10 @@ export function* gather(
         if (isByReplacement?.(reply)) replacements += 1;
       }
     }
-    if (counted + successors + outstanding < enough) yield* askOthers();
-    if (hasEnough() && !awaitsOthers()) untilMs = Math.min(untilMs, now + lingerMs);
+    if (first?.isConclusive?.(statements)) break;
+    const isInconclusive = first?.isConclusive !== undefined && outstanding === 0;
+    if (isInconclusive || counted + successors + outstanding < enough) yield* askOthers(now);
+    if (hasEnough() && !awaitsOthers()) untilMs = Math.min(untilMs, now + headStartMs + lingerMs);
     else if (originals !== 'only' && counted + successors >= enough)
       untilMs = Math.min(untilMs, now + Math.max(lingerMs, ORIGINALS_LINGER_MS));
   }

@@ -10,21 +10,26 @@ import { tryVerify, type Verify } from '../../statements/signed.ts';
 import { tryVerifyFrom } from '../certificate.ts';
 import { storedAttempt } from '../proofs.ts';
 import type { Proof } from '../record.ts';
-import { isRefusal, type Reply, type SignedRequest } from '../requests.ts';
+import { FROM_QUORUM, isRefusal, type Reply, type SignedRequest } from '../requests.ts';
 import { type CoordinatorMachine, gather, type Replies, type Timeouts } from './gather.ts';
 import { replyMatcher } from './match-reply.ts';
+import { quorumFirst } from './quorum-first.ts';
 
-/** @param record this node's record of the slot */
+/**
+ * @param record this node's record of the slot
+ * @param self this node
+ */
 export function* coordinateStatus(
   fleet: Fleet,
   verify: Verify,
   signedRequest: SignedRequest,
   record: Proof | undefined,
   timeouts: Timeouts,
+  self: Id,
 ): CoordinatorMachine<Replies> {
   const request = { ...signedRequest, op: 'status' } as const;
   const members = fleet.nodes.map((node) => node.id);
-  const { slot } = decodeMessage('client/request', signedRequest.request.bytes);
+  const { slot, generation } = decodeMessage('client/request', signedRequest.request.bytes);
   const certified = storedAttempt(record);
   const isBehind = (reply: Reply, from: Id): boolean => {
     if (certified === undefined || isRefusal(reply)) return false;
@@ -35,10 +40,7 @@ export function* coordinateStatus(
       tryVerifyFrom('node/status', reply, from, fleet, verify) !== undefined
     );
   };
-  return yield* gather(members, request, timeouts, {
-    enough: fleet.quorum,
-    counts: replyMatcher(request, fleet, verify),
-    slot,
-    isBehind,
-  });
+  const counts = replyMatcher(request, fleet, verify);
+  const first = generation === FROM_QUORUM ? quorumFirst(fleet, self, counts, timeouts) : undefined;
+  return yield* gather(members, request, timeouts, { enough: fleet.quorum, counts, slot, isBehind, first });
 }

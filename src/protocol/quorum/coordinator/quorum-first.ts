@@ -1,0 +1,56 @@
+/**
+ * Spares the members beyond a quorum the status request of a routine reading, which is most of a fleet's load.
+ *
+ * A coordinator stops early only if a quorum signs the same state. A client believes the (n-q+1)-th largest report of
+ * a counter, and q equal reports decide that value whatever the other n-q members would say. A quorum also overlaps
+ * the one that has committed a change, so it agrees on an earlier state only if all members of the overlap lie. The
+ * account's events show that change then: they always come from all members.
+ */
+import type { Id } from '../../base/bytes.ts';
+import type { Fleet } from '../../fleet/fleet.ts';
+import { decodeMessage } from '../../statements/message.ts';
+import type { Signed } from '../../statements/signed.ts';
+import type { FirstChoice, GatherOptions, Timeouts } from './gather.ts';
+
+/**
+ * Chooses this node and those that follow it in the fleet's order. Clients choose their coordinator at random, so
+ * all members get the same load.
+ */
+export function quorumFirst(
+  fleet: Fleet,
+  self: Id,
+  isAnswer: GatherOptions['counts'],
+  { startMs, lingerMs, limitMs }: Timeouts,
+): FirstChoice {
+  const members = fleet.nodes.map(({ id }) => id);
+  const position = members.indexOf(self);
+  const fromSelf = [...members.slice(position), ...members.slice(0, position)];
+  return {
+    members: fromSelf.slice(0, fleet.quorum),
+    // A member that hangs costs `lingerMs` also if all are asked at once.
+    lateMs: startMs + Math.min(lingerMs, limitMs / 2),
+    isConclusive: (statements) => statements.size >= fleet.quorum && agree(fleet, statements, isAnswer),
+  };
+}
+
+function agree(
+  fleet: Fleet,
+  statements: ReadonlyMap<Id, Signed>,
+  isAnswer: GatherOptions['counts'],
+): boolean {
+  const states = [...statements]
+    .filter(([from, signed]) => isAnswer(signed, from))
+    .flatMap(([, signed]) => stateIn(signed) ?? []);
+  return states.some((state) => states.filter((other) => other === state).length >= fleet.quorum);
+}
+
+/**
+ * Returns all that a status says of the slot, as a text to compare.
+ * @returns undefined for a member that does not vote, or is a successor. A rollback or a restore may have made it
+ *   forget a change.
+ */
+function stateIn({ bytes, chain }: Signed): string | undefined {
+  const { generation, digest, voted, tried, cleared, locked, voting } = decodeMessage('node/status', bytes);
+  if (!voting || chain !== undefined) return undefined;
+  return [generation, digest, voted, tried, cleared, locked].join(' ');
+}
