@@ -11,7 +11,7 @@ export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from '.
 export { readMethods, readOverview } from './account/overview.ts';
 export { removeMethod } from './account/remove-method.ts';
 export { finishSavedChange } from './account/saved-changes.ts';
-export { takeReading } from './account/take-reading.ts';
+export { readGuessRun, takeReading } from './account/take-reading.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
 export { announceDeletion, finishDeletion } from './deletion/by-handle.ts';
 export { deleteAccount, deleteWithKey } from './deletion/delete.ts';

@@ -66,6 +66,11 @@ export class AccountManager {
     );
   }
 
+  /** @internal The `guessRun` that `read` would give the passcode, with one request. */
+  guessRun(): Promise<string | undefined> {
+    return this.#connection.inTurn({}, async (account) => (await changes()).readGuessRun(account));
+  }
+
   /**
    * Lists the recovery methods and the secrets, also those in retiring fleets that answer.
    * @returns those of this fleet first, beginning with the passcode

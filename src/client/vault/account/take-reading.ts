@@ -26,6 +26,7 @@ import {
   currentPasscodeAmong,
   isMadeWith,
   isSettledWithoutHistory,
+  readCurrentPasscode,
   readSlotFromQuorum,
   readSlots,
   requireKnownFleets,
@@ -100,6 +101,14 @@ function countIn({ at, reports, generation }: Slot, counter: 'tried' | 'cleared'
     current.map((report) => report[counter]),
     at.fleet,
   );
+}
+
+const guessRunOf = (slot: Slot): string => `${slot.version} ${countIn(slot, 'cleared')}`;
+
+/** Reads only the `guessRun` of a reading's passcode. @returns undefined if the account has no passcode */
+export async function readGuessRun(account: Account): Promise<string | undefined> {
+  const passcode = await readCurrentPasscode(account);
+  return passcode && guessRunOf(passcode);
 }
 
 interface FirstLook {
@@ -253,7 +262,7 @@ async function describePasscode(
     state,
     guessesLeft: state === 'usable' ? guessesLeft : 0,
     guessesUsed,
-    guessRun: `${slot.version} ${countIn(slot, 'cleared')}`,
+    guessRun: guessRunOf(slot),
     ...(lastGuessAtMs && { lastGuessAtMs }),
     ...(waitMs > 0 && { retryAtMs: Math.ceil(at.clock() + waitMs) }),
     ...(fromSnapshot && { fromSnapshot }),
