@@ -27,7 +27,7 @@ async function measure(project: string, commandIn: (folder: string) => readonly 
   const env = { ...process.env, CGROUP: join(cgroup, 'run'), NODE_COMPILE_CACHE: join(folder, 'cache') };
   logProgress(`${commandIn(folder)[0]} in ${project}`);
   await promisify(execFile)('sh', ['-c', IN_CGROUP, 'sh', ...commandIn(folder)], { cwd: project, env });
-  const seconds = cpuSecondsOf(cgroup, 'run') ?? Number.NaN;
+  const seconds = round(cpuSecondsOf(cgroup, 'run') ?? Number.NaN);
   await stop();
   await remove();
   return seconds;

@@ -49,7 +49,7 @@ export function cpuSecondsOf(runCgroup: string, file: string): number | undefine
   const statistics = join(runCgroup, file, 'cpu.stat');
   if (!existsSync(statistics)) return undefined;
   const microseconds = Number(/^usage_usec (\d+)/m.exec(readFileSync(statistics, 'utf8'))?.[1]);
-  return Math.ceil(microseconds / 1e6);
+  return microseconds / 1e6;
 }
 
 /** Kills its processes first. */

@@ -69,12 +69,13 @@ export default class ResultsReporter implements Reporter {
     const byState = Object.groupBy(module.children.allTests(), (test) => test.result().state);
     const { passed = [], failed = [], skipped = [], pending = [] } = byState;
     const failsOtherwise = module.state() === 'failed' || pending.length > 0 || hasOtherFault;
+    const cpuSeconds = cgroup === undefined ? undefined : cpuSecondsOf(cgroup, file);
     const result: FileResult = {
       passed: passed.length,
       failed: Math.max(failed.length, Number(failsOtherwise)),
       skipped: skipped.length,
       missed: skipped.filter(({ tags }) => runsLongTests || !tags.includes('long')).map(describeSkip),
-      cpuSeconds: cgroup === undefined ? undefined : cpuSecondsOf(cgroup, file),
+      cpuSeconds: cpuSeconds && Math.ceil(cpuSeconds),
     };
     saveResult(resultsFolder, file, result);
   }
