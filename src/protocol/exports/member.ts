@@ -56,6 +56,7 @@ export type {
 export {
   type Caller,
   type EventsReply,
+  FROM_QUORUM,
   isRefusal,
   type Limits,
   type Member,

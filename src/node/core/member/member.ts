@@ -10,6 +10,7 @@ import {
   type Cancelled,
   type ChangePage,
   type EventsReply,
+  FROM_QUORUM,
   isBehindToken,
   isRefusal,
   type Member,
@@ -25,7 +26,7 @@ import {
   type Summary,
 } from '#protocol/member';
 import { type SlotAddress, slotId } from '#protocol/registration';
-import { decodeMessage, type Message } from '#protocol/statements';
+import { decodeMessage, type Message, tryVerify } from '#protocol/statements';
 import { type Counters, copiesIn, isExhausted, registrationOf } from '#protocol/votes';
 import type { CounterLists } from '../counters/counter-lists.ts';
 import { refuseWhileClosed } from '../fleet-snapshots/closed.ts';
@@ -100,9 +101,21 @@ export class MemberService implements MemberPort {
     if (!restore.isLoaded) await restore.load();
     const closed = this.#mayBeClosed && (await this.#refuseWhileClosed(request));
     if (closed) return closed;
+    if (request.op === 'status') this.#prefetchEvents(request);
     const isLate = request.op === 'activate' && this.#late.isLate(request.activeRegistration, 'client');
     const refusal = isLate ? await this.#late.check(request, 'client') : undefined;
     return refusal ?? this.#answer(request);
+  }
+
+  /**
+   * Loads all slots of the account if this status begins a routine reading. The client asks for their events next,
+   * and so one message to the store serves both requests. Each request gets the errors when it loads its slots.
+   */
+  #prefetchEvents({ caller, request }: SignedRequest): void {
+    if (tryVerify(() => decodeMessage('client/request', request.bytes))?.generation !== FROM_QUORUM) return;
+    void Promise.allSettled(
+      accountSlots(caller.place).map((each) => this.#dependencies.store.load(slotId(each))),
+    );
   }
 
   get #mayBeClosed(): boolean {
