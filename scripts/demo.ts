@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs, styleText } from 'node:util';
 import { bundledCommand } from './bundle/command.ts';
+import { QUICK_START } from './lib/quick-start.ts';
 
 const project = resolve(import.meta.dirname, '..');
 const { values } = parseArgs({
@@ -34,7 +35,7 @@ interface Ran {
 /** @param pin passcode, passed on file descriptor 3 as a script would */
 function holdfast(args: readonly string[], pin?: string): Promise<Ran> {
   return new Promise((done, failed) => {
-    const child = spawn(process.execPath, [main, ...args], {
+    const child = spawn(process.execPath, [...QUICK_START, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     });
     const streams = child.stdio as unknown as [
