@@ -232,7 +232,9 @@ it('does not count a successor towards the agreement', () => {
   const fleet = fleets.get(3) ?? expect.unreachable();
   const { members, isConclusive } = quorumFirst(fleet, fleet.nodes[0]?.id as Id, () => true, TIMEOUTS);
   const statements = members.map((id) => [id, statementOf(fleet, id, new Uint8Array(32), {})] as const);
-  const ofSuccessors = statements.map(([id, signed]) => [id, { ...signed, chain: [] }] as const);
+  const ofSuccessors = statements.map(
+    ([id, signed]) => [id, { ...signed, chain: new Uint8Array(1) }] as const,
+  );
   expect(isConclusive?.(new Map(statements))).toBe(true);
   expect(isConclusive?.(new Map(ofSuccessors))).toBe(false);
 });

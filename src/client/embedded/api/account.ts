@@ -113,8 +113,8 @@ function describeWaiting(changes: readonly PendingChange[]): {
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';
 /** A device deletes an account with `delete`. */
 type ForBackends = 'announceDeletion' | 'finishDeletion';
-/** A phone gets the state that is computed from it. */
-type ForAccountState = 'read';
+/** A phone gets the state that is computed from these. */
+type ForAccountState = 'read' | 'guessRun';
 
 export const accountMethods: Record<
   Exclude<MethodNames<AccountManager>, ForOwnerKeys | ForBackends | ForAccountState> | 'usesKey',
