@@ -136,3 +136,40 @@ it('the snapshot of an unanswered alert is kept, even if the backup that raised 
   await phone.live(2);
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([[], 0]);
 });
+
+it.each([1, 50])(
+  'the alert of an interrupted backup about an emptied database stays when %i photos vanish too',
+  async (count) => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.database.exec('DELETE FROM messages');
+    world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('snapshots/'));
+    await phone.live(1);
+    phone.say('synced', 3200);
+    phone.remove(...phone.photos.slice(0, count));
+    world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('snapshots/'));
+    await phone.live(1);
+    world.bucket.hook = undefined;
+    await phone.live(1);
+    await phone.answer('vanished-files', 'restore');
+    await phone.live(34);
+    expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+  },
+);
+
+it('the next phone asks about an emptied database that had grown again when all photos vanished', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  phone.database.exec('DELETE FROM messages');
+  world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('snapshots/'));
+  await phone.live(1);
+  world.bucket.hook = undefined;
+  phone.say('synced', 3200);
+  phone.shoot('fresh', 1);
+  phone.remove(...phone.photos.filter((name) => name.includes('/old-')));
+  await phone.live(1);
+  const next = await world.phone();
+  await next.restore();
+  await next.live(1);
+  expect(next.kinds).toEqual(['vanished-data', 'vanished-files']);
+});

@@ -54,8 +54,11 @@ function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
   return call.update(({ losses, unpinned, replaced }) => {
     const files = loss.files.filter(({ name }) => !call.isDeleted(name));
     if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
+    // Keep the question of an interrupted backup open, although the database may have grown again since.
+    const open = losses.find(({ snapshot, needsRollback }) => needsRollback && snapshot === loss.snapshot);
+    const noted = { ...loss, files, ...(open && { needsRollback: true, held: union(open.held, loss.held) }) };
     return {
-      losses: [...losses.filter(({ snapshot }) => snapshot !== loss.snapshot), { ...loss, files }],
+      losses: [...losses.filter(({ snapshot }) => snapshot !== loss.snapshot), noted],
       unpinned: union(unpinned, [loss.snapshot]),
       replaced: replaced.filter(({ id }) => !loss.held.includes(id)),
     };

@@ -154,7 +154,7 @@ export class MarkedRules implements LineageRules {
       ...lineagesOf(catalogue, [parent?.id ?? '', ...this.#call.replaces]).flatMap(
         (other) => other.heldForFiles ?? [],
       ),
-      ...(policy && !loss.needsRollback ? holds : []),
+      ...(policy && !loss.needsRollback ? holds.filter((id) => !policy.held.includes(id)) : []),
     ];
     const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id));
     // Also report the losses that interrupted backups could not report.
