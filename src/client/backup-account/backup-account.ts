@@ -283,7 +283,7 @@ export class BackupAccount {
     return this.#runner.act(
       ['lost device', newPasscode, options.accept],
       options.signal,
-      (look, earlier) => reportLostDevice(look, newPasscode, options, earlier),
+      (look, noted) => reportLostDevice(look, newPasscode, options, noted),
       noteReport,
     );
   }

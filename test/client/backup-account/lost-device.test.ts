@@ -3,7 +3,7 @@
  * that did not happen.
  */
 import './world.ts';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';
 import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 
@@ -172,4 +172,20 @@ test("repeating an interrupted turnOn does not overwrite another phone's later p
   await second.account.unlock({ passcode });
   await second.account.changePasscode(world.newPasscode());
   expect((await phone.account.turnOn({ passcode })).kind).toBe('state-changed');
+});
+
+test('a report from an outage still stops backups after the storage has once failed to read', async () => {
+  const { world, phone } = await turnedOn();
+  phone.break('offline');
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
+  phone.restart();
+  const reading = vi.spyOn(phone.storage, 'getItem').mockImplementation(() => {
+    throw new Error('too many open files');
+  });
+  await phone.account.refresh();
+  reading.mockRestore();
+  expect(await phone.account.prepareBackup()).toMatchObject({
+    key: undefined,
+    urgentAlerts: [{ kind: 'unfinished-rotation' }],
+  });
 });

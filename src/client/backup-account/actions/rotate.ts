@@ -15,27 +15,44 @@ const IS_UNFINISHED: ActionResult = {
     'This passcode is set already, but replacing your key is not finished. Finish it, or choose another passcode if you have lost a device since.',
 };
 
+/** What `noteReport` has changed. */
+interface NotedReport {
+  readonly earlier: LossReport | undefined;
+  /** The active key, unless it was marked as exposed already. */
+  readonly marked: string | undefined;
+}
+
 /**
  * Notes that a device was reported lost, which stops backups. This comes before any request, so that an
  * outage does not undo the report.
- * @returns the previous report
  */
-export async function noteReport(device: Device): Promise<LossReport | undefined> {
-  const { report } = device.notes;
+export async function noteReport(device: Device): Promise<NotedReport> {
+  const earlier = device.notes.report;
   await device.note({ report: {} });
-  return report;
+  // Mark the active key in the key store too, because notes that cannot be read once are lost. A failure is
+  // reported by the rotation, which writes there again.
+  const marked = device.keys?.find(({ status, isExposed }) => status === 'active' && !isExposed)?.key;
+  if (marked !== undefined)
+    await device.updateKeys((keys) => withKey(keys, marked, { isExposed: true })).catch(() => undefined);
+  return { earlier, marked };
+}
+
+async function takeReportBack(device: Device, { earlier, marked }: NotedReport): Promise<void> {
+  if (marked !== undefined)
+    await device.updateKeys((keys) => withKey(keys, marked, { isExposed: undefined }));
+  await device.note({ report: earlier });
 }
 
 /**
  * Rotates to a new key. It never finishes an earlier rotation instead, because only the person knows whether
  * a device was lost since.
- * @param earlier from `noteReport`. A refused passcode takes the report back, because the person may give up then.
+ * @param noted from `noteReport`. A refused passcode takes the report back, because the person may give up then.
  */
 export async function reportLostDevice(
   look: Look,
   newPasscode: string,
   options: RotationOptions,
-  earlier: LossReport | undefined,
+  noted: NotedReport | undefined,
 ): Promise<ActionResult> {
   const { device } = look;
   try {
@@ -46,7 +63,7 @@ export async function reportLostDevice(
     return { kind: 'done', ended, message };
   } catch (error) {
     if (!isRefusedInput(error)) throw error;
-    await device.note({ report: earlier });
+    if (noted !== undefined) await takeReportBack(device, noted);
     const isOld = (error as HoldfastError).evidence['isOld'];
     if (isOld && canFinish(device)) return IS_UNFINISHED;
     throw error;
