@@ -10,6 +10,7 @@ import type { OperatorContext } from '../../src/operator/publish/context.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import { OperatorState } from '../../src/operator/publish/state.ts';
 import { type Id, NO_ID, toId } from '../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { nodeStatement } from '../../src/protocol/codec/bundle-api.ts';
 import { encodeText } from '../../src/protocol/codec/json.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
@@ -198,4 +199,34 @@ test('a node that has moved is asked for its release at its new address', async 
   };
   await publish({ ...at.context, fleets: [{ ...fleetWith(NEW), nodes }], keepRunningReleases: true });
   expect(asked).toEqual(nodes.map(({ url }) => url));
+});
+
+test.each([
+  { days: 10, renew: true },
+  { days: 100, renew: false },
+  { days: 181, renew: false },
+])(
+  'publishing with renew=$renew renews an entry that the timer finished $days days ago',
+  async ({ days, renew }) => {
+    const { at, first, setCosigners } = await withMajority();
+    setCosigners(1);
+    await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+    setCosigners(2);
+    await refresh(first);
+    at.nowMs += days * DAY_MS;
+    await at.signCheckpoint();
+    expect(await publish(first, { renew })).toMatchObject({ sequence: 3 });
+  },
+);
+
+test('a readmission that the timer finished long ago is renewed by its command, and not begun again', async () => {
+  const { at, first, setCosigners, readmit } = await withMajority();
+  setCosigners(0);
+  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+  setCosigners(2);
+  await refresh(first);
+  at.nowMs += 10 * DAY_MS;
+  await at.signCheckpoint();
+  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 3 });
+  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
 });

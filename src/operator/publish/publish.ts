@@ -98,11 +98,17 @@ export async function publish(
     });
   const published = await distribute(context, now, true);
   state.dropCandidate();
+  if (candidate.entry.digest !== last?.digest) return published;
   // An entry that an earlier command left, perhaps months ago, may not have what this command asks for.
-  const wasLeft = candidate.entry.digest === last?.digest;
-  return wasLeft && asksForMore({ ...context, fleets }, last, options)
-    ? publish(context, options)
+  if (asksForMore({ ...context, fleets }, last, options)) return publish(context, options);
+  return needsRenewal(candidate, options, clock())
+    ? publish(context, { ...options, readmit: [] })
     : published;
+}
+
+/** Whether an entry that was left is too old for this command. Repeating a renewal within a day makes no second one. */
+function needsRenewal({ entry, draftedMs }: Candidate, { renew }: PublishOptions, nowMs: number): boolean {
+  return validityLeft(entry, nowMs) <= RENEW_BELOW || (renew === true && nowMs - draftedMs > DAY_MS);
 }
 
 /** Whether the command changes a fleet of `last`. Repeating the readmission that `last` begins changes none. */
@@ -194,7 +200,12 @@ function draft(
   const entryAt = (nowMs: number) =>
     nextEntry(last?.entry, { namespace, fleets, validDays, nowMs, ...options });
   // The entry was admitted, and then the command was interrupted. If it waits for a majority, a repair passes it.
-  if (unfinished !== undefined && unfinished.entry.digest === last?.entry.digest) {
+  // If it has ended, it can no longer be delivered, and a new one follows.
+  if (
+    unfinished !== undefined &&
+    unfinished.entry.digest === last?.entry.digest &&
+    last.entry.validUntil > clock()
+  ) {
     const waits = cosignersNeeded(last.entry, context) > context.minCosigners;
     if (!(waits && isRepair(entryAt(clock()), last.entry))) return unfinished;
   }
