@@ -58,7 +58,7 @@ export function serialisePending(value: PendingOperations): string {
 }
 
 /**
- * Returns a store for pending operations on top of a text storage.
+ * Returns a store for pending operations on top of a key-value storage of strings.
  * @param prefix of the names, which end with the id of the slot
  */
 export function pendingStoreIn(storage: TextStorage, prefix: string): PendingStore {

@@ -21,7 +21,7 @@ export interface DeviceStores {
 }
 
 /**
- * Returns the device's stores on top of a text storage.
+ * Returns the device's stores on top of a key-value storage of strings.
  * @param reset whether to replace a damaged client key
  */
 export function storesIn(storage: TextStorage, reset = false): DeviceStores {

@@ -17,9 +17,9 @@ const ready = v.strictObject({ ...readiness.entries, standing: readiness.entries
 
 const SUMMARIES: Readonly<Record<(typeof publicOperations)[number], string>> = {
   status:
-    "Every reachable node's counters of one recovery method, signed over the request's nonce; and the registration in force.",
+    "Every reachable node's counters of one recovery method, signed over the request's nonce; and the active registration.",
   register: 'Votes of the nodes for a registration, each after its share opened in its token.',
-  activate: 'Puts a registration that a quorum voted for in force.',
+  activate: 'Activates a registration that a quorum voted for.',
   attempt: 'One guess: counted by a quorum, then answered.',
   confirm: 'Tells the nodes that a guess was right: the guesses are refilled.',
   cancel: 'Objects to an announced registration with the unlock key of any recovery method of the account.',

@@ -7,7 +7,7 @@ import * as v from '../base/schema.ts';
 import { INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
 
 /**
- * A text that people read in terminals and pages. Characters that nobody sees are refused. (Attack: an
+ * A string that people read in terminals and pages. Characters that nobody sees are refused. (Attack: an
  * operator whose name turns the writing direction, so that a verdict after it reads otherwise.)
  */
 export const word = v.pipe(v.text(255), v.minLength(1), v.regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u));

@@ -148,7 +148,7 @@ export interface Limits {
  */
 export interface Member extends TenantRules {
   readonly fleet: Fleet;
-  /** The other fleets of the namespace that may hold keys, from the fleet entry in force. */
+  /** The other fleets of the namespace that may hold keys, from the active fleet entry. */
   readonly elsewhere: readonly Fleet[];
   readonly self: Id;
   /** Goes with each statement, if this member's token is a successor. */

@@ -24,7 +24,7 @@ export interface Announced {
   readonly digest: Id;
 }
 
-/** The owner key, and a registration in force that names it. It can belong to any recovery method of the account. */
+/** The owner key, and an active registration that names it. It can belong to any recovery method of the account. */
 export interface Objector {
   readonly registration: Registration;
   readonly owner: Owner;
@@ -34,7 +34,7 @@ export interface Objector {
 export type Objected =
   /** The registration is cancelled. `stands`: the nodes that have stored the objection, at least a quorum. */
   | { readonly kind: 'cancelled'; readonly stands: readonly Id[] }
-  /** Too late: this registration, or one of a later generation, is in force. */
+  /** Too late: this registration, or one of a later generation, is active. */
   | { readonly kind: 'late'; readonly registration: Registration }
   /**
    * Fewer than a quorum signed that it is cancelled. These keep the objection; call again to reach the

@@ -199,8 +199,8 @@ function* requestVotes(
 }
 
 /**
- * Tells whether a pending deposit is to be dropped, because somebody opened the registration in force and
- * overrules it. Only one that was never activated, or is not newer than the one in force, is dropped. This
+ * Tells whether a pending deposit is to be dropped, because somebody opened the active registration and
+ * overrules it. Only one that was never activated, or is not newer than the active one, is dropped. This
  * refills no guesses that the successful recovery did not refill already.
  */
 function isOverruled(

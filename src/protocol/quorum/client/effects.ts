@@ -60,7 +60,7 @@ export interface NewRegistration {
    */
   readonly owner?: Owner;
   /**
-   * Public text that `deposit` returns once this registration is in force, even if that is much later. For
+   * Public text that `deposit` returns once this registration is active, even if that is much later. For
    * example, what the secret is for.
    */
   readonly note?: string;
@@ -144,7 +144,7 @@ export interface UnreportedOwner {
 }
 
 export interface Begun {
-  /** The generation that was in force before. Missing if nothing is begun. */
+  /** The generation that was active before. Missing if nothing is begun. */
   readonly before?: number;
   readonly owners?: readonly UnreportedOwner[];
   /** The blind of a recovery by contacts that waits. */
@@ -237,7 +237,7 @@ export interface OpenResult {
 interface Effects {
   /** Loads the pending operations. */
   recall: { result: PendingOperations };
-  /** Saves the pending operations. Resumes once it is durable. `acknowledged`: a deposit that is in force now. */
+  /** Saves the pending operations. Resumes once it is durable. `acknowledged`: a deposit that is active now. */
   keep: { pending: PendingOperations; acknowledged?: PendingDeposit; result: undefined };
   /** Signs a client/request with the client key. The driver chooses the nonce (32 bytes) and the expiry. */
   request: {

@@ -340,7 +340,7 @@ function* finishAttempt(
   const liars = answers.filter(({ index }) => opening.liars.includes(index)).map(({ node }) => node);
   if (opened === undefined) {
     if (sure) yield* updatePending({ attempt: undefined });
-    // A member may be unreachable now, or have another registration in force. Then its earlier status counts:
+    // A member may be unreachable now, or have another active registration. Then its earlier status counts:
     // without it, the client would miss the last success, and tell the person that no guess is left.
     const status = yield* ifAnswered(fetchStatus(client));
     const after = status?.reports.filter((report) => report.generation === generation) ?? [];

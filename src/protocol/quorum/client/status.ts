@@ -24,7 +24,7 @@ export type Status = Message<'node/status'> & { readonly as: Signed };
 export interface SlotStatus {
   /** Signed statements of the nodes, at least a quorum. */
   readonly reports: readonly Status[];
-  /** The registration in force, proven by the votes of a quorum and the depositor's activation. */
+  /** The active registration, proven by the votes of a quorum and the depositor's activation. */
   readonly registration?: Registration;
   /** Its proof, as the coordinator showed it. */
   readonly proof?: ProvenRegistration;
@@ -47,7 +47,7 @@ export interface SlotStatus {
   readonly fromSnapshot?: FromSnapshot;
 }
 
-/** The fleet was restored from a snapshot, and the passcode in force is from before that restore. */
+/** The fleet was restored from a snapshot, and the active passcode is from before that restore. */
 export interface FromSnapshot {
   /** When the snapshot was taken, in milliseconds since 1970. Absent if the nodes do not know. */
   readonly takenMs?: number;
@@ -86,7 +86,7 @@ export function nextWithin(step: number, reports: readonly number[], fleet: Flee
   return Math.max(Math.min(highest + 1, followed), 1);
 }
 
-/** Tells whether a quorum reports no later generation than this one as in force, or as voted for. */
+/** Tells whether a quorum reports no later generation than this one as active, or as voted for. */
 export function isAtMost(
   { fleet }: Pick<Client, 'fleet'>,
   { reports }: Pick<SlotStatus, 'reports'>,
@@ -159,7 +159,7 @@ export function fetchQuorumStatus(client: Client): ClientMachine<SlotStatus> {
 
 /**
  * Tells whether more members than may lie sign that they lack the record, and no report names a registration
- * that is shown and in force. From such a member the others would catch up.
+ * that is shown and active. From such a member the others would catch up.
  */
 function isLost(client: Client, { registration, reports }: SlotStatus): boolean {
   const inForce = Math.max(1, credibleGeneration(client, reports), registration?.generation ?? 0);

@@ -183,7 +183,7 @@ export function* gather(
   };
 }
 
-/** Tells whether a member refused because it does not know the registration in force. */
+/** Tells whether a member refused because it does not know the active registration. */
 export function lacksRecord(reply: Reply): boolean {
   return isRefusal(reply) && (reply.refused === 'unknown-generation' || reply.refused === 'not-found');
 }

@@ -45,7 +45,7 @@ function agree(
 }
 
 /**
- * Returns all that a status says of the slot, as a text to compare.
+ * Returns all that a status says of the slot, as a string to compare.
  * @returns undefined for a member that does not vote, or is a successor. A rollback or a restore may have made it
  *   forget a change.
  */
