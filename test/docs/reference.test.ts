@@ -30,7 +30,7 @@ async function expectGenerated(page: string, heading: string, text: string): Pro
 /** The items for the keys of `token` that only the node's page lists. The other pages link to it. */
 const SHARED_TOKEN_KEYS = /^- `token\.(?:pin\.|serial|profile|initString).*\n(?: .*\n)*/gm;
 
-// Each page states its most common "At most" once, in its introduction.
+// Each page states its most common "Worst misuse" once, in its introduction.
 test.each([
   ['node', node.configSchema, 'deny service at this node'],
   ['operator', operatorConfigSchema, 'keep this operator from publishing'],
@@ -40,7 +40,7 @@ test.each([
   const page = `docs/reference/${name}-configuration.md`;
   const list = configurationList(schema)
     .split('\n')
-    .filter((line) => line !== `  - **At most:** ${defaultAtMost}.`)
+    .filter((line) => line !== `  - **Worst misuse:** ${defaultAtMost}.`)
     .join('\n');
   expect(readPage(page)).toContain(`can only ${defaultAtMost}.`);
   return expectGenerated(page, 'Keys', name === 'node' ? list : list.replace(SHARED_TOKEN_KEYS, ''));
@@ -53,7 +53,9 @@ function effectNotes(key: string): string[] {
   const exceptions = [...Map.groupBy(inner, ([, row]) => row.effects.join(', '))].map(
     ([own, rows]) => ` For ${rows.map(([name]) => `\`${name.slice(key.length + 1)}\``).join(', ')}: ${own}.`,
   );
-  return [`**Effect:** ${effects.join(', ')}.${inRuntimes.join('')}${exceptions.join('')}`];
+  return [
+    `**[Effect](#effects) of a change:** ${effects.join(', ')}.${inRuntimes.join('')}${exceptions.join('')}`,
+  ];
 }
 
 test('the reference lists every key of the deployment file, and each has an effect', () =>

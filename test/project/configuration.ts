@@ -30,7 +30,7 @@ function* items(described: Described, prefix: string, notes: Notes): Generator<s
           : `default \`${JSON.stringify(key.default)}\``;
       const kind = key.enum === undefined ? key.type : key.enum.map((word) => `\`${word}\``).join(' or ');
       yield wrapped('- ', `\`${prefix}${name}\` (${kind}, ${presence}): ${key.description}`);
-      if (key.atMost !== undefined) yield wrapped('  - ', `**At most:** ${key.atMost}.`);
+      if (key.atMost !== undefined) yield wrapped('  - ', `**Worst misuse:** ${key.atMost}.`);
       for (const note of notes(`${prefix}${name}`)) yield wrapped('  - ', note);
     }
   }

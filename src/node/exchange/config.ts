@@ -8,7 +8,7 @@ import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 
 const DENY = 'keep people from signing in';
-const ANYONE = 'log in as anyone of this provider, which opens nothing';
+const ANYONE = 'log in as anyone of this provider, which reveals no backup key';
 const { trace, shutdownMs } = daemonKeys('the exchange', { deny: DENY, see: DENY });
 
 export const configSchema = v.strictObject({
