@@ -91,8 +91,9 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
   test('three nodes of release 0.5 form a quorum, and take a backup', async () => {
     await fleet.type(`cp ${old.archive} old.tar && cp ${release} new.tar`);
     Object.assign(fleet.file, { runtime: 'kubernetes', release: 'old.tar', image: imageName(old.archive) });
-    // Release 0.5 does not know this key. The upgrade adds it.
+    // Release 0.5 does not know these keys. The upgrade adds the first.
     delete fleet.file.snapshots;
+    delete fleet.file.login.coolingOff;
     for (const site of fleet.file.sites) site.url = `https://${addressOf(site.name)}`;
     await fleet.useCommand(join(old.checkout, 'src/cli/main.ts'));
     await fleet.holdCeremony();
