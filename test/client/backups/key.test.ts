@@ -1,12 +1,24 @@
 /** Tests when backups ask the fleet, and how they follow a rotation or a sign-out. */
 import { existsSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
-import { agreeing } from './phone.ts';
+import { agreeing, Phone } from './phone.ts';
 import { HOUR_MS, World } from './world.ts';
 
 const markersIn = (world: World) => world.bucket.namesIn('floors').filter((name) => name.endsWith('.key'));
 
 describe('backUp', () => {
+  it('says whether backups are off, or only this phone lacks the key', async () => {
+    const world = new World();
+    const phone = new Phone(world);
+    expect(await phone.backups.backUp()).toMatchObject({ kind: 'skipped', message: 'Backups are off.' });
+    await world.phone();
+    await phone.account.refresh();
+    expect(await phone.backups.backUp()).toMatchObject({
+      kind: 'skipped',
+      message: expect.stringContaining('lacks your current key'),
+    });
+  });
+
   it('sends no request to the fleet until a refresh is due', async () => {
     const world = new World();
     const phone = await world.usedPhone();

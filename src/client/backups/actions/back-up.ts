@@ -65,6 +65,13 @@ export function resultOf(saved: Saved | undefined, errors: readonly unknown[]): 
   return { kind: 'partial', message: `Your data is backed up, except for ${filesOf(lacking)}.`, ...failure };
 }
 
+/** Rewords a missing key for an account whose backups are off: no other device has a key either. */
+function asTurnedOff(result: RunResult): RunResult {
+  if (result.problem?.code !== 'not-found') return result;
+  const message = 'Backups are off.';
+  return { ...result, message, problem: { ...result.problem, message } };
+}
+
 export async function backUp(call: Call): Promise<RunResult> {
   let saved: Saved | undefined;
   const errors: unknown[] = [];
@@ -78,7 +85,8 @@ export async function backUp(call: Call): Promise<RunResult> {
   // Fetch awaited files only after the backup, because a long restore must not keep new messages out of the
   // storage.
   if (!errors.some(mayPass)) await attempt(deliverAwaited(call));
-  const result = resultOf(saved, errors);
+  const described = resultOf(saved, errors);
+  const result = call.account.state.screen === 'off' ? asTurnedOff(described) : described;
   await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);
   return result;
 }

@@ -37,7 +37,7 @@ interface Backup {
 }
 
 export function requireReplacement(timeMs: number | undefined, accept: readonly Loss[] | undefined): void {
-  const message = `The data on this device will be replaced with ${backupOf(timeMs)}. It stays in your backups for 30 days, and is then lost.`;
+  const message = `The data on this device will be replaced with ${backupOf(timeMs)}. The replaced data stays in your backups for 30 days, and is then lost.`;
   requireConsent('device-data', message, accept);
 }
 
