@@ -12,7 +12,7 @@ export function backupsDocument(): string {
   return `${lines.filter(isImport).join('\n')}
 import { rm } from 'node:fs/promises';
 import type { BackupAccount } from '@holdfast/client';
-import type { Answer, BackupAlert, HistoryStorage } from '@holdfast/client/history';
+import type { HistoryStorage } from '@holdfast/client/history';
 ${runSample}
 export function startApp(
   account: BackupAccount,
