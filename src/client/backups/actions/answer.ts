@@ -30,7 +30,7 @@ type Handler = (call: Call, alert: DataAlert, accept: Accept) => Promise<ActionR
 /** How many dismissed ids are remembered: far more than the snapshots that are kept. */
 const DISMISSED_MAX = 256;
 
-const DONE: ActionResult = { kind: 'done', message: '' };
+const DONE: ActionResult = { kind: 'done', message: 'Done.' };
 
 async function backUpNow(call: Call): Promise<ActionResult> {
   const { kind, message, problem } = await backUp(call);
