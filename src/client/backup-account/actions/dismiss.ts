@@ -20,5 +20,5 @@ export async function dismiss(
     await refresh(device, { signal });
   } else if (alert !== undefined)
     await device.note({ dismissed: [...(device.notes.dismissed ?? []), id].slice(-DISMISSED_MAX) });
-  return { kind: 'done', message: '' };
+  return { kind: 'done', message: 'Dismissed.' };
 }
