@@ -230,3 +230,31 @@ test('a readmission that the timer finished long ago is renewed by its command, 
   expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 3 });
   expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
 });
+
+test.each(['has ended', 'lacks a new release'])(
+  'repeating a readmission whose entry %s does not begin it again',
+  async (what) => {
+    const { at, first, setCosigners, readmit } = await withMajority();
+    setCosigners(0);
+    await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+    setCosigners(2);
+    await refresh(first);
+    if (what === 'has ended') at.nowMs += 181 * DAY_MS;
+    await at.signCheckpoint();
+    const measurements = [{ digest: NEW, rebuild: 'npm run release' }];
+    const fleets = what === 'has ended' ? first.fleets : [{ ...planned(), measurements }];
+    expect(await publish({ ...first, fleets }, { readmit })).toMatchObject({ sequence: 3 });
+    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
+  },
+);
+
+test('a draft that has waited for a node until it is due for renewal is not published', async () => {
+  const { at, first } = await withMajority();
+  at.unreachable.add(planned().nodes[0]!.url);
+  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+  at.unreachable.clear();
+  at.nowMs += 170 * DAY_MS;
+  await at.signCheckpoint();
+  const { validUntil } = await publish(first, { renew: true });
+  expect(Date.parse(validUntil) - at.nowMs).toBeGreaterThan(179 * DAY_MS);
+});

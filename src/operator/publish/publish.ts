@@ -70,15 +70,13 @@ export interface PublishOptions {
  * Publishes a new entry if needed, and delivers a bundle.
  * @throws errors of keys, nodes and witness; run it again to continue
  */
-export async function publish(
-  context: OperatorContext,
-  options: PublishOptions = {},
-): Promise<PublishResult> {
+export async function publish(context: OperatorContext, given: PublishOptions = {}): Promise<PublishResult> {
   const { state, report, witness, roots, clock } = context;
   // Check the root before the custodians come, because no node would accept a bundle under an expired one.
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
+  const options = repeatsReadmission(context, last, given) ? { ...given, readmit: [] } : given;
   const keepsRunning = context.keepRunningReleases && !options.dropReleases;
   const fleets = keepsRunning ? await withRunningReleases(context, last) : context.fleets;
   const candidate = draft({ ...context, fleets }, previous, options);
@@ -100,10 +98,22 @@ export async function publish(
   state.dropCandidate();
   if (candidate.entry.digest !== last?.digest) return published;
   // An entry that an earlier command left, perhaps months ago, may not have what this command asks for.
-  if (asksForMore({ ...context, fleets }, last, options)) return publish(context, options);
-  return needsRenewal(candidate, options, clock())
-    ? publish(context, { ...options, readmit: [] })
+  return asksForMore({ ...context, fleets }, last, options) || needsRenewal(candidate, options, clock())
+    ? publish(context, options)
     : published;
+}
+
+/** Whether an earlier command has left `last`, and that entry already begins the readmission of all these nodes. */
+function repeatsReadmission(
+  { state }: OperatorContext,
+  last: FleetEntry | undefined,
+  { readmit }: PublishOptions,
+): boolean {
+  if (readmit === undefined || last === undefined) return false;
+  const begun = last.fleets.flatMap(({ readmitted }) =>
+    readmitted?.entry === last.sequence ? readmitted.nodes : [],
+  );
+  return readmit.every((id) => begun.includes(id)) && readCandidate(state)?.entry.digest === last.digest;
 }
 
 /** Whether an entry that was left is too old for this command. Repeating a renewal within a day makes no second one. */
@@ -111,16 +121,12 @@ function needsRenewal({ entry, draftedMs }: Candidate, { renew }: PublishOptions
   return validityLeft(entry, nowMs) <= RENEW_BELOW || (renew === true && nowMs - draftedMs > DAY_MS);
 }
 
-/** Whether the command changes a fleet of `last`. Repeating the readmission that `last` begins changes none. */
+/** Whether the command changes a fleet of `last`. */
 function asksForMore(
   { fleets, validDays, clock }: OperatorContext,
   last: FleetEntry,
-  { readmit = [], ...options }: PublishOptions,
+  options: PublishOptions,
 ): boolean {
-  const begun = last.fleets.flatMap(({ readmitted }) =>
-    readmitted?.entry === last.sequence ? readmitted.nodes : [],
-  );
-  if (readmit.some((id) => !begun.includes(id))) return true;
   const next = nextEntry(last, { namespace: last.namespace, fleets, validDays, nowMs: clock(), ...options });
   return !hasSameFleets(next, last);
 }
@@ -209,10 +215,11 @@ function draft(
     const waits = cosignersNeeded(last.entry, context) > context.minCosigners;
     if (!(waits && isRepair(entryAt(clock()), last.entry))) return unfinished;
   }
+  // Continue with a draft only if it is not due for renewal already.
   if (
     unfinished !== undefined &&
     entryAt(unfinished.draftedMs).digest === unfinished.entry.digest &&
-    unfinished.entry.validUntil > clock()
+    validityLeft(unfinished.entry, clock()) > RENEW_BELOW
   )
     return unfinished;
   const draftedMs = clock();
