@@ -173,3 +173,18 @@ it('the next phone asks about an emptied database that had grown again when all 
   await next.live(1);
   expect(next.kinds).toEqual(['vanished-data', 'vanished-files']);
 });
+
+it('the next phone asks about an emptied database whose snapshot was restored for its photos', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const id = await phone.newestId();
+  phone.remove('media');
+  await phone.live(1);
+  await phone.restore(id);
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  const next = await world.phone();
+  await next.restore();
+  await next.live(1);
+  expect([phone.kinds, next.kinds]).toEqual([['vanished-data'], ['vanished-data']]);
+});

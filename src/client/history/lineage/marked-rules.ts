@@ -154,9 +154,11 @@ export class MarkedRules implements LineageRules {
       ...lineagesOf(catalogue, [parent?.id ?? '', ...this.#call.replaces]).flatMap(
         (other) => other.heldForFiles ?? [],
       ),
-      ...(policy && !loss.needsRollback ? holds.filter((id) => !policy.held.includes(id)) : []),
+      ...(policy ? holds : []),
     ];
-    const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id));
+    // A snapshot that was held for its files may have been restored since, and have lost its database then.
+    const forRollback = [...(policy?.held ?? []), ...(loss.needsRollback ? holds : [])];
+    const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id) && !forRollback.includes(id));
     // Also report the losses that interrupted backups could not report.
     const goneBefore = past.unreported.flatMap((base) => goneFrom(base.manifest, manifest));
     return {
