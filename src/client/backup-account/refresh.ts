@@ -4,7 +4,7 @@ import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import type { AccountReading } from '../vault/account/reading.ts';
 import type { Vault } from '../vault/vault.ts';
 import type { Device } from './device.ts';
-import { isCandidate, reconcile, withEarlierKeys } from './key-list.ts';
+import { isCandidate, reconcile, underReport, withEarlierKeys } from './key-list.ts';
 import type { Notes } from './records.ts';
 import { isForDeveloper, problemOf } from './results.ts';
 
@@ -57,7 +57,8 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
   if (device.keys === undefined) return look;
 
   try {
-    await device.updateKeys((keys) => reconcile(keys, reading, isVerified));
+    // Save a report's marks too: it also covers keys that the device could not read then, or has unlocked since.
+    await device.updateKeys((keys) => reconcile(underReport(keys, device.notes.report), reading, isVerified));
     const hasAllKeys = await copyEarlierKeys(look);
     const isPaused = !isVerified && device.currentKey?.status === 'pending';
     await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(look) });

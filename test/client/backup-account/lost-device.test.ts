@@ -4,7 +4,8 @@
  */
 import './world.ts';
 import { expect, test, vi } from 'vitest';
-import { generateKey } from '../../../src/client/index.ts';
+import { type BackupAccount, generateKey } from '../../../src/client/index.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 
 withLongTimeouts();
@@ -174,18 +175,72 @@ test("repeating an interrupted turnOn does not overwrite another phone's later p
   expect((await phone.account.turnOn({ passcode })).kind).toBe('state-changed');
 });
 
-test('a report from an outage still stops backups after the storage has once failed to read', async () => {
-  const { world, phone } = await turnedOn();
-  phone.break('offline');
-  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
-  phone.restart();
+async function failToReadNotes(phone: Phone): Promise<void> {
   const reading = vi.spyOn(phone.storage, 'getItem').mockImplementation(() => {
     throw new Error('too many open files');
   });
   await phone.account.refresh();
   reading.mockRestore();
+}
+
+test('a report from an outage still stops backups after the storage has once failed to read', async () => {
+  const { world, phone } = await turnedOn();
+  phone.break('offline');
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
+  phone.restart();
+  await failToReadNotes(phone);
   expect(await phone.account.prepareBackup()).toMatchObject({
     key: undefined,
     urgentAlerts: [{ kind: 'unfinished-rotation' }],
   });
 });
+
+test.for(['pending', 'unseen', 'unreadable'])(
+  'a report outlasts the notes if the current key was %s on this phone',
+  async (state) => {
+    const { world, phone, second } = await (state === 'pending' ? interruptedRotation() : turnedOn());
+    if (state === 'unseen') await second.account.reportLostDevice(world.newPasscode());
+    const passcode = world.passcodes[0] as string;
+    phone.break(state === 'unreadable' ? 'key store' : 'offline');
+    expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
+    phone.restart();
+    if (state === 'unseen') await phone.account.unlock({ passcode });
+    if (state === 'unreadable') await phone.account.refresh();
+    await failToReadNotes(phone);
+    expect((await phone.account.prepareBackup()).key).toBeUndefined();
+    expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('done');
+    expect(phone.account.state.canBackUp).toBe(true);
+  },
+);
+
+test('a refused passcode takes its own report back, and leaves an earlier one', async () => {
+  const { world, phone, key, passcode } = await turnedOn();
+  const refused = async () =>
+    expect(await phone.account.reportLostDevice(passcode)).toMatchObject({ reason: 'old-passcode' });
+  await refused();
+  expect((await phone.account.prepareBackup()).key).toBe(key);
+  phone.break('offline');
+  await phone.account.reportLostDevice(world.newPasscode());
+  phone.restart();
+  await refused();
+  await failToReadNotes(phone);
+  expect((await phone.account.prepareBackup()).key).toBeUndefined();
+});
+
+test.for(['reportLostDevice', 'turnOn'])(
+  'a report does not stop backups under the unused key that a repeated %s takes',
+  async (action) => {
+    const world = new World();
+    const [phone] = world.phones;
+    const passcode = world.newPasscode();
+    if (action !== 'turnOn') await phone.account.turnOn({ passcode: world.newPasscode() });
+    const call = (account: BackupAccount) =>
+      action === 'turnOn' ? account.turnOn({ passcode }) : account.reportLostDevice(passcode);
+    phone.cannotReach = (url) => !/\/(status|events|owners|wait)$/.test(url);
+    expect((await call(phone.account)).kind).toBe('unavailable');
+    await phone.account.reportLostDevice(passcode);
+    phone.cannotReach = () => false;
+    expect((await call(phone.account)).kind).toBe('done');
+    expect(phone.account.state.canBackUp).toBe(true);
+  },
+);

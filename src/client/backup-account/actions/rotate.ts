@@ -2,7 +2,7 @@
 import { fail, HoldfastError } from '#protocol/base';
 import type { AccountItem } from '../../vault/account/items.ts';
 import type { Device } from '../device.ts';
-import { type KeyList, type LossReport, ownerKeyOf, withKey } from '../key-list.ts';
+import { isCandidate, type KeyList, type LossReport, ownerKeyOf, underReport, withKey } from '../key-list.ts';
 import type { RotationOptions } from '../options.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, askFor, Outcome, STATE_CHANGED } from '../results.ts';
@@ -18,8 +18,8 @@ const IS_UNFINISHED: ActionResult = {
 /** What `noteReport` has changed. */
 interface NotedReport {
   readonly earlier: LossReport | undefined;
-  /** The active key, unless it was marked as exposed already. */
-  readonly marked: string | undefined;
+  /** The keys that were not marked as exposed before. */
+  readonly marked: readonly string[];
 }
 
 /**
@@ -29,17 +29,19 @@ interface NotedReport {
 export async function noteReport(device: Device): Promise<NotedReport> {
   const earlier = device.notes.report;
   await device.note({ report: {} });
-  // Mark the active key in the key store too, because notes that cannot be read once are lost. A failure is
+  // Mark the keys in the key store too, because notes that cannot be read once are lost. A failure is
   // reported by the rotation, which writes there again.
-  const marked = device.keys?.find(({ status, isExposed }) => status === 'active' && !isExposed)?.key;
-  if (marked !== undefined)
-    await device.updateKeys((keys) => withKey(keys, marked, { isExposed: true })).catch(() => undefined);
+  const marked = underReport(device.keys ?? [], earlier)
+    .filter((stored) => isCandidate(stored) && !stored.isExposed)
+    .map(({ key }) => key);
+  await device.updateKeys((keys) => underReport(keys, {})).catch(() => undefined);
   return { earlier, marked };
 }
 
 async function takeReportBack(device: Device, { earlier, marked }: NotedReport): Promise<void> {
-  if (marked !== undefined)
-    await device.updateKeys((keys) => withKey(keys, marked, { isExposed: undefined }));
+  await device.updateKeys((keys) =>
+    keys.map((stored) => (marked.includes(stored.key) ? { ...stored, isExposed: undefined } : stored)),
+  );
   await device.note({ report: earlier });
 }
 
@@ -119,7 +121,10 @@ async function rotate(
   const before = device.requireKeys();
   await device.noteBeforeChange({ isInDoubt: true, ...safeFromReport(look, newKey) });
   await device.updateKeys((keys) => {
-    const status = newKey !== current && ({ status: 'pending', unusedAt: [reading.version] } as const);
+    // The report may have marked the key of an interrupted try, but no other device can have an unused key.
+    const status =
+      newKey !== current &&
+      ({ status: 'pending', unusedAt: [reading.version], isExposed: undefined } as const);
     return withKey(withKey(keys, old, { isExposed: true }), newKey, { ...status, isUnfinished: true });
   });
   const { ended, unfinished } = await vault

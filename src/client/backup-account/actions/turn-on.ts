@@ -69,7 +69,7 @@ async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionR
     ...reading.requests.flatMap(({ isOwn, digests }) => (isOwn ? digests : [])),
   ];
   await device.updateKeys((keys) =>
-    withKey(keys, key, { status: 'pending', unusedAt, isUnfinished: undefined }),
+    withKey(keys, key, { status: 'pending', unusedAt, isUnfinished: undefined, isExposed: undefined }),
   );
   await device.noteBeforeChange({
     isInDoubt: true,
