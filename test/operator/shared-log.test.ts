@@ -258,3 +258,18 @@ test('a draft that has waited for a node until it is due for renewal is not publ
   const { validUntil } = await publish(first, { renew: true });
   expect(Date.parse(validUntil) - at.nowMs).toBeGreaterThan(179 * DAY_MS);
 });
+
+test.each([false, true])(
+  'a later readmission of the same nodes begins anew (an entry was left in between: %s)',
+  async (isLeft) => {
+    const { at, first, setCosigners, readmit } = await withMajority();
+    await publish(first, { readmit });
+    if (isLeft) {
+      setCosigners(1);
+      await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+      setCosigners(2);
+    }
+    await publish(first, { readmit });
+    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: isLeft ? 4 : 3 } });
+  },
+);

@@ -244,3 +244,15 @@ test.for(['reportLostDevice', 'turnOn'])(
     expect(phone.account.state.canBackUp).toBe(true);
   },
 );
+
+test('after a refused passcode, an earlier report still covers a key that the phone unlocks later', async () => {
+  const { world, phone, second, passcode } = await turnedOn();
+  phone.break('offline');
+  await phone.account.reportLostDevice(world.newPasscode());
+  phone.restart();
+  expect(await phone.account.reportLostDevice(passcode)).toMatchObject({ reason: 'old-passcode' });
+  const later = world.newPasscode();
+  await second.account.reportLostDevice(later);
+  await phone.account.unlock({ passcode: later });
+  expect(phone.account.state).toMatchObject({ screen: 'on', canBackUp: false });
+});
