@@ -273,3 +273,17 @@ test.each([false, true])(
     expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: isLeft ? 4 : 3 } });
   },
 );
+
+test.each([true, false])(
+  'readmitting fewer nodes than an interrupted command begins anew (the other node is lost: %s)',
+  async (isLost) => {
+    const { at, first, setCosigners, readmit } = await withMajority();
+    setCosigners(0);
+    await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+    setCosigners(2);
+    await refresh(first);
+    const nodes = readmit.slice(0, 2);
+    await publish(first, { without: isLost ? readmit.slice(2) : [], readmit: nodes, renew: true });
+    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes } });
+  },
+);

@@ -103,7 +103,7 @@ export async function publish(context: OperatorContext, given: PublishOptions = 
     : published;
 }
 
-/** Whether an earlier command has left `last`, and that entry already begins the readmission of all these nodes. */
+/** Whether an earlier command has left `last`, and that entry begins the readmission of exactly these nodes. */
 function repeatsReadmission(
   { state }: OperatorContext,
   last: FleetEntry | undefined,
@@ -113,7 +113,8 @@ function repeatsReadmission(
   const begun = last.fleets.flatMap(({ readmitted }) =>
     readmitted?.entry === last.sequence ? readmitted.nodes : [],
   );
-  return readmit.every((id) => begun.includes(id)) && readCandidate(state)?.entry.digest === last.digest;
+  const isSame = readmit.every((id) => begun.includes(id)) && begun.every((id) => readmit.includes(id));
+  return isSame && readCandidate(state)?.entry.digest === last.digest;
 }
 
 /** Whether an entry that was left is too old for this command. Repeating a renewal within a day makes no second one. */
