@@ -44,6 +44,10 @@ export async function saveKept(
 /**
  * Releases up to 0.6 kept a deposit before they sent its activation, and never set `told` here. If the same deposit
  * is still unfinished, it may have reached no node.
+ *
+ * Limit: releases 0.5 and 0.6 overwrote the device's earlier record with that of a change that then failed.
+ * If a key rotation on that device was interrupted afterwards, a read can still send the failed change to the
+ * nodes.
  */
 async function isUnacknowledged(
   pendingStore: PendingStore,

@@ -47,6 +47,10 @@ async function keepWithdrawals(
 
 /**
  * Call it before any statement of an answer is verified.
+ *
+ * Limit: if two sessions on one device save at the same moment, one can overwrite the other's withdrawal
+ * certificate or `node/spare`. The other session saves it again after its next request. If that session ends
+ * first, the device lacks the statement until a node sends it again.
  * @returns the newest statements of all that this device knows
  */
 export async function keepSpares(

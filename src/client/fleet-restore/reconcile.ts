@@ -48,7 +48,8 @@ interface Outcome extends Kept {
 const running = new WeakMap<PendingStore, { readonly account: Id; readonly done: Promise<boolean> }>();
 
 /**
- * Reconciles this device's records with the fleet, if that is due.
+ * Reconciles this device's records with the fleet, if that is due. Only calls that read a slot get here:
+ * `announced`, and the low-level `events`, `deposit` and `remove`, may read none.
  * @returns whether the status may be outdated now
  */
 export async function reconcileIfDue(reader: Reader, status: SlotStatus): Promise<boolean> {
@@ -154,7 +155,8 @@ async function maySend(
   passcode: Outcome | undefined,
 ): Promise<boolean> {
   if (method === PASSCODE || passcode?.comparison === 'held') return true;
-  // A device keeps no passcode once it has seen its lock, nor for an account that never had one.
+  // A device keeps no passcode once it has seen its lock, nor for an account that never had one. If it last
+  // read the passcode with release 0.5, it sends its removals only once the passcode is restored.
   const active = (passcode?.status ?? (await run(PASSCODE, fetchStatus))).registration?.core;
   if (passcode === undefined && (active === undefined || active.tombstone)) return true;
   // An empty account has nothing to lose, and a recovery code may be all that is left of it.
@@ -186,7 +188,8 @@ async function conflictIn(
   if (comparison === 'undecided') return earlier;
   if (comparison !== 'held') return comparison;
 
-  // Changes since the restore may have passed the record's generation.
+  // Changes since the restore may have passed the record's generation. Limit: if that happened before this
+  // device's first call, and the backup key is the same, no conflict is reported.
   const { proof } = status;
   if (proof === undefined || !isByLaterTokens(proof, record)) return undefined;
   if (earlier === 'missing') return 'replaced';

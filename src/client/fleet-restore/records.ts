@@ -36,7 +36,13 @@ export async function loadRecord(reader: Reader, method: RecoveryMethodId): Prom
   return tryVerify(() => registrationOf(record, reader.client.fleet)) && record;
 }
 
-/** Keeps the record of a status, with its copies for the spares. */
+/**
+ * Keeps the record of a status, with its copies for the spares.
+ *
+ * Limit: the record has copies only for the spares that exist now, so nodes may refuse it after a second
+ * restore. If they accept it although a site's token has been replaced again, that site has no share until
+ * the slot next changes.
+ */
 export async function keepRecord(given: Reader, method: RecoveryMethodId, status: SlotStatus): Promise<void> {
   const reader = { ...given, pendingStore: cautious(given.pendingStore) };
   const { pendingStore, client } = reader;

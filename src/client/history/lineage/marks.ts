@@ -83,7 +83,13 @@ export function refuseUsedMark({ entries }: Catalogue, marks: readonly string[],
   }
 }
 
-/** Returns the snapshots whose own mark is among these marks, the parent first. */
+/**
+ * Returns the snapshots whose own mark is among these marks, the parent first.
+ *
+ * Limit: if a backup skipped the database, its snapshot holds the previous copy, which lacks the snapshot's
+ * mark. Data that is restored from that snapshot does not lead back to it, so the snapshot is still reported
+ * as a conflict.
+ */
 export function ancestorsOf({ entries }: Catalogue, marks: readonly string[]): Entry[] {
   const positions = new Map<string | undefined, number>(marks.map((mark, at) => [mark, at]));
   return entries
@@ -107,7 +113,8 @@ function becomesDefault(
   // makes a default that no backup of the owner descends from.)
   if (!keys.isCurrent(holder.id) && lineageOf(parent)?.isDefault) return true;
   // Become the default if the data has moved to this device, or was rolled back. A former phone only builds
-  // on its own last snapshot, so it does not.
+  // on its own last snapshot, so it does not. Limit: it does if it publishes at the same moment as the new
+  // phone, or if its own snapshots were pruned while an earlier phone's snapshot is still protected.
   return parent !== entries.find((entry) => lineageOf(entry)?.device === next.device);
 }
 

@@ -45,6 +45,10 @@ function runOf({ timeMs, lineage }: SnapshotRecord, byDevice: Map<string | undef
  * 1. Find the snapshot's day. Skip it if enough other days are covered.
  * 2. Skip it if a good snapshot of the same device and day descends from it, or if it does not open.
  * 3. Otherwise keep it. Its day counts as covered only if it is intact.
+ *
+ * Limits: an interrupted prune can leave further snapshots of a day until that day expires. If release 0.6
+ * made more than 17 snapshots in a day without a prune, a kept snapshot can be wrongly reported as a
+ * conflict.
  */
 export async function lastOfEachDay(
   { entries, ancestry }: Catalogue,

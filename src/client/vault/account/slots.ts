@@ -223,6 +223,10 @@ export const isCodeSlot = ({ kind }: RecoveryMethodId): boolean =>
  * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older
  * fleets. This does not apply to secrets, which are never dropped unread, or to passkeys, which have no fixed
  * slot.
+ *
+ * Limits: a client of release 0.4 that overwrites open votes leaves a tombstone that looks like a removal. If
+ * an account was deleted and then gets a new passcode in the same fleet, its earlier removals there apply
+ * again.
  */
 export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.method) && slot.isRemoved;
 

@@ -1,4 +1,10 @@
-/** Takes all power from the old keys once a new one is active: steps 4 to 8 of docs/spec/rotation.md. */
+/**
+ * Takes all power from the old keys once a new one is active: steps 4 to 8 of docs/spec/rotation.md.
+ *
+ * Limits with full HSM tokens: if only some are full and a node is down, the final verification can fail
+ * although the old key has no slot left. A client of release 0.7 reports a rotation that has no `key-history`
+ * as `interrupted`.
+ */
 import { fail } from '#protocol/base';
 import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
