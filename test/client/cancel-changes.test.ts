@@ -44,7 +44,7 @@ test('cancelChanges cancels all announced changes', async () => {
 });
 
 test.each([0, 1])(
-  'if all coordinators drop cancellation %i, the other one holds, and the call fails',
+  'if all coordinators drop cancellation %i, the other cancellation takes effect, and cancelChanges fails',
   async (lost) => {
     const { vault, waiting, cancel } = await twoDeletions(lost);
     await expect(cancel()).rejects.toThrow('1 of 2 announced changes are not cancelled yet');

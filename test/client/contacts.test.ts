@@ -20,7 +20,7 @@ async function withContacts(names: readonly string[], rules: ContactRules = {}) 
   return { fleet, key, owner, asker, show, bob, eve, max };
 }
 
-it('two of three contacts bring the key back after the waiting time, on the device that asked', async () => {
+it('two of three contacts recover the key after the waiting time, on the device that requested it', async () => {
   const { fleet, key, owner, asker, bob, eve, max } = await withContacts(['Bob', 'Eve', 'Max'], {
     needed: 2,
   });
@@ -102,7 +102,7 @@ it('cancel reports keyGivenOut if the contacts have already recovered the key', 
 });
 
 it.each(['contact', 'recovery code'])(
-  'a %s whose screen the person has left blocks no later call, and never takes effect',
+  'a %s that the person has abandoned blocks no later call, and never takes effect',
   async (kind) => {
     const { key, owner, asker } = await withContacts([]);
     const add = (show: (code: string) => unknown) =>

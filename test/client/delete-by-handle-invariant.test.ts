@@ -193,7 +193,7 @@ test.each(Object.entries(SCENARIOS))('a deletion by handle keeps its invariant: 
   new Scenario(0).run(steps),
 );
 
-test('under any interruption, repeat or overlap, only done deletes the secrets, and final answers stay final', () =>
+test('finishDeletion deletes the secrets only with the result done, and never changes a final result, under any fault', () =>
   fc.assert(
     fc.asyncProperty(
       fc.constantFrom(0, -MINUTE_MS, MINUTE_MS),

@@ -105,7 +105,7 @@ test.for([
   expect(await finish()).toBe('cancelled');
 });
 
-test('the owner can cancel with a record that lacks only its later recoveries', async () => {
+test("the owner can cancel a deletion even if the nodes' records were rolled back to before the last recoveries", async () => {
   const nodes = watchNodes();
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana', { policy: { guesses: 3 } });
@@ -120,7 +120,7 @@ test('the owner can cancel with a record that lacks only its later recoveries', 
   expect(await tablet.cancel(key)).toBe(1);
 });
 
-test("announced lists a deletion even if no reachable coordinator has the method's record", async () => {
+test("announced() lists a deletion even if no reachable coordinator has the method's record", async () => {
   const nodes = watchNodes();
   const { fleet, phone } = await announced();
   const { id, records } = nodes()[0]!;
@@ -204,7 +204,7 @@ async function interruptBeforeActivation(
   return device;
 }
 
-test('if a change takes effect during the wait, a repeated announcement waits the full time again', async () => {
+test('if another change takes effect during the wait, announcing the deletion again restarts the full wait', async () => {
   let laptop!: Awaited<ReturnType<typeof interruptBeforeActivation>>;
   const { fleet, announce, finish } = await announced(async (_, own) => {
     laptop = await interruptBeforeActivation(own);

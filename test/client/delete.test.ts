@@ -75,7 +75,7 @@ test.each(isLong ? ALL : FIRST)(
   },
 );
 
-test('resume reports once that a deletion has superseded its change', async () => {
+test('resume reports once that a deletion has superseded the interrupted change', async () => {
   const fleet = await account(1);
   const interrupted = await interruptedChange(fleet, CHANGES.code);
   await (await fleet.connect('dana')).delete(key);
@@ -85,7 +85,7 @@ test('resume reports once that a deletion has superseded its change', async () =
   expect(await interrupted.account.resume()).toEqual([]);
 });
 
-test('resume finishes an interrupted first store', async () => {
+test("resume finishes an account's first store() call after an interruption", async () => {
   const interrupted = await interruptedChange(new MemoryFleet(), CHANGES.passcode);
   await interrupted.account.resume();
   expect(await interrupted.client.holds(PASSCODE)).toBe('registration');
@@ -181,14 +181,14 @@ test('with one key, an interrupted delete leaves the passcode working', async ()
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
 
-test('delete is on hold while an interrupted change to a third key has votes', async () => {
+test('delete is on hold while nodes have voted for an interrupted change to a third key', async () => {
   const fleet = await account(2);
   await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, generateKey(), { replace: key }));
   const tablet = await fleet.connect('dana');
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off', evidence: { onHold: true } });
 });
 
-test('without the key, account.delete closes open votes only with keepPasscode', async () => {
+test('without the key, account.delete includes an interrupted new recovery code only with keepPasscode', async () => {
   const fleet = await account(1);
   await interruptedChange(fleet, CHANGES.code);
   const stranger = (await fleet.connect('dana')).account;
@@ -197,7 +197,7 @@ test('without the key, account.delete closes open votes only with keepPasscode',
   expect(await stranger.delete({ keepPasscode: true })).toMatchObject(waits('recovery-code'));
 });
 
-test("open votes at a replaced key's code do not keep a third key's secrets from being deleted", async () => {
+test("an interrupted change to a replaced key's recovery code does not block deleting a third key's secrets", async () => {
   const [fleet, firstKey] = [new MemoryFleet(), generateKey()];
   const phone = await fleet.connect('dana');
   await phone.store(PIN, firstKey);
@@ -265,7 +265,7 @@ test("the active fleet's passcode decides which key is current, even for a vault
   await expect(retiring.delete(oldKey)).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
-test('a deletion with keepPasscode leaves the passcode working if open votes block it', async () => {
+test('a deletion with keepPasscode leaves the passcode working if an interrupted change blocks the deletion', async () => {
   const fleet = await account(2);
   const phone = await fleet.connect('dana');
   await CHANGES.secret(phone);

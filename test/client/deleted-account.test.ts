@@ -27,7 +27,7 @@ async function deletedByLogin(): Promise<MemoryFleet> {
 }
 
 test.for([undefined, 'activate'])(
-  'a new account can rotate without consent, even if its first store lost the reply to: %s',
+  'a new account can rotate its key without consent, even if its first store() lost the reply to: %s',
   async (lost) => {
     const fleet = await deletedByLogin();
     const options = fleet.optionsFor('dana');
@@ -49,7 +49,7 @@ test.for([undefined, 'activate'])(
   },
 );
 
-test('the note of an interrupted first store does not cause a later key history to be deleted', async () => {
+test('the saved state of an interrupted first store() does not cause a later key history to be deleted', async () => {
   const fleet = await deletedByLogin();
   const tablet = await interruptedChange(fleet, (vault) => vault.store(PIN, key), 'register');
   const phone = await fleet.connect('dana');
@@ -60,7 +60,7 @@ test('the note of an interrupted first store does not cause a later key history 
   expect(await phone.earlierKeys(rotated)).toEqual([key]);
 });
 
-test('a key that is stored again after a deletion by login keeps its earlier keys', async () => {
+test('a key that is stored again after a deletion with only a login keeps its earlier keys', async () => {
   const { fleet, phone, rotated } = await rotatedAccount();
   await phone.account.delete();
   fleet.advance(7 * DAY_MS);
@@ -102,7 +102,7 @@ test.for(['lost', 'rolled back'])(
   },
 );
 
-test('a first store that cannot delete the leftover key history reports that it may be active', async () => {
+test('a first store() that cannot delete a leftover key history reports that the new key may be active', async () => {
   const fleet = await deletedByLogin();
   const { fetch } = fleet.optionsFor('dana');
   let isStored = false;

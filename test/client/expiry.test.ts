@@ -80,7 +80,7 @@ async function abandonedDeletion(fleet: MemoryFleet) {
   return { owner, key, code, resend };
 }
 
-test('without expirySeconds, a login gets votes for an abandoned deletion 200 days later', async () => {
+test('without expirySeconds, nodes still vote for an abandoned deletion request 200 days later', async () => {
   const fleet = new MemoryFleet();
   const { resend } = await abandonedDeletion(fleet);
   fleet.advance(200 * DAY_MS);
@@ -121,7 +121,7 @@ test('resending an abandoned deletion 200 days after a new passcode deletes noth
   expect((await (await fleet.connect('alice')).recoverWithCode(code)).kind).toBe('opened');
 });
 
-test('a deletion is pending and gets votes until the last moment before it expires', async () => {
+test('an announced deletion stays pending, and nodes vote for it, until the moment it expires', async () => {
   const fleet = newFleet();
   const { owner, resend } = await abandonedDeletion(fleet);
   fleet.advance(WEEK_MS + EXPIRY_MS - 1);
@@ -154,7 +154,7 @@ async function expiredRecovery(waitMs: number) {
   return { fleet, owner, ask: () => asker.recoverWithContacts(codes) };
 }
 
-test('an expired recovery by contacts must wait again', async () => {
+test('an expired recovery by contacts must go through the waiting time again', async () => {
   const { fleet, owner, ask } = await expiredRecovery(WEEK_MS);
   expect(await ask()).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
   expect(await owner.announced()).toMatchObject([{ kind: 'recovery', earliestMs: fleet.nowMs + WEEK_MS }]);

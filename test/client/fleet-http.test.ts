@@ -53,7 +53,7 @@ test('the client reports a refusal of the request itself when no node accepts it
 });
 
 test.each(['overloaded', 'rate-limited', 'store-unavailable'])(
-  'the client throws %s only if most nodes answer with it',
+  'the client throws %s only if most nodes return that error',
   async (code) => {
     const [same, other] = [() => refusal(code), () => refusal('timeout')];
     await expect(through({ 'https://a': other, 'https://b': same, 'https://c': same })).rejects.toMatchObject(
@@ -65,7 +65,7 @@ test.each(['overloaded', 'rate-limited', 'store-unavailable'])(
   },
 );
 
-test('the client does not believe without proof that nothing is registered', async () => {
+test('the client does not accept an unproven answer that no key is registered', async () => {
   const none = () => refusal('not-found');
   await expect(through({ 'https://a': none, 'https://b': none })).rejects.toMatchObject({
     code: 'no-quorum',
@@ -82,7 +82,7 @@ test('the client does not blame the access token when one node refuses it and th
   });
 });
 
-test('the client asks another node long before the time is up when one hangs', async () => {
+test('when one node hangs, the client asks another long before the call times out', async () => {
   const began = performance.now();
   expect(await through({ 'https://a': hangs, 'https://b': answer }, 60_000)).toEqual({
     said: [],
@@ -100,7 +100,7 @@ test('the client uses the first answer that arrives, whichever node it asked fir
   });
 });
 
-test('a call ends in time when all nodes hang', async () => {
+test('a client call ends by its deadline when all nodes hang', async () => {
   await expect(through({ 'https://a': hangs, 'https://b': hangs }, 200)).rejects.toMatchObject({
     code: 'no-quorum',
   });

@@ -57,7 +57,7 @@ function statusAt(bench: Bench, { registration }: Deal, pendingStore: PendingSto
   );
 }
 
-test('status reports a key as lost exactly if neither a store nor this device has its latest registration', async () => {
+test("status reports a key as lost if and only if neither a node's store nor this device has its latest registration", async () => {
   const upTo = fc.integer({ min: 0, max: 3 });
   await fc.assert(
     fc.asyncProperty(fc.tuple(upTo, upTo, upTo), upTo, async (backTo, seenUpTo) => {
@@ -86,7 +86,7 @@ test('status reports a key as lost exactly if neither a store nor this device ha
   );
 });
 
-test('a device re-uploads all its records, passcode first, exactly if the successor tokens lag behind it', async () => {
+test('a device re-uploads all its records, passcode first, if and only if the successor HSM tokens are behind it', async () => {
   const bench = new Bench();
   const deal = bench.deal(1);
   bench.activateEverywhere(deal);
@@ -119,7 +119,7 @@ test('a device re-uploads all its records, passcode first, exactly if the succes
   );
 });
 
-test('a device keeps its conflicts and its newer record, whichever reads of its store fail', async () => {
+test('a device keeps its recorded conflicts and its newer registration, whichever reads of its storage fail', async () => {
   const bench = new Bench();
   const [first, second] = [bench.deal(1), bench.deal(2)];
   bench.activateEverywhere(first);

@@ -124,7 +124,7 @@ describe('learnFleet on first contact', () => {
     ).rejects.toMatchObject(failsAt('witness'));
   });
 
-  test('names the refusal that most nodes give', async () => {
+  test('reports the error that most nodes return', async () => {
     const error = { code: 'rate-limited', message: 'too many requests', evidence: {}, next: 'wait' };
     const fetch = async () => Response.json({ error }, { status: 429 });
     await expect(learn(['https://a', 'https://b'], { fetch })).rejects.toMatchObject({
@@ -203,7 +203,7 @@ describe('learnFleet with saved trust state', () => {
     expect(fetch).toHaveBeenCalled();
   });
 
-  test('with keptKeys, lets checkKey confirm no key once an answer shows other fleets', async () => {
+  test("with keptKeys, makes checkKey confirm no key once a node's answer lists other fleets", async () => {
     const vault = await connect({
       profile: { tenant: 'example', root: world.roots[0]!, urls: ['https://gone.example.org'] },
       stores: { ...storesIn(memoryTexts()), trustStore: () => trustStore },
@@ -263,7 +263,7 @@ test('learnFleet also asks the nodes of the latest entry, because the original o
 });
 
 describe("a bundle that arrives with a node's answer", () => {
-  test('is kept for the next session if it is newer and verifies', async () => {
+  test('is saved for the next session if it is newer and verifies', async () => {
     const learned = await learn(await serve(await good()));
     await world.publish();
     await learned.hear(await good(), 'node 1');
@@ -313,7 +313,7 @@ describe("a bundle that arrives with a node's answer", () => {
     expect(await trustStore.load()).toEqual(saved);
   });
 
-  test('is ignored once many bad ones have arrived', async () => {
+  test('is ignored once many invalid bundles have arrived', async () => {
     const learned = await learn(await serve(await good()));
     for (let i = 0; i < 100; i += 1) await learned.hear(`nonsense ${i}`, 'node 1');
     expect(reported.length).toBeLessThan(50);

@@ -70,7 +70,7 @@ afterEach(() => {
   vi.doUnmock(ML_DSA);
 });
 
-test('a cosigner with ML-DSA-44 counts for clients as it does for nodes', async () => {
+test('an ML-DSA-44 cosignature counts towards the threshold for clients, as it does for nodes', async () => {
   const bundle = await cosigned();
   const learned = await learn([bundle]);
   expect(learned.requireRegistering().bundle.line).toBe(bundle);

@@ -38,7 +38,7 @@ describe.each(INTEROPERABLE)('the client of $version', ({ commit }) => {
   const all = ['fleets.later', 'fleets.nodes.later'];
   const entry = new World().entry({ fleets, ignorable: all });
 
-  test('ignores newer members if the entry allows that, warns, and may register', async () => {
+  test('ignores unknown JSON members if the fleet entry allows that, warns, and may still register', async () => {
     const learned = await learn(older, entry);
     expect(learned.trusted.entry.ignored?.toSorted()).toEqual(all);
     expect(learned.verdict.checks.find(({ name }) => name === 'entry-form')).toMatchObject({

@@ -50,7 +50,7 @@ test.for([
   ['replacement', 'activate', true],
   ['rotation', 'activate', true],
 ] as const)(
-  'a %s that comes before the %s request of a passcode change is not overwritten, even by resume',
+  'a %s that comes before the %s request of a passcode change is not overwritten, even by resume()',
   async ([change, request, mayBeInForce]) => {
     const { fleet, phone } = await account();
     const tablet = await pausedAt(fleet, request, () => NEW_KEYS[change](phone));
@@ -75,7 +75,7 @@ test('a passcode change fails if another one was activated before it got its vot
   expect(await phone.checkPasscode(NEW_PIN, oldKey)).toBe(true);
 });
 
-test('store does not confirm a write that another can still overwrite, but confirms its repetition', async () => {
+test('store does not report success while another write can still overwrite it, but does when it is repeated', async () => {
   const { fleet } = await account();
   let laptop!: Vault;
   const tablet = await pausedAt(fleet, 'activate', async () => {
@@ -110,7 +110,7 @@ test('the low-level client does a compare-and-swap only if it is passed replaces
   expect([await deposit({ replaces }), await deposit()]).toEqual(['superseded', 'deposited']);
 });
 
-test('addRecoveryCode that overlaps a rotation never gives the old key a method', async () => {
+test('addRecoveryCode during a rotation never adds a recovery method for the old key', async () => {
   const { fleet, phone } = await account();
   const tablet = await pausedAt(fleet, 'register', () => NEW_KEYS.rotation(phone));
   expect(await errorOf(tablet.addRecoveryCode(oldKey))).toEqual({ code: 'not-allowed' });
@@ -170,7 +170,7 @@ test('delete also deletes a recovery code that is added meanwhile, so that a new
   await phone.store(NEW_PIN, key);
 });
 
-test('delete closes the votes of an interrupted recovery code, whose activation may still arrive', async () => {
+test("delete voids the nodes' votes for an interrupted new recovery code, whose activation may still arrive", async () => {
   const { fleet, phone } = await account();
   const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.delete(oldKey);
@@ -186,7 +186,7 @@ test('delete stops if a passcode is stored meanwhile', async () => {
   expect(await phone.recover(NEW_PIN)).toMatchObject({ key: oldKey });
 });
 
-test('a deletion by login deletes only what it announced', async () => {
+test('a deletion with only a login deletes only what it announced', async () => {
   const { fleet, phone } = await account();
   const laptop = await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, oldKey));
   const stranger = (await fleet.connect('dana')).account;
@@ -221,7 +221,7 @@ test.for([
 );
 
 test.for(['login', 'handle'])(
-  'a deletion by %s is done only when the votes of a move are closed',
+  "a deletion by %s finishes only once the nodes' votes for a move to another fleet are voided",
   async (by) => {
     const { fleet } = await account();
     fleet.replace();
@@ -244,7 +244,7 @@ test.for(['login', 'handle'])(
   },
 );
 
-test('resume does not finish the saved copy of a move once the account is deleted', async () => {
+test('resume does not finish an interrupted move to another fleet once the account is deleted', async () => {
   const { fleet } = await account();
   fleet.replace();
   const tablet = await fleet.connect('dana', { fleet: 'active' });
@@ -261,7 +261,7 @@ test('resume does not finish the saved copy of a move once the account is delete
   expect(await kindsIn(tablet)).toEqual([]);
 });
 
-test('delete finds an account that moves between its readings of two fleets', async () => {
+test('delete finds an account that moves to another fleet between the reads of the two fleets', async () => {
   const { fleet } = await account();
   fleet.replace();
   const mover = await fleet.connect('dana');
@@ -298,7 +298,7 @@ test('a vault that does not know the new fleet does not mistake a moved account 
     expect(await errorOf(call())).toEqual({ code: 'unreachable' });
 });
 
-test('account.remove spares a recovery code that has meanwhile replaced the one to remove', async () => {
+test('account.remove keeps a recovery code that has meanwhile replaced the one to remove', async () => {
   const { fleet, phone } = await account();
   await phone.addRecoveryCode(oldKey);
   const [, code] = await phone.account.methods();
@@ -363,7 +363,7 @@ test('store reports mayBeInForce if a replacement is aborted during its report',
   }
 });
 
-test('resume does not activate a recovery code in an account that a login has deleted', async () => {
+test('resume does not activate a recovery code in an account that was deleted with only a login', async () => {
   const { fleet, phone } = await account();
   const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.account.delete();

@@ -249,7 +249,7 @@ describe('a device that has connected before', () => {
 });
 
 describe('a scheduled backup', () => {
-  it('sends one status request, which also reveals a locked passcode', async () => {
+  it('sends one status request, which also detects a locked passcode', async () => {
     const { device, vault } = await deviceWithKey();
     for (const _ of [1, 2]) {
       device.fleet.advance(24 * HOUR_MS);
@@ -261,7 +261,7 @@ describe('a scheduled backup', () => {
     expect(await scheduledBackup(device)).toMatchObject({ lockedOut: true });
   });
 
-  it('shares that status only with a prune, and only for five minutes', async () => {
+  it('lets only prune reuse the fetched status, and only for five minutes', async () => {
     const { device, vault } = await deviceWithKey();
     const history = device.history(vault);
     async function requestsOf(call: () => Promise<unknown>, laterMs = 0): Promise<number> {

@@ -108,7 +108,7 @@ const world = fc.constantFrom(1, 2, 3).chain((faulty) =>
   }),
 );
 
-test('lying nodes cannot hide an announcement, delay its date or change its kind', () => {
+test('lying nodes cannot hide an announced change, delay its date or alter its kind', () => {
   fc.assert(
     fc.property(world, ({ change, honest, lies, silent }) => {
       const answering = honest.slice(silent);

@@ -37,7 +37,7 @@ it.each<[string, Partial<NativePrimitives>]>([
   ['accepts zeros', { verify: (...input) => !input[2].some(Boolean) || right.verify(...input) }],
   ['accepts other messages', { verify: (...input) => input[1].length % 2 === 1 || right.verify(...input) }],
   ['accepts invalid keys', { verify: (point, ...rest) => right.verify(byX(point), ...rest) }],
-])('connect refuses a primitive that %s, before any request', async (_, wrong) => {
+])('connect refuses a crypto primitive that %s, before any request', async (_, wrong) => {
   const fetch = vi.fn();
   await expect(fleet.connect('alice', { primitives: { ...right, ...wrong }, fetch })).rejects.toEqual(
     refused('configuration', `"${Object.keys(wrong)}"`),
@@ -50,7 +50,7 @@ it.each<[string, Partial<NativePrimitives>]>([
   ['encrypts without the nonce', { encrypt: (key, nonce, data) => right.encrypt(key, zeroed(nonce), data) }],
   ['decrypts without the key', { decrypt: (key, nonce, data) => right.decrypt(zeroed(key), nonce, data) }],
   ['has a fixed buffer', { deflate: (data) => right.deflate(data.subarray(0, 65_536)) }],
-])('a history refuses a primitive that %s, on every call', async (_, wrong) => {
+])('a history refuses a crypto primitive that %s, on every call', async (_, wrong) => {
   const history = openHistory({
     key: generateKey(),
     storage: memoryStorage(),

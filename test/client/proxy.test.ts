@@ -42,7 +42,7 @@ it('the client uses the proxy that the environment names, except for exempt host
   }
 });
 
-it('the client reaches a node over TLS through the proxy, and still trusts only its own authority', async () => {
+it('the client reaches a node over TLS through the proxy, and still trusts only its configured CA', async () => {
   const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const point = pair.publicKey.export({ format: 'der', type: 'spki' }).subarray(-65);
   const tlsKey = ECDH.convertKey(point, 'prime256v1', undefined, undefined, 'compressed') as Buffer;

@@ -59,7 +59,7 @@ describe.each(Object.entries(CALLS))('%s with a replaced key', (_, call) => {
   });
 });
 
-test('an announced replacement by the old key takes effect after its wait', async () => {
+test('a replacement that was announced with the old key takes effect after its waiting time', async () => {
   const { fleet, tablet } = await account();
   await expect(tablet.store(PIN, oldKey, { replace: true })).rejects.toMatchObject({ code: 'cooling-off' });
   fleet.advance(7 * DAY_MS);
@@ -111,14 +111,14 @@ test.for(['resume', 'delete'] as const)(
   },
 );
 
-test('resume finishes a deletion that has waited, even if a foreign key approved it', async () => {
+test('resume finishes a deletion whose waiting time is over, even if an unrelated key approved it', async () => {
   const { fleet, tablet } = await account();
   await tablet.account.delete({ owners: [ownerOf(secret(generateKey()))], allowReplacedKey: true });
   fleet.advance(7 * DAY_MS);
   expect((await tablet.account.resume())[0]).toMatchObject({ outcome: { kind: 'deposited' } });
 });
 
-test('without a passcode, delete still refuses a key that no method has', async () => {
+test('delete refuses an unrelated backup key, even if the account has no passcode', async () => {
   const { phone, tablet } = await account();
   await phone.account.remove((await phone.account.methods())[0]!, ownerOf(secret(key)));
   await expect(tablet.delete(generateKey())).rejects.toMatchObject({ code: 'not-allowed' });

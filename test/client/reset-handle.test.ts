@@ -33,7 +33,7 @@ const codeOf = (call: Promise<unknown>) =>
     ({ code }) => code,
   );
 
-test("a reset's handle finishes it on a device without storage, and a login alone does not", async () => {
+test('a reset can be finished with its handle on a device without saved state, but not with a login alone', async () => {
   const { fleet, phone } = await account();
   const { untilMs, handle } = await phone.startOver();
   const later = await fleet.connect('dana');
@@ -83,7 +83,7 @@ test('an outage is never reported as a cancellation, and does not delay the rese
   return fc.assert(invariant, { numRuns: runs(5, 60), examples: [[[1], [[2], [3]]]] });
 });
 
-test('a reset waits again if a node that has its announcement stays down, and another had missed it', async () => {
+test("a reset's waiting time restarts if a node that knows of it stays down, and another node had missed it", async () => {
   const { fleet, phone } = await account();
   fleet.stop(1);
   await phone.startOver();
@@ -137,7 +137,7 @@ test('finishStartOver does not report a lost announcement as a cancellation', as
   expect((await phone.startOver()).untilMs).toBe(fleet.nowMs + WEEK_MS);
 });
 
-test('if one announcement has expired, finishStartOver deletes nothing until that has waited again', async () => {
+test('if one announced change has expired, finishStartOver deletes nothing until its waiting time has passed again', async () => {
   const { fleet, old, phone } = await account({ coolingOff: { expirySeconds: 30 * 86_400 } });
   await old.addContact(oldKey, 'Bob', { show: () => undefined, waitSeconds: 86_400 });
   const { handle } = await phone.startOver();
@@ -152,7 +152,7 @@ test('if one announcement has expired, finishStartOver deletes nothing until tha
   await phone.finishStartOver(NEW_PIN, key);
 });
 
-test('a reset is no longer pending once the owner holds the votes for a change of the only method', async () => {
+test("a reset is no longer pending once nodes have voted for the owner's change of the only recovery method", async () => {
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
   await (await fleet.connect('dana')).store(PIN, oldKey);
@@ -161,7 +161,7 @@ test('a reset is no longer pending once the owner holds the votes for a change o
   expect(await phone.pendingStartOver()).toBeUndefined();
 });
 
-test('a repeated startOver deletes nothing, even if the nodes have already counted its wait', async () => {
+test('a repeated startOver deletes nothing, even if the waiting time is already over at the nodes', async () => {
   const { fleet, old } = await account();
   const { fetch } = fleet.optionsFor('dana');
   let hidesEvents = true;
@@ -199,7 +199,7 @@ test('an interrupted finishStartOver can be repeated while another node is down'
   await phone.finishStartOver(NEW_PIN, key);
 });
 
-test('finishStartOver closes the votes of an interrupted move before it deletes anything', async () => {
+test("finishStartOver voids the nodes' votes for an interrupted move before it deletes anything", async () => {
   const { fleet } = await account();
   fleet.replace();
   await interruptedChange(fleet, (vault) => vault.move(oldKey));
@@ -218,7 +218,7 @@ test('finishStartOver closes the votes of an interrupted move before it deletes 
 });
 
 test.for(['before', 'after'])(
-  'an old recovery code whose activation arrives %s the new key never ends up beside that key',
+  'an old recovery code whose activation arrives %s the new key is never active together with that key',
   async (when) => {
     const fleet = new MemoryFleet();
     await (await fleet.connect('dana')).store(PIN, oldKey);

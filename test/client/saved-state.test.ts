@@ -74,7 +74,7 @@ test.each<[string, Seen, number | undefined]>([
   expect(await loadKept(pendingStore, slot)).toEqual(expected && depositOf(expected));
 });
 
-test("keepDeposited saves a deposit without its note, and apart from the slot's pending operations", async () => {
+test('keepDeposited saves a deposit without its "note" field, separately from the slot\'s pending operations', async () => {
   const pendingStore = memoryPendingStore();
   await keepDeposited(pendingStore, slot, { ...depositOf(1), note: 'private' });
   expect(await loadKept(pendingStore, slot)).toEqual(depositOf(1));
@@ -86,16 +86,19 @@ test.each([
   ['the same one', depositOf(2), false],
   ['the same one, for a node that was down', { ...depositOf(2), told: true as const }, true],
   ['a later one', depositOf(3), true],
-])('loadKept judges a deposit that release 0.6 saved by what is pending: %s', async (_, deposit, counts) => {
-  const pendingStore = memoryPendingStore();
-  await pendingStore.save(hash(utf8(`registration ${slot}`)), { deposit: depositOf(2) });
-  await pendingStore.save(slot, deposit ? { deposit } : {});
-  const expected = counts ? depositOf(2) : undefined;
-  expect(await loadKept(pendingStore, slot)).toEqual(expected);
-  await forgetUnacknowledged(pendingStore, slot);
-  await pendingStore.save(slot, {});
-  expect(await loadKept(pendingStore, slot)).toEqual(expected);
-});
+])(
+  'loadKept uses the pending operations to decide whether a deposit saved by release 0.6 counts: %s',
+  async (_, deposit, counts) => {
+    const pendingStore = memoryPendingStore();
+    await pendingStore.save(hash(utf8(`registration ${slot}`)), { deposit: depositOf(2) });
+    await pendingStore.save(slot, deposit ? { deposit } : {});
+    const expected = counts ? depositOf(2) : undefined;
+    expect(await loadKept(pendingStore, slot)).toEqual(expected);
+    await forgetUnacknowledged(pendingStore, slot);
+    await pendingStore.save(slot, {});
+    expect(await loadKept(pendingStore, slot)).toEqual(expected);
+  },
+);
 
 test('an unfinished deposit is saved once a status shows it as active', async () => {
   const pendingStore = memoryPendingStore();

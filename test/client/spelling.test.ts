@@ -101,7 +101,7 @@ test.each([
   ['\u06a9لید باغ 4719', '\u0643ليد باغ ٤٧١٩'],
   [PIN, '8312 0465.'],
 ])(
-  'the passcode %s typed as %s opens with one guess, and rotate does not accept it as new',
+  'the passcode %s typed as %s recovers the key with one guess, and rotate does not accept it as new',
   async (stored, typed) => {
     const { vault, key } = await plainAccount();
     await vault.store(stored, key);

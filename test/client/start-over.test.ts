@@ -29,7 +29,7 @@ const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ m
 const fails = (call: Promise<unknown>, code: string, evidence = {}) =>
   expect(call).rejects.toMatchObject({ code, evidence });
 
-test('the old key works until finishStartOver, and afterwards no earlier key has any power', async () => {
+test('the old key works until finishStartOver, and afterwards no earlier key controls the account', async () => {
   const { fleet, old, phone } = await account();
   const { key: rotated } = await old.rotate(oldKey, '74835912');
   const code = await old.addRecoveryCode(rotated);
@@ -85,7 +85,7 @@ test("a reset deletes no method until the longest wait is over, even if the devi
   expect(await kindsIn(old)).toEqual(['passcode', 'contacts']);
 });
 
-test('without a waiting time, startOver deletes nothing, and finishStartOver only what existed then', async () => {
+test('without a waiting time, startOver deletes nothing, and finishStartOver deletes only what existed at startOver', async () => {
   const { old, phone } = await account({ coolingOffSeconds: 0 });
   for (const vault of [old, phone]) await vault.startOver();
   expect(await old.checkKey(oldKey)).toBe('current');
@@ -121,7 +121,7 @@ test('finishStartOver stores no key if the old key adds a method during the dele
   expect(await phone.account.resume()).toEqual([]);
 });
 
-test("after store with replace, the old code reports replaced, and each key's deletion has its own wait", async () => {
+test('after store with "replace", the old recovery code reports replaced, and each key\'s deletion has its own wait', async () => {
   const { fleet, old, phone } = await account();
   const code = await old.addRecoveryCode(oldKey);
   await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
@@ -190,14 +190,14 @@ test("an interrupted finishStartOver can be repeated, keeps the tenant's limits,
   expect(await phone.recover(NEW_PIN)).toMatchObject({ key });
 });
 
-test('a history backup names no date for a replacement that the owner has cancelled', async () => {
+test('a history backup reports no date for a key replacement that the owner has cancelled', async () => {
   const { old, phone } = await account();
   await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
   await old.cancel(oldKey);
   await fails(backUp(phone), 'superseded');
 });
 
-test('resume drops a change on hold that release 0.6 saved as announced', async () => {
+test('resume drops an on-hold change that release 0.6 had saved as an announced change', async () => {
   const { fleet } = await account();
   await interruptedChange(fleet, (vault) => vault.store(NEW_PIN, key, { replace: oldKey }));
   const tablet = await interruptedChange(fleet, (vault) => vault.delete(oldKey), 'events');

@@ -74,7 +74,7 @@ describe('MemoryFleet', () => {
 });
 
 describe('a passcode', () => {
-  it('of any length opens the key if the low-level client or an app with another policy stored it', async () => {
+  it('of any length recovers the key if the low-level client or an app with another policy stored it', async () => {
     const { fleet, vault, key } = await stored();
     const opens = async (typed: string) => {
       await vault.client.deposit(PASSCODE, new Secret(Buffer.from(key, 'hex')), normalisePasscode(typed));
@@ -121,7 +121,7 @@ describe('a passcode', () => {
     },
   );
 
-  it('from a store that threw keeps its key, once the app was told or another device has recovered it', async () => {
+  it('whose store() call threw keeps its key, once status has shown it as stored or another device has recovered it', async () => {
     for (const isTold of [true, false]) {
       const fleet = new MemoryFleet();
       const [device, other] = [new Device(fleet, 'alice'), await fleet.connect('alice')];
@@ -136,7 +136,7 @@ describe('a passcode', () => {
     }
   });
 
-  it('with a new key replaces a lost key after the waiting time', async () => {
+  it('can be stored with a new key, which replaces a lost key after the waiting time', async () => {
     const { fleet } = await stored();
     const [vault, next] = [await fleet.connect('alice'), generateKey()];
     await expect(vault.store(NEW_PIN, next, { replace: true })).rejects.toEqual(refused('cooling-off'));
@@ -197,7 +197,7 @@ it('nextReminder makes reminders rarer after right answers, and more frequent af
   expect([nextReminder(0).dueMs, days]).toEqual([DAY_MS, [3, 7, 14, 28, 28, 14, 7, 3, 1, 1]]);
 });
 
-it('the error names each damaged item of the storage, and resetStorage repairs it', async () => {
+it("an error names each damaged item in the device's storage, and resetStorage repairs it", async () => {
   const texts = new Map<string, string>();
   const storage = { getItem: (name: string) => texts.get(name), setItem: texts.set.bind(texts) };
   const { fleet, key } = await stored({ storage });
@@ -264,7 +264,7 @@ describe('overloaded nodes', () => {
     ['door', 6],
     ['members', 2],
   ] as const)(
-    '(refusing at the %s) are asked again after the time that they name, and count one guess',
+    '(refusing at the %s) are retried after the delay that they request, and count only one guess',
     async (by, times) => {
       const { vault, refusedMs } = await overloaded(times, by);
       expect(await whileTimePasses(vault.recover(WRONG))).toMatchObject({ kind: 'wrong', guessesLeft: 9 });

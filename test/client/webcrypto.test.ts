@@ -34,7 +34,7 @@ test('client and node reach the same verdict whichever signature of a bundle is 
   }
 });
 
-test('the precomputed verifications also serve a recovery under expired roots, with or without saved state', async () => {
+test('precomputed signature checks also cover a recovery under expired roots, with or without saved state', async () => {
   const { seenAfter: seen, fleet } = requireTrusted(verifyBundle(line, options));
   const later = {
     ...options,
@@ -67,7 +67,7 @@ test('a forged root costs few verifications, however many signatures it has', as
   expect(verify.mock.calls.length).toBeLessThan(100);
 });
 
-test('a signature that was not verified ahead of the checks fails them', async () => {
+test("a signature that was not verified in advance with WebCrypto fails the bundle's checks", async () => {
   const { trusted, checks } = verifyBundleWith(line, options, await algorithmsFor('another bundle', options));
   expect(trusted).toBe(false);
   expect(checks[1]).toMatchObject({

@@ -15,7 +15,7 @@ import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 withLongTimeouts();
 
 describe('a new recovery method', () => {
-  test('is refused if its object also has an undefined member of another kind, and nothing changes', async () => {
+  test('is refused, and nothing changes, if its options also set another kind of method to undefined', async () => {
     const { phone } = await turnedOn();
     const before = phone.account.state.methods;
     const kinds = ['passcode', 'recoveryCode', 'passkeyName'];
@@ -31,7 +31,7 @@ describe('a new recovery method', () => {
 });
 
 describe('unlock', () => {
-  test('cancels a pending reset and says so, but cancels nothing with an earlier key', async () => {
+  test('cancels a pending reset and reports that, but cancels nothing if it recovers a replaced key', async () => {
     const { world, phone, fresh, key } = await turnedOn();
     const passcode = world.newPasscode();
     await phone.account.reportLostDevice(passcode);
@@ -189,7 +189,7 @@ describe('actions that can lose something', () => {
     expect(await world.wayTo(key)).toEqual({ recoveryCode: world.codes[1] });
   });
 
-  test("a reset continues with its handle on another device, and never hides a stranger's reset", async () => {
+  test("a reset can be continued on another device with its handle, and never hides a stranger's reset", async () => {
     const { world, fresh, memory } = await turnedOn();
     const { handle } = (await memory.openBackupAccount(USER).requestReset()) as { handle: string };
     await fresh.account.requestReset({ handle });
@@ -237,7 +237,7 @@ describe('actions that can lose something', () => {
     expect(await phone.account.keysForRestore()).toEqual([]);
   });
 
-  test('two people on one device have their own keys, and two objects of one person share them', async () => {
+  test('two users on one device have separate keys, and two BackupAccount objects of one user share keys', async () => {
     const fleet = new MemoryFleet();
     const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
     const [dana, tab, erik] = ['dana', 'dana', 'erik'].map((user) =>
@@ -297,7 +297,7 @@ test('turnOn from an outdated screen replaces no recovery method, whatever was i
   expect(await world.wayTo(key)).toEqual({ recoveryCode });
 });
 
-test('a pending change cannot be dismissed, and unlock says so if it could not cancel it', async () => {
+test('the alert for a pending change cannot be dismissed, and unlock reports a change that it could not cancel', async () => {
   const { world, phone, fresh, key } = await turnedOn();
   await (await world.stranger()).startOver();
   const [alert] = (await phone.account.refresh()).alerts;
@@ -329,7 +329,7 @@ test('removeMethod does not report success while a retiring fleet may still have
   expect((await (await world.stranger()).recoverWithCode(world.codes[0] as string)).kind).toBe('nothing');
 });
 
-test('a registration that merely names the key is not listed as a recovery method', async () => {
+test('a placeholder registration that only claims the owner key is not listed as a recovery method', async () => {
   const { world, phone, key } = await turnedOn('recovery-code');
   await phone.account.addMethod({ passkeyName: 'blue' });
   const { client } = await world.stranger();

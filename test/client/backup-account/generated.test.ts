@@ -58,7 +58,7 @@ const scenario = fc.record({
 });
 
 test.for(SEEDS)(
-  'no key is lost, and the offered actions always lead to the screen "on", with seed %i',
+  'in random scenarios no key is lost, and the offered actions always lead to the screen "on" (seed %i)',
   { timeout: 1_800_000 },
   async (seed) => {
     const failures: number[] = [];

@@ -39,7 +39,7 @@ const CASES: [name: string, before: Step[], step: PhoneStep][] = [
 ];
 
 test.for(CASES)(
-  '%s works when it is repeated after a kill',
+  '%s succeeds when it is repeated after the app was killed',
   { timeout: 900_000 },
   async ([name, before, step]) => {
     let isReached = true;

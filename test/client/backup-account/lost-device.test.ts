@@ -48,7 +48,7 @@ test('an interrupted reportLostDevice stops backups under the old key, even if t
   expect(phone.account.state.screen).toBe('unavailable');
 });
 
-test('a key that was replaced once is not used again without an unlock', async () => {
+test('a key that was replaced and later stored again needs an unlock before the phone uses it', async () => {
   const { world, second, key } = await turnedOn();
   const [vault, other] = [await world.stranger(), generateKey()];
   await vault.store('55190273', other, { replace: key });
@@ -57,7 +57,7 @@ test('a key that was replaced once is not used again without an unlock', async (
   expect((await second.account.refresh()).screen).toBe('needs-unlock');
 });
 
-test('reportLostDevice asks before deleting a method of an unknown key, and keeps a key that the phone has', async () => {
+test('reportLostDevice asks before deleting a recovery method of an unknown key, and keeps a key that the phone has', async () => {
   const { world, phone, fresh, key } = await turnedOn('recovery-code');
   const other = generateKey();
   await (await world.stranger()).store('55190273', other, { replace: key });
@@ -86,7 +86,7 @@ test('reportLostDevice never finishes an earlier rotation instead of starting a 
   expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
 });
 
-test('reportLostDevice during an outage stops backups, and signOut does not silently drop the report', async () => {
+test('reportLostDevice during an outage stops backups, and signOut does not silently drop the pending report', async () => {
   const { world, phone } = await turnedOn();
   phone.break('offline');
   expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
@@ -98,7 +98,7 @@ test('reportLostDevice during an outage stops backups, and signOut does not sile
   expect((await phone.account.signOut()).kind).toBe('confirm');
 });
 
-test('a new key that was replaced before this phone saw it is not used later', async () => {
+test('the key of an interrupted rotation is never used for backups if another phone has replaced it since', async () => {
   const { world, phone, second, passcode, memory } = await interruptedRotation();
   await second.account.unlock({ passcode });
   const stolen = String(await second.account.exportKey());
@@ -113,7 +113,7 @@ test('a new key that was replaced before this phone saw it is not used later', a
   expect(await phone.account.keysForRestore()).toContain(stolen);
 });
 
-test('a repeated turnOn does not reuse a key that has been in use unnoticed', async () => {
+test('repeating an interrupted turnOn makes a fresh key if another phone has used the first one meanwhile', async () => {
   const world = new World();
   const [phone, second] = world.phones;
   const passcode = world.newPasscode();
@@ -127,7 +127,7 @@ test('a repeated turnOn does not reuse a key that has been in use unnoticed', as
 });
 
 test.for(['pending', 'unseen', 'unreadable'])(
-  'reportLostDevice also covers a current key that is %s on this phone',
+  'an offline reportLostDevice also applies to a current key that is %s on this phone',
   async (state) => {
     const { world, phone, second, passcode } = await (state === 'pending'
       ? interruptedRotation()
@@ -183,7 +183,7 @@ async function failToReadNotes(phone: Phone): Promise<void> {
   reading.mockRestore();
 }
 
-test('a report from an outage still stops backups after the storage has once failed to read', async () => {
+test("a lost-device report made during an outage still stops backups after a failed read of the device's storage", async () => {
   const { world, phone } = await turnedOn();
   phone.break('offline');
   expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
@@ -196,7 +196,7 @@ test('a report from an outage still stops backups after the storage has once fai
 });
 
 test.for(['pending', 'unseen', 'unreadable'])(
-  'a report outlasts the notes if the current key was %s on this phone',
+  'a lost-device report survives unreadable saved state, if the current key was %s on this phone',
   async (state) => {
     const { world, phone, second } = await (state === 'pending' ? interruptedRotation() : turnedOn());
     if (state === 'unseen') await second.account.reportLostDevice(world.newPasscode());
@@ -213,7 +213,7 @@ test.for(['pending', 'unseen', 'unreadable'])(
   },
 );
 
-test('a refused passcode takes its own report back, and leaves an earlier one', async () => {
+test('reportLostDevice with the old passcode records no lost device, and keeps an earlier report', async () => {
   const { world, phone, key, passcode } = await turnedOn();
   const refused = async () =>
     expect(await phone.account.reportLostDevice(passcode)).toMatchObject({ reason: 'old-passcode' });
@@ -228,7 +228,7 @@ test('a refused passcode takes its own report back, and leaves an earlier one', 
 });
 
 test.for(['reportLostDevice', 'turnOn'])(
-  'a report does not stop backups under the unused key that a repeated %s takes',
+  'a lost-device report does not stop backups under the still unused key of a repeated %s',
   async (action) => {
     const world = new World();
     const [phone] = world.phones;
@@ -245,7 +245,7 @@ test.for(['reportLostDevice', 'turnOn'])(
   },
 );
 
-test('after a refused passcode, an earlier report still covers a key that the phone unlocks later', async () => {
+test('an earlier lost-device report survives a refused passcode, and applies to a key that is unlocked later', async () => {
   const { world, phone, second, passcode } = await turnedOn();
   phone.break('offline');
   await phone.account.reportLostDevice(world.newPasscode());

@@ -22,7 +22,7 @@ async function requestsOf(phone: Phone, call: 'refresh' | 'prepareBackup'): Prom
   return phone.requests;
 }
 
-test('refresh takes two requests for an unchanged account, whatever its past', async () => {
+test('refresh takes two requests for an unchanged account, however often it changed before', async () => {
   const { world, phone, other } = await turnedOn();
   const pasts = [
     async () => undefined,
@@ -41,7 +41,7 @@ test('refresh takes two requests for an unchanged account, whatever its past', a
   }
 });
 
-test('only a quorum reports the status of an unchanged account', async () => {
+test('refresh gets the status of an unchanged account from only a quorum of nodes', async () => {
   const { phone } = await turnedOn();
   await phone.account.refresh();
   const handle = vi.spyOn(MemoryNode.prototype, 'handle');
@@ -57,7 +57,7 @@ async function knownOnlyTo(honest: number, world: World, change: () => Promise<u
   for (const forget of forgetful) forget();
 }
 
-test.for([0, 1, 2])('a refresh tells of a reset that only node %i reports', async (honest) => {
+test.for([0, 1, 2])('refresh detects a reset that only node %i reports', async (honest) => {
   const { world, phone } = await turnedOn();
   await phone.account.refresh();
   await knownOnlyTo(honest, world, async () => (await world.stranger()).startOver());
@@ -124,7 +124,7 @@ test('a refresh is due when the clock was set back, even to a time after the las
   expect((await account.refreshIfDue()).checkedAtMs).toBe(fleet.nowMs);
 });
 
-test('offline, the account shows its last state and its age, and backups continue', async () => {
+test('while offline, the account shows its last known state and how old that is, and backups continue', async () => {
   const { phone, memory } = await turnedOn();
   const { checkedAtMs, methods } = phone.account.state;
   memory.advance(3 * DAY_MS);
@@ -227,7 +227,7 @@ test.for(['', '{', 'null', '{"version":1,"keys":[{"key":"KEY"}]}', '{"version":2
   },
 );
 
-test('a subscriber gets the saved state at once, and later ones as time passes', async () => {
+test('a subscriber gets the saved state at once, and updated states as time passes', async () => {
   const fleet = new MemoryFleet({ guessDelaysMs: [30_000] });
   const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
   await fleet.openBackupAccount(USER, stores).turnOn({ passcode: '83120465' });
@@ -272,7 +272,7 @@ test('an outdated screen "off" is not shown while the fleet is asked again', asy
   expect([...screens]).toEqual(['loading', 'needs-unlock']);
 });
 
-test('a configuration mistake is thrown, and the error names its cause', async () => {
+test('a configuration mistake throws an error that names its cause', async () => {
   const fleet = new MemoryFleet();
   const options = fleet.optionsFor(USER);
   expect(() => openBackupAccount(options as never)).toThrow(/userId/);

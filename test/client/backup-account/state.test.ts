@@ -122,14 +122,17 @@ test.for([
   [3, 1],
   [30, 2],
   [undefined, 2],
-])('with a waiting time of %s days, a reading is too old after %s days', ([waitDays, days]) => {
-  const read = {
-    ...EMPTY,
-    ...(waitDays && { waitingTimeMs: waitDays * DAY_MS }),
-  } as unknown as AccountReading;
-  const dueMs = NOW_MS + Number(days) * DAY_MS;
-  expect([dueMs - 1, dueMs].map((nowMs) => isReadingOld(read, NOW_MS, nowMs))).toEqual([false, true]);
-});
+])(
+  'with a waiting time of %s days, the cached account status is too old after %s days',
+  ([waitDays, days]) => {
+    const read = {
+      ...EMPTY,
+      ...(waitDays && { waitingTimeMs: waitDays * DAY_MS }),
+    } as unknown as AccountReading;
+    const dueMs = NOW_MS + Number(days) * DAY_MS;
+    expect([dueMs - 1, dueMs].map((nowMs) => isReadingOld(read, NOW_MS, nowMs))).toEqual([false, true]);
+  },
+);
 
 test('reconcile keeps a key active if a restored fleet has a conflict, or a record is lost', () => {
   const keys = [{ key: 'a'.repeat(64), status: 'active' }] as const;

@@ -107,7 +107,7 @@ describe('vanished files', () => {
     expect([phone.digests, phone.kinds]).toEqual([digests, []]);
   });
 
-  it('are given up only if the answered alert named them', async () => {
+  it('are accepted as lost only if the alert that the person answered named them', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.remove(phone.photos[0]!);
@@ -193,7 +193,7 @@ describe('another device’s backup', () => {
     expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'several-backups' });
   });
 
-  it('cannot be given up while it may have the last copy of vanished files', async () => {
+  it('cannot be discarded while it may have the last copy of vanished files', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const phone = await world.phone();
@@ -209,7 +209,7 @@ describe('another device’s backup', () => {
     expect(result).toMatchObject({ kind: 'state-changed' });
   });
 
-  it('can be given up only after the fleet has confirmed the key', async () => {
+  it('can be discarded only after the fleet has confirmed the key', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();
@@ -316,7 +316,7 @@ describe('the result of backUp', () => {
 });
 
 describe('a subscription to Backups', () => {
-  it('gets each change until it ends, and the state is the same object in between', async () => {
+  it('gets each state change until it is cancelled, and an unchanged state is the same object', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.restart();
@@ -351,7 +351,7 @@ it('deleting photos to free a full phone raises no alert, although noteDeleted c
   expect(phone.kinds).toEqual([]);
 });
 
-it('the next phone asks about an emptied database, even if it has grown again', async () => {
+it('a new phone still raises the alert about an emptied database, even if the database has grown again', async () => {
   const world = new World();
   const old = await world.usedPhone();
   old.database.exec('DELETE FROM messages');

@@ -93,7 +93,7 @@ describe.each(['WAL', 'DELETE', 'PERSIST'])('with journal_mode %s', (journal) =>
     expect(countIn(db, 'new')).toBe(written);
   });
 
-  it('a write on the lent connection during the copy is kept, and that copy is not backed up', async () => {
+  it("a write on the app's connection while the database is copied is kept, and the copy is not backed up", async () => {
     let written = 0;
     const { db, backups, world } = await plainApp(journal, (query) => async (sql) => {
       if (sql.includes('page_size')) written += (await query(`${INSERT} RETURNING 1`)).length;
@@ -112,7 +112,7 @@ describe.each(['WAL', 'DELETE', 'PERSIST'])('with journal_mode %s', (journal) =>
 });
 
 describe('backUp', () => {
-  it('leaves a transaction of the app alone, and fails until it has ended', async () => {
+  it('does not touch an open transaction of the app, and fails until that transaction has ended', async () => {
     const { db, backups } = await plainApp('WAL');
     db.exec(`BEGIN; ${INSERT}`);
     expect(await backups.backUp()).toMatchObject({ kind: 'failed', isRetryable: true });
@@ -174,7 +174,7 @@ describe('backUp', () => {
     });
   });
 
-  it('leaves no copy of a message on the device, and one left by a kill is gone after the next start', async () => {
+  it("leaves no copy of the database's contents on the device, and removes a crash's leftover at the next start", async () => {
     const phone = await new World().usedPhone();
     const secret = 'the spare key is under the pot';
     phone.database.exec(`INSERT INTO messages VALUES ('secret', '${secret}')`);
@@ -190,7 +190,7 @@ describe('backUp', () => {
     }
   });
 
-  it('waits for a backup of another object for the same folder', async () => {
+  it('waits for the running backup of another Backups object for the same folder', async () => {
     const { world, folder, db, backups } = await plainApp('WAL');
     const other = await appWith(world, folder, {
       withConnection: (use) => use((sql) => db.prepare(sql).all()),

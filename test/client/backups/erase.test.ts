@@ -103,7 +103,7 @@ describe('erase', () => {
     expect((await world.history().check()).intact.length).toBeGreaterThan(1);
   });
 
-  it('refuses at a full quota instead of omitting files, and keeps earlier days that would not make room', async () => {
+  it('refuses at a full quota instead of omitting files, and keeps older backups if deleting them would not help', async () => {
     const world = new World();
     const phone = await world.usedPhone(100e3);
     world.bucket.quotaBytes = world.bucket.usedBytes + 2e6;
@@ -113,7 +113,7 @@ describe('erase', () => {
     expect((await world.find('old')).snapshots).toBeGreaterThan(2);
   });
 
-  it('deletes the earlier days first if that makes room for the new copy', async () => {
+  it('deletes the older daily backups first if that makes room for the new copy', async () => {
     const world = new World();
     const phone = await world.usedPhone(40e3);
     const film = phone.shoot('film', 1, 6e6);
@@ -172,7 +172,7 @@ it('a failed erase does not suppress the alert for a later loss of the database'
   expect(phone.kinds).toContain('vanished-data');
 });
 
-it('interrupted erasures do not pile up their uploads', async () => {
+it('repeatedly interrupted erase calls do not accumulate uploads in the storage', async () => {
   const world = new World();
   const phone = await world.usedPhone(100e3);
   const { usedBytes } = world.bucket;
@@ -195,7 +195,7 @@ it('erase deletes no backup of another key while files have vanished', async () 
   expect(world.bucket.namesIn('snapshots')).toContain(`snapshots/${id}`);
 });
 
-it('erase refuses with open-alerts only while such an alert is shown', async () => {
+it('erase fails with open-alerts only while the state shows an unanswered alert', async () => {
   const phone = await new World().usedPhone();
   const [name, other] = phone.photos;
   phone.remove(name!);

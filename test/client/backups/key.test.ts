@@ -30,7 +30,7 @@ describe('backUp', () => {
     expect(phone.fleetRequests).toBeGreaterThan(0);
   });
 
-  it('downloads its budget for checks only once a week', async () => {
+  it('downloads data for integrity checks only once a week', async () => {
     const world = new World();
     const phone = await world.usedPhone(200e3);
     phone.options = { checkBytesPerWeek: 5e6 };
@@ -83,7 +83,7 @@ describe('a key rotation', () => {
     expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
   });
 
-  it('gets its marker written by the next backup if the storage was down, even on a phone without data', async () => {
+  it('is recorded in the storage by the next backup if the storage was down, even on a phone without data', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();
@@ -116,7 +116,7 @@ describe('a key rotation', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('keeps a phone with the old key from erasing, even without the marker', async () => {
+  it('stops a phone with the old key from erasing backups, even if the storage has no rotation marker', async () => {
     const world = new World();
     const stolen = await world.usedPhone();
     const other = world.fleet.openBackupAccount('dana');

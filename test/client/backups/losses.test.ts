@@ -15,7 +15,7 @@ it('a file that was deleted on purpose and recreated raises an alert when it van
   expect(phone.kinds).toEqual(['vanished-files']);
 });
 
-it('files that were given up and then came back raise an alert when they vanish again', async () => {
+it('files that were accepted as lost and then came back raise an alert when they vanish again', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.remove('media');
@@ -45,7 +45,7 @@ it('noteDeleted after an interrupted backup does not hide a later loss of the da
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });
 
-it('a restored snapshot whose database is then emptied is kept until the person answers', async () => {
+it('a restored snapshot is kept until the person answers the alert, if its database is then emptied', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -56,7 +56,7 @@ it('a restored snapshot whose database is then emptied is kept until the person 
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });
 
-it('the next phone asks about a restored database that a migration has emptied', async () => {
+it('a new phone raises an alert about a restored database that a migration has emptied', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -138,7 +138,7 @@ it('the snapshot of an unanswered alert is kept, even if the backup that raised 
 });
 
 it.each([1, 50])(
-  'the alert of an interrupted backup about an emptied database stays when %i photos vanish too',
+  "an interrupted backup's alert about an emptied database remains when %i photos vanish too",
   async (count) => {
     const world = new World();
     const phone = await world.usedPhone();
@@ -157,7 +157,7 @@ it.each([1, 50])(
   },
 );
 
-it('the next phone asks about an emptied database that had grown again when all photos vanished', async () => {
+it('a new phone raises an alert about an emptied database, even if it grew again and all photos vanished', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.database.exec('DELETE FROM messages');
@@ -174,7 +174,7 @@ it('the next phone asks about an emptied database that had grown again when all 
   expect(next.kinds).toEqual(['vanished-data', 'vanished-files']);
 });
 
-it('the next phone asks about an emptied database whose snapshot was restored for its photos', async () => {
+it('a new phone raises an alert about an emptied database, even after a restore to get the photos back', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();

@@ -7,7 +7,7 @@ import { agreeing } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 describe('a video that does not fit into the quota', () => {
-  it('is left out, while messages and small photos are backed up and the earlier days stay', async () => {
+  it('is skipped, while messages and small photos are backed up and older daily backups are kept', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.live(4, 'early');
@@ -30,7 +30,7 @@ describe('a video that does not fit into the quota', () => {
     expect((await world.find('video')).byDefault.photos).toBe(1);
   });
 
-  it('is tried again only once a week if a try wastes much traffic, or when the person asks', async () => {
+  it('is retried only weekly or on request, if each attempt wastes much traffic', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.quotaBytes = 25e6;
@@ -72,7 +72,7 @@ describe('at a full quota, Backups', () => {
     expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
   });
 
-  it('offers to delete earlier days if that makes room, once the person and the fleet have confirmed', async () => {
+  it('offers to delete older daily backups if that makes room, once the person and the fleet have confirmed', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const film = phone.shoot('film', 1, 6e6);
@@ -99,7 +99,7 @@ describe('at a full quota, Backups', () => {
     expect([phone.kinds, (await world.find('video')).byDefault.photos]).toEqual([[], 1]);
   });
 
-  it('does not offer to delete the days that have the last copy of vanished files', async () => {
+  it('does not offer to delete the daily backups that have the last copy of vanished files', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const film = phone.shoot('film', 1, 3e6);
@@ -113,7 +113,7 @@ describe('at a full quota, Backups', () => {
     expect(phone.answersTo('storage-full')).toEqual(['retry']);
   });
 
-  it('offers to delete earlier days when not even the changes in the database fit', async () => {
+  it('offers to delete older daily backups when not even the changes in the database fit', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.live(10);
@@ -127,7 +127,7 @@ describe('at a full quota, Backups', () => {
     expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 220]);
   });
 
-  it('mentions a pinned snapshot in its question if only that deletion makes room', async () => {
+  it('mentions a pinned snapshot in its confirmation prompt only if room cannot be made without deleting it', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     const id = await phone.newestId();
@@ -154,7 +154,7 @@ describe('at a full quota, Backups', () => {
     expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 20]);
   });
 
-  it('spares the ancestors of this device’s data when it deletes another device’s backup', async () => {
+  it('keeps the snapshots that this device’s data descends from when it deletes another device’s backup', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const shared = await old.backups.list();
@@ -244,7 +244,7 @@ it('the backups of another key cannot be deleted while a restore still needs the
   expect(phone.answersTo('storage-full')).not.toContain('delete-other-key-backups');
 });
 
-it('deleting the earlier days spares a pinned snapshot with the last copy of vanished files', async () => {
+it('deleting older daily backups keeps a pinned snapshot with the last copy of vanished files', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const id = await phone.newestId();
@@ -264,7 +264,7 @@ it('deleting the earlier days spares a pinned snapshot with the last copy of van
   });
 });
 
-it('the old key’s backups are not offered for deletion while they have vanished data', async () => {
+it('the old key’s backups are not offered for deletion while they hold data that has vanished from the phone', async () => {
   const world = new World();
   const phone = await world.usedPhone(50e3);
   phone.database.exec('DELETE FROM messages');

@@ -116,7 +116,7 @@ describe('a restore on a new phone', () => {
     }
   });
 
-  it('restores no file into the SDK’s own folder, and no log beside the database', async () => {
+  it('restores no file into the SDK’s own folder, and no SQLite log beside the database', async () => {
     const world = new World();
     const old = await world.usedPhone();
     old.close();
@@ -144,7 +144,7 @@ describe('an unfinished restore', () => {
     expect([phone.digests, phone.kinds, phone.backups.state.restoring]).toEqual([old.digests, [], undefined]);
   });
 
-  it('does not fetch again what it had delivered, or what the app has deleted before it arrived', async () => {
+  it('does not download files again that it has already restored, or that the app deleted before they arrived', async () => {
     const world = new World();
     const old = await world.usedPhone(LARGE);
     const phone = await world.halfRestored();
@@ -169,7 +169,7 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(0, -1), []]);
   });
 
-  it('does not report a full phone as a damaged backup', async () => {
+  it('does not report a full disk as a damaged backup', async () => {
     const world = new World();
     const old = await world.usedPhone(LARGE);
     const phone = await world.phone();
@@ -214,7 +214,7 @@ describe('an unfinished restore', () => {
 });
 
 describe('files that are damaged in the storage', () => {
-  it('do not keep a restore unfinished, and stay in the storage until the person gives them up', async () => {
+  it('do not keep a restore unfinished, and stay in the storage until the person accepts their loss', async () => {
     const world = new World();
     await world.usedPhone(LARGE);
     const [pack] = bySize(world) as [string];
@@ -240,7 +240,7 @@ describe('files that are damaged in the storage', () => {
     expect(phone.photos).toHaveLength(50);
   });
 
-  it('leave the backups once they are given up, without another alert', async () => {
+  it('are dropped from the backups once the person accepts their loss, without another alert', async () => {
     const world = new World();
     await world.usedPhone(LARGE);
     world.bucket.corrupt(bySize(world)[0]!);
@@ -414,7 +414,7 @@ describe('a snapshot that was restored', () => {
     expect((await old.backups.list()).map((info) => info.id)).toContain(id);
   });
 
-  it('is no ancestor of a recreated database, even if it had replaced other data', async () => {
+  it('is not treated as an ancestor of a database that the app later recreates from scratch', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     await phone.restore();

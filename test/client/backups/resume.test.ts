@@ -46,7 +46,7 @@ it('a restore that is called twice at once keeps what the app wrote while the fi
   expect(phone.count('fresh')).toBe(5);
 });
 
-it('an undelivered file stays in the backups even if the app has a file of the same name', async () => {
+it('a file that a restore has not downloaded yet stays in the backups, even if the app has one of that name', async () => {
   const world = new World();
   const old = await world.usedPhone();
   old.write('settings.json', 'the settings of five years');
@@ -63,7 +63,7 @@ it('an undelivered file stays in the backups even if the app has a file of the s
   expect([...sizes]).toContain(26);
 });
 
-it('undelivered files stay in the backups when an earlier day is restored', async () => {
+it('files that a restore has not downloaded yet stay in the backups when an older backup is restored', async () => {
   const world = new World();
   const old = await world.usedPhone();
   const earlier = await old.newestId();
@@ -78,7 +78,7 @@ it('undelivered files stay in the backups when an earlier day is restored', asyn
   expect((await world.find('late')).photos).toBe(5);
 });
 
-it('a log that a crash has left without its database is not applied to the restored one', async () => {
+it('a SQLite log that a crash has left without its database is not applied to the restored database', async () => {
   const world = new World();
   const old = await world.usedPhone();
   const phone = await world.phone();
@@ -104,7 +104,7 @@ it('files whose snapshot is gone are not reported as damaged while the phone lac
   expect(phone.photos).toHaveLength(50);
 });
 
-it('restore with an id fetches the database again, even if files of that snapshot are awaited', async () => {
+it("restore with an id downloads the database again, even if that snapshot's restore is still unfinished", async () => {
   const world = new World();
   const old = await world.usedPhone();
   const id = await old.newestId();

@@ -17,7 +17,7 @@ const say = (database: DatabaseSync, tag: string, count: number) =>
     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count})
     INSERT INTO messages SELECT '${tag}', hex(randomblob(80)) FROM n`);
 
-it('the samples back up, notify, answer, restore and erase', async () => {
+it('the code samples back up, notify the user, answer alerts, restore and erase', async () => {
   vi.stubEnv('XDG_STATE_HOME', newFolder());
   onTestFinished(() => void vi.unstubAllEnvs());
   const { startApp } = await importSample(backupsDocument());
@@ -154,7 +154,7 @@ describe('an app that used the samples of release 0.7', () => {
     expect((await app.switched().backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
   });
 
-  it('does not take the default from the current phone when a former phone switches to Backups', async () => {
+  it("does not replace the current phone's default snapshot when a former phone switches to Backups", async () => {
     const world = new World();
     const former = await usedApp(world);
     const current = await oldApp(world);
@@ -196,7 +196,7 @@ describe('an app that used the samples of release 0.7', () => {
     },
   );
 
-  it('drops the note of a restore that its own data had blocked', async () => {
+  it("no longer shows a restore as unfinished if the app's existing data had blocked it", async () => {
     const world = new World();
     const app = await usedApp(world);
     say(app.database(), 'today', 5);

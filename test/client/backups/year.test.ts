@@ -249,10 +249,13 @@ class Year {
   }
 }
 
-it.each(SEEDS)('the storage loses only what the person has given up, with seed %d', async (seed) => {
-  const year = new Year(seed);
-  await year.run().catch((error: Error) => {
-    error.message += `\n${year.log.join('\n')}`;
-    throw error;
-  });
-});
+it.each(SEEDS)(
+  'in a simulated year, the storage loses only data whose loss the person accepted (seed %d)',
+  async (seed) => {
+    const year = new Year(seed);
+    await year.run().catch((error: Error) => {
+      error.message += `\n${year.log.join('\n')}`;
+      throw error;
+    });
+  },
+);

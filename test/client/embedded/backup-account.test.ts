@@ -192,7 +192,7 @@ it('`close` waits for a write to the key store that is in progress', async () =>
   expect(await turningOn).toBe('aborted');
 });
 
-it('the state reports a key store that is lost for good, and `signOut` makes the account usable again', async () => {
+it('the state reports a permanently lost key store, and `signOut` makes the account usable again', async () => {
   const phone = new Phone();
   const user = randomUUID();
   const { call, keyStore, folder, items } = await open(phone, user);

@@ -212,7 +212,7 @@ it('`read` stops if the file has shrunk', async () => {
   }
 });
 
-it('a call that is aborted while it waits for a file to settle does not touch the file', async () => {
+it('a call that is aborted while it waits for a file to stop changing does not touch the file', async () => {
   const device: DeviceFiles = { ...nodeDevice, stat: () => expect.unreachable('the file was touched') };
   const system = fileSystemOf(device, primitives.sha256, AbortSignal.abort());
   await expect(system.read('/db')[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'aborted' });
@@ -272,7 +272,7 @@ it('`history.backup` stores nothing under `.holdfast-partial`, which restores us
   }
 });
 
-it('when writes of one state overlap, the last one is kept', async () => {
+it('when two writes of the same state file overlap, the last one is kept', async () => {
   const texts = textsIn(nodeDevice, newFolder());
   await Promise.all(['first', 'last'].map((text) => texts.setItem('state', text)));
   expect(await texts.getItem('state')).toBe('last');

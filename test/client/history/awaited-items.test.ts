@@ -87,7 +87,7 @@ describe('after a finished restore', () => {
     expect(await backUp(history, REST)).toEqual(CONTINUES);
   });
 
-  it('backup awaits missing photos again once a repeated restore is interrupted', async () => {
+  it('backup treats missing photos as not yet restored once a repeated restore is interrupted', async () => {
     const { history, snapshot } = await phoneWith();
     await restored(snapshot);
     await interrupt(snapshot);
@@ -95,7 +95,7 @@ describe('after a finished restore', () => {
   });
 });
 
-it('a running backup keeps an item that was pending when it started, even if it arrives meanwhile', async () => {
+it('a running backup keeps an item that was not yet restored when it started, even if it arrives meanwhile', async () => {
   const { history, snapshot } = await phoneWith();
   await interrupt(snapshot, named(LOST));
   const { data, ...slow } = photo(99, 100);
@@ -118,7 +118,7 @@ it.each([
   ['fewer items', [...REST.slice(0, -1), photo(99, 1000)], RESEMBLES],
   ['as much', ITEMS, CONTINUES],
 ])(
-  'backup compares the totals if the manifest of its last snapshot is damaged: %s',
+  'backup falls back to comparing totals if the manifest of its last snapshot is damaged: %s',
   async (_, items, expected) => {
     const { site, history, snapshot } = await phoneWith();
     await interrupt(snapshot);
@@ -155,7 +155,7 @@ describe("the device's saved state", () => {
     expect((await activity()).match(/"id"/g)).toHaveLength(10);
   });
 
-  it('holds at most 2,000 ranges of pending items', { timeout: 60_000 }, async () => {
+  it('holds at most 2,000 ranges of items that are not yet restored', { timeout: 60_000 }, async () => {
     const data = new Uint8Array();
     const { snapshot, activity } = await phoneWith(
       Array.from({ length: 4100 }, (_, at) => ({ name: `${at}`, version: '1', data })),
@@ -177,7 +177,7 @@ describe('an item whose pieces the app does not read during a restore', () => {
     expect(await backUp(history, REST)).toEqual(expected);
   });
 
-  it('stays awaited if it is empty, because the app may have skipped it', async () => {
+  it('still counts as not restored if it is empty, because the app may have skipped it', async () => {
     const { history, snapshot } = await phoneWith([...REST, photo(0, 0)]);
     await snapshot.restore(async ({ name }, pieces) => name === LOST || buffer(pieces));
     expect(await backUp(history, REST)).toEqual(DIFFERS);

@@ -33,7 +33,7 @@ function* inPieces(data: Uint8Array, size: number): Generator<Uint8Array> {
   }
 }
 
-it('restore returns any item from any offset, whichever primitives wrote it', () => {
+it('restore returns any item from any offset, whichever crypto primitives wrote it', () => {
   const shape = fc.record({
     bytes: fc.oneof(fc.nat(30_000), fc.constantFrom(0, 8191, 8192, 16_384, MIB, MIB + 1)),
     inPlace: fc.boolean(),
@@ -146,7 +146,7 @@ it('an abort ends a backup whose storage or data source hangs', async () => {
     });
 });
 
-it('a history does not reuse or free the bytes that a storage adapter keeps', async () => {
+it('a history does not reuse or free a buffer that a storage adapter still holds', async () => {
   const site = new Site();
   const storage: HistoryStorage = {
     ...site.storage,

@@ -39,7 +39,7 @@ it("prune keeps what restic's --keep-last and --keep-daily would, even if the cl
 });
 
 it.each([true, false])(
-  'prune leaves no conflicting snapshot when it thins out a day with many backups (marks: %s)',
+  'prune creates no conflicting snapshot when it thins out a day with many backups (lineage markers: %s)',
   async (hasMarks) => {
     const phone = new Phone();
     await backUpOn(phone, [1, ...Array<number>(19).fill(2)], hasMarks);
@@ -56,7 +56,7 @@ it('prune keeps the daily snapshots of each phone, even if the former phone back
   expect(await phone.prune(2)).toHaveLength(4);
 });
 
-it("prune counts no day under an earlier key, so a thief's snapshots push out none", async () => {
+it("prune does not count snapshots of an earlier key towards keepDays, so a thief's snapshots displace none", async () => {
   const phone = new Phone();
   const [real] = await backUpOn(phone, [1]);
   await backUpOn(phone.successor(), [2, 3, 4]);
@@ -75,7 +75,7 @@ it("prune keeps a day's last intact snapshot as well as a later damaged one", as
   expect(await phone.prune(2)).toHaveLength(3);
 });
 
-it('prune does not keep a snapshot for its day if its manifest does not open', async () => {
+it('prune does not keep a snapshot as a daily snapshot if its manifest cannot be decrypted', async () => {
   const phone = new Phone();
   const [third, second, first] = await backUpOn(phone, [1, 2, 3]);
   phone.site.flip(`manifests/${second}`);
@@ -126,7 +126,7 @@ it('a backup downloads a large manifest only while it has no descendant, and nev
   expect(downloads('packs/')).toEqual([]);
 });
 
-it('prune downloads each kept manifest if the app passes no marks', async () => {
+it('prune downloads each kept manifest if the app passes no lineage markers', async () => {
   const { history, site } = new Phone();
   const ids: string[] = [];
   for (const _ of [1, 2, 3]) ids.push((await history.backup(photos(200, 1))).id);

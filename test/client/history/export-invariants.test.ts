@@ -113,7 +113,7 @@ const OPENING: Step[] = [
   { act: 'back up', phone: 1, snapshot: 0 },
 ];
 
-it('prune keeps all data that was backed up, whatever snapshots the phones export', {
+it('prune keeps all data that was backed up, whichever snapshots the phones export', {
   timeout: 300_000,
 }, async () => {
   let exportsAfterOwnPrune = 0;

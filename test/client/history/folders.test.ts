@@ -47,7 +47,7 @@ it.each<[string, (storage: HistoryStorage) => Partial<HistoryStorage>]>([
     ({ put }) => ({ put: (name, bytes, call) => put(name, new Uint8Array(bytes.buffer), call) }),
   ],
   ['deletes nothing', () => ({ delete: async () => {} })],
-])('testStorage rejects an adapter that %s', async (_, fault) => {
+])('testStorage rejects a storage adapter that %s', async (_, fault) => {
   const storage = memoryStorage();
   await expect(testStorage({ ...storage, ...fault(storage) })).rejects.toThrow('breaks its contract');
 });

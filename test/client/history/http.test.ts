@@ -25,7 +25,7 @@ async function answering(answers: (number | 'lost' | 'never')[], body = ''): Pro
 const put = (storage: HistoryStorage) => storage.put('packs/a', Uint8Array.of(1), {});
 
 it.each([500, 503, 'lost', 'never'] as const)(
-  'httpStorage does not repeat a put that may still arrive: %s',
+  'httpStorage does not retry a put that may still arrive: %s',
   async (answer) => {
     await expect(put(await answering([answer]))).rejects.toMatchObject({
       code: 'unreachable',
@@ -34,7 +34,7 @@ it.each([500, 503, 'lost', 'never'] as const)(
   },
 );
 
-it('httpStorage repeats a put that was turned away, and a get whose answer was lost', async () => {
+it('httpStorage retries a put that the server rejected unprocessed, and a get whose response was lost', async () => {
   await put(await answering([503], '<Code>SlowDown</Code>'));
   const storage = await answering(['lost'], 'abc');
   expect(await storage.get('packs/a', { offset: 1, length: 1 }, {})).toEqual(Uint8Array.of(98));
@@ -45,7 +45,7 @@ it.each([
   [403, '<Code>AccessDenied</Code><Message>Request has expired</Message>'],
   [408, ''],
   [500, ''],
-])('httpStorage repeats a delete after the answer %i %s', async (status, body) => {
+])('httpStorage retries a delete after the response %i %s', async (status, body) => {
   await (await answering([status], body)).delete('packs/a', {});
 });
 

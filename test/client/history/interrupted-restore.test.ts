@@ -145,13 +145,13 @@ it.each([
   expect(await phone.scheduledBackup()).toEqual({ isDefault: false, rivals: 1, lost: [] });
 });
 
-it('backup keeps the one photo that an interrupted restore has not brought, and becomes the default', async () => {
+it('backup keeps the one photo that an interrupted restore has not downloaded, and becomes the default snapshot', async () => {
   const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
   await phone.restoreUntil(3, ({ name }) => name === 'media/0');
   expect(await phone.scheduledBackup()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
-it('backup keeps the snapshot of a small database that was not restored because another is in its place', async () => {
+it('backup keeps the snapshot of a small database whose restore was skipped because another database existed', async () => {
   const phone = await Phone.with(ALL, [database(5), ...PHOTOS]);
   await phone.restore();
   expect(await phone.scheduledBackup()).toMatchObject({ isDefault: true, rivals: 1 });
@@ -200,7 +200,7 @@ describe('deleting a photo creates no conflicting snapshot', () => {
   });
 });
 
-it('backup becomes the default if a photo is deleted after one interrupted and one finished restore', async () => {
+it('a backup becomes the default snapshot if a photo is deleted after one interrupted and one finished restore', async () => {
   const phone = await Phone.with(ALL, ALL);
   const { id } = (await phone.history.open()).info;
   await phone.history.backup(ALL.slice(0, -1));
@@ -217,7 +217,7 @@ it('fetching one photo does not mark an interrupted restore as finished', async 
   expect((await phone.scheduledBackup()).lost).toEqual([]);
 });
 
-it('backup becomes the default without an item that the restored snapshot lacks', async () => {
+it('a backup becomes the default snapshot although it lacks an item, if the restored snapshot lacks it too', async () => {
   const phone = await Phone.with(PHOTOS, []);
   const snapshot = await phone.history.open();
   await phone.history.backup([...PHOTOS, photo(99, 1000)]);

@@ -203,7 +203,7 @@ afterEach(() => void vi.unstubAllGlobals());
 const invariantsWith = (fault?: Fault) =>
   fc.asyncProperty(scenarios, (scenario) => new World(scenario, fault).run());
 
-it('under concurrent calls, kept snapshots always restore, no damage is falsely reported, and no waste stays', () =>
+it('under concurrent calls, kept snapshots always restore, no damage is falsely reported, and no garbage remains', () =>
   fc.assert(invariantsWith(), { numRuns: RUNS, endOnFailure: true }));
 
 const withoutPuts =

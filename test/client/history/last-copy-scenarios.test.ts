@@ -58,7 +58,7 @@ async function goneBack(history: History): Promise<History> {
 
 describe('the copy that backup keeps for an unreadable item', () => {
   it.each(KINDS)(
-    "is the device's own for %s, even after it read a photo from a newer snapshot",
+    "is the device's own copy for %s, even after the device read a photo from a newer snapshot",
     async (_, itemOf, unreadable) => {
       const site = new Site();
       const history = site.device();
@@ -69,7 +69,7 @@ describe('the copy that backup keeps for an unreadable item', () => {
     },
   );
 
-  it("is the device's own, even if its restore of media ended after that backup began", async () => {
+  it("is the device's own copy, even if the device's restore of media ended after that backup began", async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -89,7 +89,7 @@ describe('the copy that backup keeps for an unreadable item', () => {
     await expectCopies(site, history, [{ ...next, fingerprint: killed }, ...COMMON], [next, ...COMMON]);
   });
 
-  it.each(['restore', 'read'])("is the former phone's, after a %s of only the database", async (how) => {
+  it.each(['restore', 'read'])("is the former phone's copy, after a %s of only the database", async (how) => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -98,7 +98,7 @@ describe('the copy that backup keeps for an unreadable item', () => {
     await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
   });
 
-  it('is the awaited one, if the restore of a photo was interrupted', async () => {
+  it('comes from the snapshot being restored, if the restore of a photo was interrupted', async () => {
     const site = new Site();
     await site.device().backup([...COMMON, X]);
     const history = site.device();
@@ -132,7 +132,7 @@ describe('the copy that backup keeps for an unreadable item', () => {
     await expectCopies(site, withoutState(site), [DATABASE, ...COMMON], COMMON);
   });
 
-  it('is not chosen by its version under an earlier key, if only the fingerprint is unreadable', async () => {
+  it("is not matched by version to a copy under an earlier key, if only the item's fingerprint is unreadable", async () => {
     const site = new Site();
     await site.device().backup([settings(1), ...COMMON]);
     site.keys.unshift(NEW_KEY);
@@ -170,7 +170,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ro
   }
 
   it.each(KINDS)(
-    'the later state of %s, if the device went back to an ancestor',
+    'the later state of %s, if the device restored an older snapshot',
     async (_, itemOf, unreadable) => {
       const site = new Site();
       const history = site.device();
@@ -184,7 +184,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ro
   );
 
   it.each([false, true])(
-    'a photo that the restored ancestor lacks (the first backup is interrupted: %s)',
+    'a photo that the restored older snapshot lacks (the first backup is interrupted: %s)',
     async (isInterrupted) => {
       const site = new Site();
       const { history, interruptBackup } = interruptibleDevice(site);
@@ -209,7 +209,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ro
     expect(await isKept(site, shown)).toBe(true);
   });
 
-  it('the later database, if the restored ancestor was pruned', async () => {
+  it('the later database, if the older snapshot that the device restored was pruned', async () => {
     const site = new Site();
     const history = await goneBack(site.device());
     await history.prune({ keep: 1 });
@@ -257,7 +257,7 @@ describe.each([1, 2])('after %i backups with unreadable items, prune keeps', (ro
     expect(await isKept(site, settings(1))).toBe(true);
   });
 
-  it("another phone's database that a process without saved state has carried over", async () => {
+  it("another phone's database, even if the backups ran without saved device state", async () => {
     const site = new Site();
     await site.device().backup([THEIRS, ...COMMON]);
     await afterBackups(withoutState(site), [DATABASE, ...COMMON], [day(3), ...COMMON]);
@@ -314,7 +314,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     },
   );
 
-  it('if the person deletes an awaited photo after it has arrived', async () => {
+  it('if the person deletes a photo after its delayed restore', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
@@ -324,7 +324,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     expect(await backUpTwiceAndPrune(history, [day(2), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
   });
 
-  it('if the person deletes an awaited photo after a backup has read it, while a memory card was out', async () => {
+  it('if the person deletes a late-restored photo after a backup has read it, while a memory card was out', async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON, X]);
     const history = site.device();
@@ -377,7 +377,7 @@ describe('skipping unreadable items creates no conflicting snapshot', () => {
     expect((await history.backup([day(3), COMMON[0]!])).rivals).toMatchObject([{ id }]);
   });
 
-  it('if a restore has brought one photo from a snapshot that lacks another', async () => {
+  it('if a restore has fetched one photo from a snapshot that lacks another photo', async () => {
     const history = new Site().device();
     const { id } = await history.backup(COMMON);
     await history.backup([...COMMON, X]);

@@ -37,25 +37,28 @@ describe.each(['the same', 'a new', 'a stateless'])('on %s device', (which) => {
     ['most items', FULL.slice(0, 4)],
     ['most bytes', [database(8), ...photos(10, 1).map((item) => ({ ...item, version: '2' }))]],
     ['the messages', [database(1, 'empty'), ...PHOTOS]],
-  ])('a backup that lacks %s conflicts with the default until the app passes replaces', async (_, items) => {
-    const { site, phone, stateless, id } = await begin();
-    const kept = which === 'a new' ? site.device() : phone;
-    const device = () => (which === 'a stateless' ? stateless() : kept);
-    await device().open();
-    for (const _ of [1, 2])
-      expect(await scheduledBackup(device(), items)).toMatchObject({
-        isDefault: false,
-        rivals: [{ id, device: 'first' }],
-      });
-    expect(await site.restored()).toEqual(contentOf(FULL));
-    expect((await site.device().open()).rivals).toHaveLength(1);
-    await scheduledBackup(device(), items, [id]);
-    expect(await phone.list()).toMatchObject([{ isDefault: true, items: items.length }]);
-  });
+  ])(
+    'a backup that lacks %s conflicts with the default snapshot until the app passes "replaces"',
+    async (_, items) => {
+      const { site, phone, stateless, id } = await begin();
+      const kept = which === 'a new' ? site.device() : phone;
+      const device = () => (which === 'a stateless' ? stateless() : kept);
+      await device().open();
+      for (const _ of [1, 2])
+        expect(await scheduledBackup(device(), items)).toMatchObject({
+          isDefault: false,
+          rivals: [{ id, device: 'first' }],
+        });
+      expect(await site.restored()).toEqual(contentOf(FULL));
+      expect((await site.device().open()).rivals).toHaveLength(1);
+      await scheduledBackup(device(), items, [id]);
+      expect(await phone.list()).toMatchObject([{ isDefault: true, items: items.length }]);
+    },
+  );
 });
 
 it.each([true, false])(
-  "a new phone's backup descends from the default, and the former phone's does not (state: %s)",
+  "a new phone's backup descends from the default snapshot, and the former phone's does not (state: %s)",
   async (hasState) => {
     const { site, phone, stateless, id } = await begin();
     const successor = site.device();
@@ -69,7 +72,7 @@ it.each([true, false])(
 );
 
 it.each([true, false])(
-  'a backup becomes the default only once its restore has finished (the state is older: %s)',
+  "a backup becomes the default snapshot only once the device's restore has finished (the state is older: %s)",
   async (isOlder) => {
     const { site, phone } = await begin();
     const device = isOlder ? phone : site.device();
@@ -83,7 +86,7 @@ it.each([true, false])(
   },
 );
 
-it('a backup descends from the default again if its photos come back, but not if a new database grows', async () => {
+it('a backup descends from the default snapshot again if its photos come back, but not if a new database grows', async () => {
   const { phone } = await begin();
   await scheduledBackup(phone, [database(9)]);
   expect(await scheduledBackup(phone, [database(10), ...PHOTOS])).toMatchObject({
@@ -94,7 +97,7 @@ it('a backup descends from the default again if its photos come back, but not if
     expect((await scheduledBackup(phone, [database(pages, 'new'), ...PHOTOS])).isDefault).toBe(false);
 });
 
-it('a late restore keeps the snapshot with the messages that it overwrites', async () => {
+it('a late restore keeps the snapshot that has the messages which the restore overwrites', async () => {
   const { site } = await begin();
   const phone = site.device();
   const { id } = await scheduledBackup(phone, [database(3, 'new')]);
@@ -115,7 +118,7 @@ it('prune keeps the largest conflicting snapshots up to keepRivals, and open not
   expect((await phone.prune({ keep: 1 })).blockedBy).toEqual([id]);
 });
 
-it('prune removes near copies before the only conflicting snapshot with the earlier messages', async () => {
+it('prune removes near-duplicate snapshots before the only conflicting snapshot with the earlier messages', async () => {
   const { site, phone, id } = await begin();
   for (const pages of [9, 10, 11, 12]) {
     await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow();
@@ -170,7 +173,7 @@ it("a stale tablet that stores its old key again harms none of the later key's p
   );
 });
 
-it('deleteHistory deletes a forgotten history, but refuses to delete only one of its two keys', async () => {
+it('deleteHistory deletes a history whose keys are lost, but refuses if only one of its two key ids is passed', async () => {
   const { site } = await begin();
   site.keys.unshift(NEW_KEY);
   await site.device().backup(FULL);
@@ -192,7 +195,7 @@ it.each<[string, (snapshot: Snapshot) => Promise<unknown>, boolean]>([
     (snapshot) => snapshot.restore((_, pieces) => buffer(pieces), { confirm: async () => new Set() }),
     false,
   ],
-])('backup does not count a photo as deleted that %s', async (_, fetch, isLate) => {
+])('backup does not count a photo as deleted if it %s', async (_, fetch, isLate) => {
   const phone = (await begin()).site.device();
   const snapshot = await phone.open();
   await restored(snapshot, ({ name }) => name !== 'media/9');
@@ -201,7 +204,7 @@ it.each<[string, (snapshot: Snapshot) => Promise<unknown>, boolean]>([
   expect((await phone.backup([...FULL.slice(0, -1), { name: 'note', data }])).isDefault).toBe(false);
 });
 
-it('a backup that has lost the messages keeps its parent, despite another database or a damaged manifest', async () => {
+it('a backup that has lost the messages keeps its parent snapshot, despite another database or a damaged manifest', async () => {
   const { site, phone } = await begin();
   const index = { ...database(20, 'index'), name: 'index' };
   const { id } = await phone.backup([...FULL, index]);
@@ -229,7 +232,7 @@ it.each([
 );
 
 it.each([true, false])(
-  'after a rotation, an unreadable photo keeps its copy only if the device had restored it: %s',
+  'after a rotation, backup keeps the last copy of an unreadable photo only if the device had restored it: %s',
   async (isRestored) => {
     const { site } = await begin();
     site.keys.unshift(NEW_KEY);

@@ -28,7 +28,7 @@ it('prune keeps exactly the snapshots that have no descendant, whatever their co
   return fc.assert(invariant, { numRuns: runs(10, 500) });
 });
 
-it('prune limits conflicting snapshots with marks only if keepRivals is passed', async () => {
+it('with lineage markers, prune limits the number of conflicting snapshots only if keepRivals is passed', async () => {
   const { phone, site } = await usedPhone();
   for (let count = 0; count < 12; count += 1) await new Phone(site).backUp([]);
   expect(await phone.prune()).toHaveLength(13);
@@ -47,7 +47,7 @@ describe('the default snapshot', () => {
     expect((await next.backUp()).isDefault).toBe(true);
   });
 
-  it('goes to unrelated data only with replaces, which keeps the old snapshot if an item is skipped', async () => {
+  it('switches to unrelated data only with "replaces", and the old snapshot is kept if an item is skipped', async () => {
     const { phone, id } = await usedPhone();
     phone.marks = [];
     expect((await phone.backUp()).isDefault).toBe(false);
@@ -59,7 +59,7 @@ describe('the default snapshot', () => {
     expect(await phone.backUp(ALL, options)).toMatchObject(ALONE);
   });
 
-  it('goes to data that was restored from a snapshot without marks', async () => {
+  it('switches to data that was restored from a snapshot without lineage markers', async () => {
     const phone = new Phone();
     const { id } = await phone.history.backup(ALL);
     await phone.backUp();
@@ -70,7 +70,7 @@ describe('the default snapshot', () => {
     expect((await phone.backUp()).isDefault).toBe(false);
   });
 
-  it('returns to the owner after a rotation, if a thief with the earlier key had taken it', async () => {
+  it("is the owner's again after a rotation, if a thief with the earlier key had made their own the default", async () => {
     const { phone, site, id } = await usedPhone();
     await new Phone(site).backUp([], { replaces: [id] });
     site.keys.unshift(NEW_KEY);
@@ -85,18 +85,21 @@ describe('a loss of data', () => {
     ['half of the bytes', [database(2), photo(0, 0), photo(1, 0), photo(2, 0)], false],
     ['half of the items, while another shrinks', [database(3), photo(0, 0)], false],
     ['most bytes', [database(1), photo(0, 0), photo(1, 0), photo(2, 0)], true],
-  ])('protects the parent only if it is more than half: %s', async (_, items, isHeld) => {
-    const phone = new Phone();
-    const { id } = await phone.backUp([database(4), photo(0, 0), photo(1, 0), photo(2, 0)]);
-    for (const _ of [1, 2]) {
-      expect(await phone.backUp(items)).toMatchObject({ isDefault: true, held: isHeld ? [id] : [] });
-      expect((await phone.prune()).includes(id)).toBe(isHeld);
-    }
-    expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({ ...ALONE, held: [] });
-    expect(await phone.prune()).toHaveLength(1);
-  });
+  ])(
+    'protects the parent snapshot only if more than half of the data is lost: %s',
+    async (_, items, isHeld) => {
+      const phone = new Phone();
+      const { id } = await phone.backUp([database(4), photo(0, 0), photo(1, 0), photo(2, 0)]);
+      for (const _ of [1, 2]) {
+        expect(await phone.backUp(items)).toMatchObject({ isDefault: true, held: isHeld ? [id] : [] });
+        expect((await phone.prune()).includes(id)).toBe(isHeld);
+      }
+      expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({ ...ALONE, held: [] });
+      expect(await phone.prune()).toHaveLength(1);
+    },
+  );
 
-  it('is reported in gone, with names and sizes', async () => {
+  it('is reported in the result\'s "gone", with names and sizes', async () => {
     const { phone } = await usedPhone();
     expect((await phone.backUp([...ALL.slice(0, -2), { ...photo(4, 30), version: '2' }])).gone).toEqual([
       { name: 'media/4', bytes: 70, isAbsent: false },
@@ -104,7 +107,7 @@ describe('a loss of data', () => {
     ]);
   });
 
-  it('is reported until a backup has returned, wherever earlier backups were interrupted', () => {
+  it('keeps being reported until a backup has returned a result, wherever earlier backups were interrupted', () => {
     const step = fc.record({ loses: fc.boolean(), requests: fc.nat(45), isRepeat: fc.boolean() });
     const invariant = fc.asyncProperty(fc.array(step, { maxLength: 3 }), async (steps) => {
       const { phone, site } = await usedPhone();
@@ -126,13 +129,13 @@ describe('a loss of data', () => {
     return fc.assert(invariant, { numRuns: runs(25, 500) });
   });
 
-  it('is also reported if the parent has no marks', async () => {
+  it('is also reported if the parent snapshot has no lineage markers', async () => {
     const phone = new Phone();
     await phone.history.backup(ALL);
     expect((await phone.backUp([database(1)])).gone).toHaveLength(6);
   });
 
-  it('is measured against the snapshot with the latest mark, even if an earlier one arrived later', async () => {
+  it('is measured against the snapshot with the latest lineage marker, even if an older one was uploaded later', async () => {
     const phone = new Phone();
     phone.marks = Array.from({ length: 5 }, () => crypto.randomUUID());
     await phone.backUp();
@@ -158,7 +161,7 @@ describe('a loss of data', () => {
   });
 });
 
-it('backup ignores the marks of an untrusted snapshot', async () => {
+it('backup ignores the lineage markers of an untrusted snapshot', async () => {
   const { phone, site } = await usedPhone();
   const thief = new Phone();
   site.keys.unshift(NEW_KEY);
@@ -168,7 +171,7 @@ it('backup ignores the marks of an untrusted snapshot', async () => {
   expect(await phone.history.backup(ALL, { marks: phone.marks })).toMatchObject(ALONE);
 });
 
-it('the first backup with marks descends from one without, uploads no pack, and keeps earlier conflicts', async () => {
+it('the first backup with lineage markers descends from one without, uploads no pack, and keeps earlier conflicts', async () => {
   const phone = new Phone();
   await phone.history.backup(ALL);
   const rival = await new Phone(phone.site).history.backup([photo(9)]);
@@ -180,14 +183,14 @@ it('the first backup with marks descends from one without, uploads no pack, and 
 });
 
 it.each([[[]], [['1']], [['a'.repeat(65)]], [[KEY, KEY]], [KEY]])(
-  'backup refuses the marks %j',
+  'backup refuses the invalid lineage markers %j',
   async (marks) => {
     await expect(new Phone().backUp(ALL, { marks: marks as string[] })).rejects.toThrow('"marks" must');
   },
 );
 
 describe('overlapping or repeated backups', () => {
-  it('may reuse a mark, but not on another device or after a later mark', async () => {
+  it('may reuse a lineage marker, but not on another device or after a later marker', async () => {
     const { phone } = await usedPhone();
     const marks = [...phone.marks];
     expect(await phone.history.backup(ALL, { marks })).toMatchObject(ALONE);
@@ -220,7 +223,7 @@ describe('overlapping or repeated backups', () => {
     expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));
   });
 
-  it('report the items that vanished before interrupted tries, and since', async () => {
+  it('report both the items that vanished before interrupted attempts and those that vanished since', async () => {
     const { phone, site } = await usedPhone();
     const { interruptBackup } = interruptibleDevice(site, true, phone.options.state);
     await interruptBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });

@@ -10,10 +10,10 @@ import { absent, contentOf, database, digestOf, KEY, NEW_KEY, photo, restored } 
 
 const RESTORING = { restoring: true };
 
-describe("the parent's copy of an item", () => {
+describe("the parent snapshot's copy of an item", () => {
   const unreadable = [absent(database(1)), ...PHOTOS];
 
-  it('is used for an unreadable item, and that of a newer snapshot is not', async () => {
+  it("is used for an unreadable item, instead of a newer snapshot's copy", async () => {
     const { phone, site } = await usedPhone();
     const next = phone.successor();
     await phone.backUp([database(2), ...PHOTOS]);
@@ -28,7 +28,7 @@ describe("the parent's copy of an item", () => {
     expect(result).toMatchObject({ skipped: [{ kept: false }], held: [id] });
   });
 
-  it.each([KEY, NEW_KEY])('is kept while the app passes restoring, and no longer (%#)', async (key) => {
+  it.each([KEY, NEW_KEY])('is kept only while the app passes "restoring" (%#)', async (key) => {
     const { phone, site } = await usedPhone();
     if (key !== KEY) site.keys.unshift(key);
     const next = phone.successor();
@@ -67,7 +67,7 @@ describe("the parent's copy of an item", () => {
     expect(await site.restored((await phone.backUp(FEWER, RESTORING)).id)).toEqual(contentOf(ALL));
   });
 
-  it('is not kept by a restoring option that lacks marks or is not a boolean', async () => {
+  it('cannot be kept with a "restoring" option that is not a boolean or comes without "marks": backup throws', async () => {
     const phone = new Phone();
     await expect(phone.history.backup(ALL, RESTORING)).rejects.toThrow('needs "marks"');
     await expect(phone.backUp(ALL, { restoring: Promise.resolve(false) as never })).rejects.toThrow(
@@ -118,7 +118,7 @@ it.each([false, true])(
   },
 );
 
-it('a loss is still reported if a former phone has already pruned the snapshot before it', async () => {
+it('a data loss is still reported if a former phone has already pruned the snapshot from before the loss', async () => {
   const { phone: former, id } = await usedPhone();
   const phone = former.successor();
   const rival = await former.backUp();

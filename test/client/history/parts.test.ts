@@ -6,7 +6,7 @@ import { absent, contentOf, database, photos, restored, Site } from './site.ts';
 
 const PHOTOS = photos(600, 10);
 
-it('every backup restores, whatever changes and even if the cache is lost or damaged', () => {
+it('every backup can be restored, whatever changes and even if the cache is lost or damaged', () => {
   const backup = fc.record({
     format: fc.constantFrom(2, 2, 1),
     pages: fc.constantFrom(0, 256, 257),

@@ -67,7 +67,7 @@ it.each<[string, (turn: number) => Given[]]>([
   },
 );
 
-it('backup retries any request whose answer is lost, and puts no name twice', () => {
+it('backup retries any request whose response is lost, and uploads no object name twice', () => {
   const property = fc.asyncProperty(
     fc.array(fc.noBias(fc.nat(80)), { minLength: 3, maxLength: 3 }),
     async (failing) => {

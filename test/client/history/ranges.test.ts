@@ -12,7 +12,7 @@ import {
 
 const SEED = 81;
 
-describe('ranges of positions', () => {
+describe('ranges of item positions', () => {
   const ALL = Array.from({ length: 30 }, (_, at) => at);
   const positions = fc.shuffledSubarray(ALL);
   const listOf = (ranges: readonly number[]) => elementsIn(ranges, ALL);

@@ -178,7 +178,7 @@ async function perform(phone: Phone, operations: readonly Operation[]): Promise<
   }
 }
 
-it('backup and prune keep every awaited item that is gone, and otherwise create no conflict', {
+it('backup and prune keep every missing item that was not yet restored, and otherwise create no conflict', {
   timeout: 120_000,
 }, async () => {
   const seen = { kept: 0, deleted: 0 };
@@ -200,7 +200,7 @@ it('backup and prune keep every awaited item that is gone, and otherwise create 
   expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(runs(10, 30));
 });
 
-it('backup and prune keep awaited items even if the restores run during the upload', {
+it('backup and prune keep items that are not yet restored, even if the restores run during the upload', {
   timeout: 120_000,
 }, async () => {
   let scenarios = 0;
@@ -318,7 +318,7 @@ describe('prune keeps a photo that is gone', () => {
   });
 });
 
-it('a backup conflicts with its parent if a restore brought an item too late for it', async () => {
+it('a backup conflicts with its parent snapshot if a restore delivered an item too late to be included', async () => {
   const phone = await Phone.withSnapshots(1);
   phone.files.delete(LOST);
   await phone.restore({ ...INTERRUPTED, chosen: [LOST] });
@@ -356,7 +356,7 @@ it('a device records the restore of a snapshot whose manifest is partly lost', a
   for (const _ of [1, 2]) expect((await history.backup(many.slice(1))).rivals).toHaveLength(1);
 });
 
-it('a device awaits items only until its next backup', async () => {
+it('a device tracks the items that are not yet restored only until its next backup', async () => {
   const site = new Site();
   await site.device().backup(ITEMS);
   const history = site.device();
@@ -365,7 +365,7 @@ it('a device awaits items only until its next backup', async () => {
   expect((await history.backup(ITEMS.slice(0, -2))).rivals).toHaveLength(1);
 });
 
-it('a complete partial file does not count as a restored item', async () => {
+it('a temporary download file does not count as a restored item, even if it is complete', async () => {
   const phone = await Phone.withSnapshots(1);
   const [{ name, data }] = PHOTOS as [Given];
   phone.files.delete(name);

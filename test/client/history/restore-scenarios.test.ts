@@ -164,7 +164,7 @@ describe('which items count as restored', () => {
     expect((await phone.backup([database(41, 'other'), ...COMMON])).rivals).toHaveLength(1);
   });
 
-  it('an item that an interrupted plan has compared must be compared again', async () => {
+  it('an item that an interrupted restore compared while planning must be compared again', async () => {
     const site = new Site();
     const phone = site.device();
     await phone.backup(COMMON);
@@ -175,7 +175,7 @@ describe('which items count as restored', () => {
     expect(await lostAfterPrune(site, phone, COMMON.slice(1), COMMON)).toEqual([]);
   });
 
-  it('the last files of a restore count, even on a slow disk', async () => {
+  it('the last files of a restore count as restored, even on a slow disk', async () => {
     const site = new Site();
     await site.device().backup(COMMON);
     const phone = site.device();
@@ -184,18 +184,21 @@ describe('which items count as restored', () => {
     expect(await verdicts(phone, COMMON.slice(0, -1))).toBe(NO_RIVAL);
   });
 
-  it.each([100, 600_000])('a file of %i bytes counts, even if its write begins late', async (bytes) => {
-    const site = new Site();
-    const items = [photo(1, 2 * bytes), photo(2, bytes), photo(3, bytes)];
-    await site.device().backup(items);
-    const phone = site.device();
-    const write: typeof nodeFileSystem.write = (...given) =>
-      new Promise((done) => setTimeout(done, 20)).then(() => nodeFileSystem.write(...given));
-    await restoreFiles({ ...nodeFileSystem, write }, await phone.open(), newFolder(), {});
-    expect(await verdicts(phone, items.slice(0, -1))).toBe(NO_RIVAL);
-  });
+  it.each([100, 600_000])(
+    'a file of %i bytes counts as restored, even if its write begins late',
+    async (bytes) => {
+      const site = new Site();
+      const items = [photo(1, 2 * bytes), photo(2, bytes), photo(3, bytes)];
+      await site.device().backup(items);
+      const phone = site.device();
+      const write: typeof nodeFileSystem.write = (...given) =>
+        new Promise((done) => setTimeout(done, 20)).then(() => nodeFileSystem.write(...given));
+      await restoreFiles({ ...nodeFileSystem, write }, await phone.open(), newFolder(), {});
+      expect(await verdicts(phone, items.slice(0, -1))).toBe(NO_RIVAL);
+    },
+  );
 
-  it('an item that was skipped does not count, even in a process without saved state', async () => {
+  it('a skipped item does not count as restored, even in a process without saved state', async () => {
     const site = new Site();
     const many = photos(20, 100);
     await site.device().backup(many);

@@ -10,14 +10,14 @@ const RESUMED = PHOTOS.map((item, at) => (at < 12 ? absent(item) : item));
 const interruptAfter = (site: Site, items: readonly Item[]): Promise<void> =>
   expect(site.device().backup([...items, absent(photo(99))])).rejects.toThrow('media/99');
 
-it('backup does not read items again that interrupted tries have uploaded', async () => {
+it('backup does not read items again that interrupted attempts have uploaded', async () => {
   const site = new Site();
   for (const count of [13, 22]) await interruptAfter(site, PHOTOS.slice(0, count));
   await site.device().backup(RESUMED);
   expect(await site.restored()).toEqual(contentOf(PHOTOS));
 });
 
-it('a backup that is interrupted early keeps the checkpoint of one that came further', async () => {
+it('a backup that is interrupted early keeps the checkpoint of an earlier attempt that got further', async () => {
   const site = new Site();
   await interruptAfter(site, PHOTOS);
   await interruptAfter(site, [{ name: 'db', data: noise('db', 22 * MIB) }]);
@@ -25,7 +25,7 @@ it('a backup that is interrupted early keeps the checkpoint of one that came fur
   expect(site.names('checkpoints/')).toEqual([]);
 });
 
-it('check finds a swapped pack that only a checkpoint names', async () => {
+it('check detects a swapped pack that only the checkpoint of an interrupted backup refers to', async () => {
   const site = new Site();
   await interruptAfter(site, PHOTOS);
   const [first = '', second = ''] = site.names('packs/');

@@ -74,7 +74,7 @@ it.each(['fleet', 'storage'])(
   },
 );
 
-it("a thief's later snapshot is not the default, does not count for keep, and stays untrusted for good", async () => {
+it('a thief\'s later snapshot is not the default, does not count towards "keep", and stays untrusted permanently', async () => {
   const { site, phone, id } = await rotated();
   await phone.backup([photo(1)]);
   const forged = await forge(site);
@@ -174,7 +174,7 @@ it.each(['packs/', 'manifests/'])(
   },
 );
 
-it('a late answer of the fleet does not undo the news of a rotation', async () => {
+it('a late, outdated answer from the fleet does not make the device forget a rotation', async () => {
   const [site, state] = [new Site(), memoryTexts()];
   const other = site.device({ state });
   const checkKey: Site['vault']['checkKey'] = async (key) => {
@@ -204,7 +204,7 @@ it.each(['seen', 'used'])(
   },
 );
 
-it("the fleet's answer clears a device's false suspicion of a rotation", async () => {
+it("the fleet's answer clears a device's wrong assumption that the key was rotated", async () => {
   const site = new Site();
   const phone = site.device();
   await phone.backup([]);
@@ -285,7 +285,7 @@ it('deleteHistory refuses an earlier key of the same history', async () => {
   expect(await site.restored()).toEqual(contentOf([photo(1)]));
 });
 
-it("delete refuses the only snapshot that marks a thief's snapshot as untrusted", async () => {
+it("delete refuses to remove the only snapshot that marks a thief's snapshot as untrusted", async () => {
   const { site, phone } = await rotated();
   const { id } = await phone.backup([photo(1)]);
   await forge(site);

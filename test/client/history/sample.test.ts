@@ -102,7 +102,7 @@ it('the sample does not switch to another snapshot if the one being restored has
 });
 
 it.each(['damaged', 'taken'])(
-  'the sample keeps its note of the restore if the database is %s',
+  'the sample still records the restore as unfinished if the database is %s',
   async (fault) => {
     const site = new Site();
     const { id } = await (await phoneOf(site, 'a')).backUp();
@@ -214,7 +214,7 @@ it('the example messenger keeps its snapshot during a restore, and gives advice 
   await expect(backUp(false, full)).rejects.toThrow('Get more space');
 });
 
-it('the sample keeps an item that the restore could not bring, and refuses to erase meanwhile', async () => {
+it('the sample keeps an item that the restore could not download, and refuses to erase meanwhile', async () => {
   const site = new Site();
   await (await phoneOf(site, 'a', 'b', 'c')).backUp();
   const phone = await phoneOf(site);
@@ -241,7 +241,7 @@ it.each(['prune', 'erasure'])('the sample reports vanished items even if the %s 
   expect(phone.person.tell.mock.lastCall).toMatchObject([{ gone: [{ name: 'media/a' }] }]);
 });
 
-it('the sample deletes earlier days at a full quota only if the person agrees', async () => {
+it('the sample deletes older daily backups at a full quota only if the person agrees', async () => {
   const site = new Site();
   const phone = await phoneOf(site);
   for (const day of [1, 2, 3, 4]) {

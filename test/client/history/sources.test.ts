@@ -15,7 +15,7 @@ import { database, type Given, noise, photo, photos, restored, Site } from './si
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
 
-it("backup treats only restored items as unused, if the device's last record is damaged", async () => {
+it("backup treats only restored items as unused, if the record of the device's last snapshot is damaged", async () => {
   const site = new Site();
   const history = site.device();
   await history.backup([database(50), ...COMMON]);
@@ -26,7 +26,7 @@ it("backup treats only restored items as unused, if the device's last record is 
   expect(await history.backup([database(51), ...items])).toMatchObject({ isDefault: true, rivals: [] });
 });
 
-it('backup descends from the snapshot before a damaged record, even if the database has changed', async () => {
+it('backup descends from the snapshot before one with a damaged record, even if the database has changed', async () => {
   const site = new Site();
   const history = site.device();
   await history.backup([database(50)]);
@@ -34,7 +34,7 @@ it('backup descends from the snapshot before a damaged record, even if the datab
   expect(await history.backup([database(52)])).toMatchObject({ isDefault: true, rivals: [] });
 });
 
-it('backup does not mistake a conflicting snapshot for the one before a damaged record', async () => {
+it('backup does not mistake a conflicting snapshot for the parent of a snapshot with a damaged record', async () => {
   const site = new Site();
   const [mine, theirs] = [site.device({ device: 'iPhone' }), site.device({ device: 'iPhone' })];
   await theirs.backup([...COMMON, photo(20, 100)]);
@@ -44,8 +44,8 @@ it('backup does not mistake a conflicting snapshot for the one before a damaged 
   expect(await isKept(site, photo(20, 100))).toBe(true);
 });
 
-describe('after a backup that was interrupted once its record had arrived', () => {
-  it("a new phone's next backup descends from it, even without a photo taken since the restore", async () => {
+describe('after a backup that was interrupted once its snapshot record was uploaded', () => {
+  it("a new phone's next backup descends from that snapshot, even without a photo taken since the restore", async () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     const { history, interruptBackup } = interruptibleDevice(site);
@@ -55,7 +55,7 @@ describe('after a backup that was interrupted once its record had arrived', () =
     expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
-  it('a phone can restore it and descend from it, even if the snapshot before is pruned', async () => {
+  it('a phone can restore that snapshot and descend from it, even if the previous snapshot is pruned', async () => {
     const { history, interruptBackup } = interruptibleDevice(new Site());
     await history.backup([database(50)]);
     await interruptBackup([database(51)]);
@@ -128,7 +128,7 @@ it('backup creates no conflict if the person deletes just half of the newly rest
   expect(await backUpTwiceAndPrune(history, [...COMMON, photo(20, 100)])).toMatchObject(NO_RIVAL);
 });
 
-it('a device stops awaiting the items of a restore once a backup has judged it', async () => {
+it('the items that a partial restore left out affect only the first backup afterwards', async () => {
   const site = new Site();
   const { id } = await site.device().backup([database(50), photo(20, 100)]);
   const history = site.device();
@@ -153,7 +153,7 @@ it('a device does not mistake its own snapshot for a restored one whose record i
 });
 
 it.each([false, true])(
-  'prune keeps a conflicting snapshot that replaces did not name (last record damaged: %s)',
+  'prune keeps a conflicting snapshot that "replaces" did not name (last record damaged: %s)',
   async (isDamaged) => {
     const site = new Site();
     const kept = await site.device().backup([...COMMON, X]);
@@ -167,7 +167,7 @@ it.each([false, true])(
   },
 );
 
-it('the later snapshot is kept if a prune removes the restored ancestor before the next backup', async () => {
+it('after a rollback, the newer snapshot is kept even if the restored one is pruned before the next backup', async () => {
   const site = new Site();
   const history = site.device();
   const { id } = await history.backup([day(1), ...COMMON]);
@@ -178,7 +178,7 @@ it('the later snapshot is kept if a prune removes the restored ancestor before t
   expect([await isKept(site, day(2)), await isKept(site, X)]).toEqual([true, true]);
 });
 
-it('the later snapshot is kept if a new phone restores it, and then an ancestor that gets pruned', async () => {
+it('a newer snapshot is kept if a new phone restores it, then rolls back to an older one that is later pruned', async () => {
   const site = new Site();
   const [former, history] = [site.device(), site.device()];
   const { id } = await former.backup(COMMON);
@@ -240,7 +240,7 @@ it('backup creates no conflict if a new phone displays a photo during its first 
   expect(await backUpTwiceAndPrune(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
 });
 
-it("the device's state stops growing if backups keep failing before their record", async () => {
+it("the device's saved state stops growing if backups keep failing before they upload their record", async () => {
   const state = memoryTexts();
   const { history, interruptBackup } = interruptibleDevice(new Site(), false, state);
   for (let round = 0; round < 8; round++) await history.backup(COMMON);
@@ -269,7 +269,7 @@ it('backup does not fall back to an ancestor of a last snapshot that the person 
   expect((await backUpTwiceAndPrune(history, COMMON)).kept).toContain(X.name);
 });
 
-it('a device still knows its last snapshot after a backup whose record never arrived', async () => {
+it('a device still knows its last snapshot after a backup whose record was never uploaded', async () => {
   const { history, interruptBackup } = interruptibleDevice(new Site(), false);
   await history.backup([database(50)]);
   await interruptBackup([database(51)]);
@@ -277,7 +277,7 @@ it('a device still knows its last snapshot after a backup whose record never arr
   expect(await backUpTwiceAndPrune(history, [database(52)])).toMatchObject(NO_RIVAL);
 });
 
-it('a backup ends the wait for restored items even while another history is being restored', async () => {
+it('a backup stops tracking its unrestored items even while another history is being restored', async () => {
   const [history, other] = [new Site().device(), new Site().device()];
   await other.backup([X]);
   await history.backup([...COMMON, X]);

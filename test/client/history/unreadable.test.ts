@@ -53,14 +53,14 @@ it.each([0, 1])(
   },
 );
 
-it('an item that was once unreadable can be deleted without a conflict', async () => {
+it('deleting an item that was once unreadable creates no conflicting snapshot', async () => {
   const history = new Site().device();
   await history.backup([...COMMON, X]);
   await history.backup([...COMMON, absent({ ...X, version: '2' })], { skipUnreadable: true });
   expect(await backUpTwiceAndPrune(history, COMMON)).toMatchObject(NO_RIVAL);
 });
 
-describe('a photo that a new phone has never had stays awaited', () => {
+describe('a photo that a new phone has never downloaded still counts as not yet restored', () => {
   async function awaitPhoto(site: Site, history: History): Promise<void> {
     await site.device().backup([day(1), ...COMMON, X]);
     await restored(await history.open(), ({ name }) => name !== X.name);

@@ -35,7 +35,7 @@ it('prune keeps the items of a conflicting snapshot that was restored into anoth
   );
 });
 
-it('backup descends from a snapshot whose items the app has adopted, and keeps one that it only fetched', async () => {
+it('backup descends from a snapshot whose items the app uses, and keeps a snapshot that the app only fetched', async () => {
   const fetches = fc.array(fc.constantFrom('read', 'restore'), { minLength: 3, maxLength: 3 });
   const invariant = fc.asyncProperty(
     fetches,
@@ -125,7 +125,7 @@ it('backup creates no conflict on a phone that restores a newer snapshot while i
   expect(await backUpTwiceAndPrune(old, [database(61)])).toMatchObject({ isDefault: true, rivals: 0 });
 });
 
-it('a merge by the guide keeps the conflicting snapshot until the app passes replaces', async () => {
+it('merging snapshots as the guide describes keeps the conflicting snapshot until the app passes "replaces"', async () => {
   const [site, state] = [new Site(), memoryTexts()];
   const { id } = await site.device().backup([...COMMON, ...ONLY_THEIRS]);
   const history = site.device({ state });
@@ -136,7 +136,7 @@ it('a merge by the guide keeps the conflicting snapshot until the app passes rep
   expect((await backUpTwiceAndPrune(history, merged)).kept).toEqual(namesOf(merged));
 });
 
-it('prune keeps a file that the app moves aside by the guide, if the app is killed before the second restore', async () => {
+it('prune keeps a file that the app moves aside as the guide describes, if the app dies before the second restore', async () => {
   const [history, folder] = [new Site().device({ state: memoryTexts() }), newFolder()];
   const items = COMMON.map((item) => ({ ...item, name: item.name.replace('/', '-') }));
   await history.backup(items);

@@ -352,7 +352,7 @@ class Year {
 afterEach(() => void vi.useRealTimers());
 
 it.each(SEEDS)(
-  'in a year of mishaps, no data is lost that was backed up and not deleted: seed %i',
+  'in a simulated year of faults, no data is lost that was backed up and not deleted: seed %i',
   { timeout: 900_000 },
   async (seed) => {
     const year = new Year(seed, {

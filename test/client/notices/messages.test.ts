@@ -289,7 +289,7 @@ it('`dueMessages` reports a restarted announcement, even from a node that missed
   ]);
 });
 
-it('a flood of write notices from one node counts only in part, and hides no announcement', () => {
+it('`dueMessages` counts only part of a flood of write notices from one node, and misses no announced change', () => {
   const [announcement] = noticesOf('a reset');
   const flood = Array.from({ length: 2000 }, (_, i) => ({
     ...announcement!,

@@ -47,7 +47,7 @@ function connectWithThief(fleet: MemoryFleet, act: () => Promise<unknown>): Prom
   });
 }
 
-test('checkKey does not call the old key current because one node has missed the rotation', async () => {
+test('checkKey does not report the old key as current just because one node has missed the rotation', async () => {
   const { fleet, vault, key } = await plainAccount();
   fleet.stop(1);
   await vault.rotate(key, NEW_PIN);
@@ -79,7 +79,7 @@ test('isSettled is false if two nodes lag in different slots', async () => {
     }
 });
 
-test('rotate finds a thief who always moves to a slot that was already read', async () => {
+test('rotate detects a thief who keeps moving to a slot that rotate has already read', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   let hideout: RecoveryMethodId = CONTACTS;
   await plant(thief, hideout, key);
@@ -103,7 +103,7 @@ test('rotate finds a thief who always moves to a slot that was already read', as
   expect(await activeKinds(fleet)).toEqual(['passcode', 'key-history']);
 });
 
-test("rotate deletes a thief's registration that merely names the new owner key", async () => {
+test("rotate deletes a thief's registration that only claims the new owner key", async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const { client } = thief;
@@ -117,7 +117,7 @@ test("rotate deletes a thief's registration that merely names the new owner key"
   expect(await activeKinds(fleet)).toEqual(['passcode', 'key-history']);
 });
 
-test('rotate needs consent for a slot of an unknown key, even if it appears between two readings', async () => {
+test('rotate needs consent to delete a slot of an unknown key, even if the slot appears between two reads', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const vault = await connectWithThief(fleet, () => plant(thief, RECOVERY_CODE, generateKey(), key));
@@ -127,7 +127,7 @@ test('rotate needs consent for a slot of an unknown key, even if it appears betw
   expect(await activeKinds(fleet)).toContain('recovery-code');
 });
 
-test('rotate keeps secrets that the thief deletes between two readings', async () => {
+test('rotate keeps secrets that the thief deletes between two reads of the account', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.setSecret(key, 'seed', SEED);
   const vault = await connectWithThief(fleet, async () => {
@@ -155,7 +155,7 @@ test('rotate lists a fleet as unfinished if it does not confirm that the account
   });
 });
 
-test('rotate fails if the thief takes the passcode back between two readings', async () => {
+test('rotate fails if the thief replaces the passcode again between two reads of the account', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
   const vault = await connectWithThief(fleet, () =>

@@ -131,7 +131,7 @@ test('a repeated rotate reports token-full if there is no room for a key that it
   await expectNoPower(fleet, key);
 });
 
-test('HSMs that are down to their reserve refuse a sign-up, but serve existing and deleted accounts', async () => {
+test('HSMs with only their reserved space left refuse a sign-up, but serve existing and deleted accounts', async () => {
   const nodesOf = watchActiveNodes();
   const { fleet, vault, key } = await plainAccount();
   for (const node of await nodesOf(fleet)) fillToReserve(node);
@@ -147,7 +147,7 @@ test('HSMs that are down to their reserve refuse a sign-up, but serve existing a
 });
 
 test.each(['move', 'rotate'] as const)(
-  'a new fleet that is down to its reserve accepts an account that arrives by %s',
+  'a new fleet with only its reserved space left accepts an account that arrives by %s',
   async (call) => {
     const nodesOf = watchActiveNodes();
     const { fleet, key, device } = await fullAccount();
@@ -202,7 +202,7 @@ test('rotate never deletes the key history just because a full HSM refuses its r
   expect(await other.earlierKeys(done.key)).toEqual([key, first, ...earlierKeys]);
 });
 
-test('without a key history, lastRotation reports interrupted while the thief holds votes', async () => {
+test('without a key history, lastRotation reports interrupted while the thief has votes for an unfinished change', async () => {
   const { fleet, vault, key } = await plainAccount();
   const thief = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
   let isActive = false;

@@ -67,7 +67,7 @@ test('rotate keeps the invariants of the specification in generated sequences', 
   expect(ends.filter(Boolean).length).toBeGreaterThan(RUNS / 2);
 });
 
-test('the same invariants fail if store with replace is used instead of rotate', async () => {
+test('the rotation invariants fail if store with "replace" is used instead of rotate', async () => {
   const { errorInstance } = await run(async (vault, old, passcode) => {
     const key = generateKey();
     await vault.store(passcode, key, { replace: old });

@@ -50,7 +50,7 @@ test('if move is interrupted after any write, all methods and cancel still work,
   }
 });
 
-test('move takes the earlier keys along, and refuses another key', async () => {
+test('move also transfers the earlier keys, and refuses an unrelated key', async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const { key } = await vault.rotate(old, NEW_PIN);
   fleet.replace();
@@ -144,7 +144,7 @@ test('rotate keeps the secrets that the thief deletes in the old fleet meanwhile
   expect((await vault.secrets((await vault.rotate(key, NEW_PIN)).key)).get('seed')).toEqual(SEED);
 });
 
-test('checkKey does not call a key current if the passcode merely names its owner key', async () => {
+test("checkKey does not report a key as current if the passcode's registration only claims its owner key", async () => {
   const { vault, key } = await plainAccount();
   await vault.client.depositPlaceholder((await vault.client.registration(PASSCODE))!, {
     owner: ownerOf(secret(key)),

@@ -53,7 +53,7 @@ test.each([
   expect(await activeKinds(fleet)).toEqual(before);
 });
 
-test('a removed method stays removed after votes are closed, and after its own fleet retires', async () => {
+test('a removed recovery method stays removed after unfinished changes are voided, and after its fleet retires', async () => {
   const { fleet, vault: oldest, key, device } = await fullAccount();
   fleet.replace();
   await expect((await device()).move(key, { beforeDeletion: offline })).rejects.toThrow('offline');

@@ -36,7 +36,7 @@ import {
 
 const THIRD_PIN = '60937152';
 
-test("rotate ends and lists all recovery methods, and a repeated call ends none of the new key's", async () => {
+test("rotate revokes and lists all recovery methods, and a repeated call revokes none of the new key's", async () => {
   const { fleet, vault, key, device } = await fullAccount();
   const done = await vault.rotate(key, NEW_PIN);
   const ended = [
@@ -149,7 +149,7 @@ test.each([true, false])(
   },
 );
 
-test('rotate with a foreign key uses no guess, and with an old key never spends the last guess', async () => {
+test('rotate with an unrelated key uses no guess, and with an old key never spends the last guess', async () => {
   const { vault, key } = await plainAccount();
   await vault.rotate(key, NEW_PIN);
   await expect(vault.rotate(generateKey(), THIRD_PIN)).rejects.toMatchObject(refused('not-allowed'));
@@ -162,7 +162,7 @@ test('rotate with a foreign key uses no guess, and with an old key never spends 
 });
 
 test.each(['its key', 'consent'])(
-  'rotate ends the recovery code of a still earlier key only with %s',
+  'rotate revokes the recovery code of an even earlier key only with %s',
   async (given) => {
     const { fleet, vault, key: first } = await plainAccount();
     const [code, key] = [await vault.addRecoveryCode(first), generateKey()];
@@ -229,7 +229,7 @@ test('rotate cancels the changes that were announced before it', async () => {
   expect(await vault.announced()).toEqual([]);
 });
 
-test('if two rotations run at once, one that returns has the active key', async () => {
+test('if two rotations run at once, any that succeeds returns the active key', async () => {
   const { key, device } = await plainAccount();
   const pins = [NEW_PIN, THIRD_PIN];
   const results = await Promise.all(pins.map(async (pin) => attempt((await device()).rotate(key, pin))));
@@ -239,7 +239,7 @@ test('if two rotations run at once, one that returns has the active key', async 
   expect(await vault.earlierKeys(opened.find(Boolean))).toEqual([key]);
 });
 
-test('the key history gives no authority, answers no guess, and cannot be deleted with a login alone', async () => {
+test("the key history's slot cannot approve changes, answers no guess, and cannot be deleted with a login alone", async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const { key } = await vault.rotate(old, NEW_PIN);
   const [{ client }, owner] = [await device(), ownerOf(secret(key))];
@@ -279,7 +279,7 @@ test('rotate with a saved newKey finishes even if the new passcode was locked me
 });
 
 test.each([false, true])(
-  "open votes in the slots of a thief's own keys do not block rotate (retiring: %s)",
+  "a thief's unfinished changes in the slots of their own keys do not block rotate (retiring: %s)",
   async (isRetiring) => {
     const { fleet, vault, key, device } = await plainAccount();
     const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());

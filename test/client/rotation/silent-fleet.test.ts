@@ -39,7 +39,7 @@ async function halfMoved() {
 const methodOf = async ({ account }: Vault, kind: string) =>
   (await account.methods()).find(({ method }) => method.kind === kind)!;
 
-test('announced, cancel and earlierKeys work while the retiring fleet is unavailable, and report it', async () => {
+test('announced(), cancel() and earlierKeys() work while the retiring fleet is unavailable, and report the outage', async () => {
   const { vault, key, device, reported } = await halfMoved();
   await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
   expect(await reported(() => vault.announced())).toHaveLength(1);
@@ -50,7 +50,7 @@ test('announced, cancel and earlierKeys work while the retiring fleet is unavail
 });
 
 test.each(['removed', 'replaced'])(
-  'a later move ends a recovery code that was %s, and a removed contact, if the person agrees',
+  'a later move revokes a recovery code that was %s, and a removed contact, if the person agrees',
   async (how) => {
     const { vault, old, key, owner, code, contact, device, reported } = await halfMoved();
     const method = await methodOf(vault, 'recovery-code');
@@ -69,7 +69,7 @@ test.each(['removed', 'replaced'])(
   },
 );
 
-test('repeating the removal of the last contact ends it in the old fleet', async () => {
+test('repeating the removal of the last contact also revokes that contact in the old fleet', async () => {
   const { vault, old, key, contact, device } = await halfMoved();
   for (const one of [vault, await device()]) await one.removeContact(key, 'Bob');
   expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });
@@ -90,7 +90,7 @@ test.each([false, true])(
   },
 );
 
-test("announced throws instead of returning an empty list if the account's fleet is unavailable", async () => {
+test("announced() throws instead of returning an empty list if the account's fleet is unavailable", async () => {
   const { fleet } = await plainAccount();
   const vault = await connectThrough(fleet, offline);
   await expect(vault.announced()).rejects.toMatchObject(refused('no-quorum'));
@@ -106,7 +106,7 @@ test('the new key can cancel changes in a fleet that its rotation did not reach'
   expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'cancelled' });
 });
 
-test('cancel stops all that it can, and reports the changes that wait under an unknown key', async () => {
+test('cancel stops every change that it can, and reports those that are pending under an unknown key', async () => {
   const { vault, old, key: first, owner, contact, device } = await halfMoved();
   const key = generateKey();
   await vault.store(NEW_PIN, key, { replace: true, owner });

@@ -23,7 +23,7 @@ function serving(count: number): (request: Request) => unknown {
   };
 }
 
-test('rotate finishes even if no reading of all slots completes in time', async () => {
+test('rotate finishes even if no single pass over all slots completes in time', async () => {
   const { fleet, key } = await plainAccount();
   const owner = await connectThrough(fleet, serving(11), { patienceMs: 2500 });
   expect(await owner.rotate(key, NEW_PIN)).toMatchObject({ unfinished: [] });
