@@ -202,7 +202,7 @@ it(
 );
 
 it(
-  'publish and retire wait for the custodians of each token, and refresh only for those of the countersigning key',
+  "publish and retire wait for each token's custodians, and refresh only for those of the countersigning key",
   async () => {
     const config = inCustody(read('fleet/operator/operator.json'), 'operator-1');
     const { token } = inCustody(config, 'entries-1');
@@ -234,7 +234,7 @@ async function allReady(): Promise<void> {
 }
 
 it(
-  'cards of another token are refused by name, and no PIN is tried on the token',
+  'cards of another token are refused with an error that names it, and no PIN is tried on the token',
   async () => {
     const child = operator('refresh');
     let said = '';

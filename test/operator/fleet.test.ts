@@ -144,7 +144,7 @@ describe('publishing', () => {
   );
 
   it(
-    'to one node reaches all, because the others ask it',
+    'to one node reaches all nodes, because the others fetch the bundle from it',
     async () => {
       await fleet.stop(2, 3);
       const refreshed = await published(['refresh']);
@@ -161,7 +161,7 @@ describe('publishing', () => {
   );
 
   it(
-    'waits for a witness that is unavailable, and says so, while people use the keys that they have',
+    'waits for an unavailable witness and reports that, while clients keep using their saved fleet keys',
     async () => {
       await holdfast('dev', 'stop', 'witness', '--dir', fleet.folder);
       const { code, err } = await run(['refresh']);
@@ -208,7 +208,7 @@ describe('publishing', () => {
   );
 
   it(
-    'continues without a node that is lost for good, and people are told and can recover',
+    'can leave out a permanently lost node, and users are warned and can still recover their keys',
     async () => {
       const { device, passcode } = await person();
       const backUp = ['backup', join(fleet.folder, 'photos'), '--to', join(fleet.folder, 'backup')];
@@ -237,7 +237,7 @@ describe('publishing', () => {
   );
 
   it(
-    "the retirement of a fleet reaches everyone through that fleet's nodes",
+    "that retires a fleet reaches all clients through that fleet's nodes",
     async () => {
       const [
         {

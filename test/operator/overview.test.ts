@@ -34,7 +34,7 @@ async function look(answers: Readonly<Record<string, readonly [status: number, t
   return watch.overview;
 }
 
-test('the overview calls a node silent only if /ready does not answer, and never reads an error response as metrics or a bundle', async () => {
+test('the overview reports a node as unreachable only if /ready does not answer, and never parses an error as data', async () => {
   const overview = await look({
     'https://127.0.0.1:1/ready': [200, JSON.stringify(well)],
     'https://127.0.0.1:2/ready': [503, JSON.stringify({ ...well, ready: false, membership: 'quarantined' })],

@@ -55,7 +55,7 @@ async function read(options: WebOptions): Promise<string> {
   );
 }
 
-it('the operator goes through the proxy, with its TLS key and its own authority', async () => {
+it('the operator connects through the proxy, with its TLS key and its own CA', async () => {
   expect(await read({ authority })).toBe('anonymous');
   expect(await read({ authority, credentials })).toBe('known');
   await expect(read({ authority: (await certify()).authority })).rejects.toMatchObject({

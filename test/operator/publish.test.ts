@@ -50,7 +50,7 @@ describe('under a root with a threshold of cosigners', () => {
     expect(registers()).toBe(true);
   });
 
-  test('a readmission is published and refreshed with one cosigner, and registering waits for the majority', async () => {
+  test('a readmission is published and refreshed with one cosigner, but new registrations wait for a majority', async () => {
     const readmit = at.fleets[0]!.nodes.map(({ id }) => id as Id);
     for (const command of [() => publish(at.context, { readmit }), () => refresh(at.context)]) {
       const { sequence, serving, warnings } = await command();
@@ -62,7 +62,7 @@ describe('under a root with a threshold of cosigners', () => {
   });
 
   test.each([publish, publishRestore])(
-    'a repair is published ahead of an entry that waits for its majority: %o',
+    'an entry that repairs the fleet is published ahead of one that still waits for a majority of cosigners: %o',
     async (command) => {
       await expect(publish(at.context, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
       const published = await command(at.context, { readmit: at.fleets[0]!.nodes.map(({ id }) => id as Id) });
@@ -78,7 +78,7 @@ describe('under a root with a threshold of cosigners', () => {
     expect(await publish(at.context, { readmit })).toMatchObject({ sequence: 2 });
   });
 
-  test('a replaced token or a restore is a repair only in the entry that first has it', () => {
+  test('isRepair is true only for the first entry that lists a replaced token or a restore', () => {
     const { entry } = trusted();
     const fleet = entry.fleets[0]!;
     const withTokens = (count: number) =>
@@ -122,7 +122,7 @@ describe('publish', () => {
     );
   });
 
-  test('renews an entry when told to, and when less than half of its time is left', async () => {
+  test('renews an entry on request, and when less than half of its validity is left', async () => {
     await publish(at.context);
     expect(await publish(at.context, { renew: true })).toMatchObject({ sequence: 2, admitted: true });
     at.nowMs += 100 * DAY_MS;
@@ -142,7 +142,7 @@ describe('publish', () => {
     expect(trusted().entry.fleets.map(({ state }) => state)).toEqual(['active', 'active']);
   });
 
-  test('shares new accounts among fleets by weight, and older clients may ignore that', async () => {
+  test('distributes new accounts among fleets by weight, in a field that older clients may ignore', async () => {
     at.fleets = [planned(), planned(3, 101)];
     await publish(at.context);
     at.fleets = [{ ...planned(), weight: 0 }, planned(3, 101)];
@@ -172,7 +172,7 @@ describe('publish', () => {
     ).rejects.toMatchObject({ code: 'configuration' });
   });
 
-  test('needs every node: it names a silent one, and does not ask the others again', async () => {
+  test('needs every node: it names an unreachable one, and does not ask the others again', async () => {
     const [, second] = at.fleets[0]!.nodes;
     at.unreachable.add(second!.url);
     await expect(publish(at.context)).rejects.toMatchObject({
@@ -185,7 +185,7 @@ describe('publish', () => {
     expect([...at.signatures.values()]).toEqual([1, 1, 1]);
   });
 
-  test('continues without a lost node while it is unavailable, and with it when it is back', async () => {
+  test('leaves out a lost node while it is unavailable, and includes it again when it is back', async () => {
     await publish(at.context);
     const [, , lost] = at.fleets[0]!.nodes;
     at.unreachable.add(lost!.url);
@@ -227,7 +227,7 @@ describe('publish', () => {
     expect(readmissions()).toEqual([2, undefined]);
   });
 
-  test('lets a fleet that has lost its quorum be left, and adds no fleet without all of its nodes', async () => {
+  test('can retire a fleet that has lost its quorum, but adds no fleet without all of its nodes', async () => {
     at.fleets = [planned(), planned(3, 101)];
     await publish(at.context);
     const lost = at.fleets[0]!.nodes.map(({ id }) => id as Id);
@@ -280,7 +280,7 @@ describe('publish', () => {
 });
 
 describe('refresh', () => {
-  test('needs an earlier publication', async () => {
+  test('fails if nothing was published before', async () => {
     await expect(refresh(at.context)).rejects.toMatchObject({ code: 'missing' });
   });
 
@@ -314,7 +314,7 @@ describe("an operator's command that is interrupted", () => {
     }
   }, 600_000);
 
-  test('before the log has the entry drops its old draft if the operator now wants something else', async () => {
+  test('before the log has the entry discards its old draft if the operator now requests a different change', async () => {
     at.unreachable.add(at.fleets[0]!.nodes[0]!.url);
     await expect(publish(at.context)).rejects.toMatchObject({ code: 'unreachable' });
     at.unreachable.clear();
@@ -340,7 +340,7 @@ describe('the operator never countersigns, and keeps as evidence,', () => {
     return folder;
   };
 
-  test('an entry of somebody else, signed with our own release keys', async () => {
+  test("somebody else's entry that is signed with the operator's own entry-signing keys", async () => {
     await publish(at.context);
     const foreign = await at.world.publish({ fleets: [{ ...goodFleet() }] });
     await at.signCheckpoint();
@@ -392,7 +392,7 @@ describe('the operator never countersigns, and keeps as evidence,', () => {
     expect(at.countersigned).toContain(`${at.world.log.vkey.name}\n1\n`);
   });
 
-  test('an entry that is not the one in the tree', async () => {
+  test("an entry that differs from the one in the log's Merkle tree", async () => {
     await publish(at.context);
     await at.world.publish();
     await at.signCheckpoint();

@@ -29,7 +29,7 @@ function publish(...options: readonly string[]): Promise<{ stdout: string }> {
   );
 }
 
-it('a surviving node that restarts votes again after a published readmission, and the right passcode opens the key', async () => {
+it('a surviving node that restarts votes again after a published readmission, and the right passcode recovers the key', async () => {
   const key = new Uint8Array(32).fill(7);
   const alice = await fleet.device('alice', 1);
   expect(await alice.deposit(PASSCODE, new Secret(key), normalisePasscode('83120465'), QUICK)).toMatchObject({

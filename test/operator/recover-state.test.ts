@@ -39,7 +39,7 @@ test('recovering an entry that was never countersigned needs --accept with its d
   expect(await refresh(at.context)).toMatchObject({ sequence: 2 });
 });
 
-test('recovery refuses a log that shows another entry or is rolled back, also while nodes are silent', async () => {
+test('state recovery refuses a log that shows another entry or is rolled back, even while nodes are unreachable', async () => {
   const at = await afterLoss(2);
   at.shown = { leaf: () => at.world.leaves[1]!.leaf };
   await expect(recoverState(at.context, [])).rejects.toThrow('not in the tree');
@@ -50,7 +50,7 @@ test('recovery refuses a log that shows another entry or is rolled back, also wh
   await expect(recoverState(at.context, [])).rejects.toMatchObject({ code: 'no-quorum' });
 });
 
-test('after the countersigning key was replaced, recovery still detects a rollback, but each entry needs --accept', async () => {
+test('after the countersigning key was replaced, state recovery still detects a rollback, but each entry needs --accept', async () => {
   const at = await afterLoss(2);
   at.world.rotate({ operator: cosignatureKey('operator.example.org', 'new').vkey.text });
   const digests = at.world.leaves.map(({ entry }) => entry.digest);
@@ -62,7 +62,7 @@ test('after the countersigning key was replaced, recovery still detects a rollba
   expect(at.state.allSubmitted).toHaveLength(2);
 });
 
-test("recovery ignores a node's bundle that the log never signed", async () => {
+test("state recovery ignores a node's bundle that the log never signed", async () => {
   const [at, other] = [await afterLoss(1), await afterLoss(2)];
   const forged = await other.world.bundle({ log: noteKey(at.world.log.vkey.name, 'a thief') });
   at.served.set(at.fleets[0]!.nodes[0]!.url, forged.line);
@@ -70,7 +70,7 @@ test("recovery ignores a node's bundle that the log never signed", async () => {
   expect(at.state.allSubmitted).toHaveLength(1);
 });
 
-test("recovery ignores a node's bundle from an earlier log with another origin", async () => {
+test("state recovery ignores a node's bundle from an earlier log with another origin", async () => {
   const [at, former] = [await afterLoss(1), await afterLoss(2)];
   const log = noteKey('former.example.org/log');
   const { line } = await former.world.bundle({ log, origin: log.vkey.name });

@@ -35,7 +35,7 @@ function refreshAfter(days: number) {
   return refresh(at.context);
 }
 
-test('refresh warns 60 days before the entry expires, and advises to publish both before and after that', async () => {
+test('refresh warns 60 days before the entry expires, and advises publishing both before and after the expiry', async () => {
   await publish(at.context);
   expect((await refreshAfter(119)).warnings).toEqual([]);
   expect(await refreshAfter(2)).toMatchObject({
@@ -72,7 +72,7 @@ test('a new device can recover but not register after the cosignatures, entry an
   expect(() => learned.requireRegistering()).toThrow(/roots have expired/);
 });
 
-test('refresh renews the entry if no custodians are needed, but publishes no change, and survives a silent node', async () => {
+test('refresh renews the entry if no custodians are needed, publishes no change, and tolerates an unreachable node', async () => {
   at.isReleaseUnattended = true;
   await publish(at.context);
   expect(await refreshAfter(80)).toMatchObject({ sequence: 1 });
@@ -89,7 +89,7 @@ test('refresh renews the entry if no custodians are needed, but publishes no cha
   expect(await refreshAfter(7)).toMatchObject({ sequence: 2, admitted: true, warnings: [] });
 });
 
-test('the longest validity that the configuration allows is admitted', async () => {
+test('the witness admits an entry with the longest validity that the configuration allows', async () => {
   await publish({ ...at.context, validDays: 400 });
   expect(trusted().entry.validUntil - trusted().entry.validFrom).toBe(400 * DAY_MS);
 });
@@ -131,11 +131,14 @@ test.each([
   [['Acme 1', 'Acme 2', 'Acme 3'], 'noted', 'Acme 1, Acme 2, Acme 3 read like one organisation'],
   [['Acme A', 'Initech', 'ACME-B'], 'noted', 'It runs 2 of them'],
   [['Acme', 'Initech', 'Globex'], 'good', "By the operator's own claims"],
-])('an audit rates the spread over the operators %j as %s', async (operators, result, words) => {
-  runBy(...operators);
-  await publish(at.context);
-  expect(spread()).toMatchObject({ result, words: expect.stringContaining(words) });
-});
+])(
+  'an audit rates the distribution of nodes over the operators %j as %s',
+  async (operators, result, words) => {
+    runBy(...operators);
+    await publish(at.context);
+    expect(spread()).toMatchObject({ result, words: expect.stringContaining(words) });
+  },
+);
 
 test('hardware tokens are published with their attestations, and a missing one is reported before anybody signs', async () => {
   const bare = { ...planned(), nodes: planned().nodes.map(({ attestation: _, ...node }) => node) };

@@ -29,7 +29,7 @@ function twoMachines() {
   return { at, machines: [machine(), machine()] as const };
 }
 
-test("two machines can publish and refresh in any order, and each warns of the other's entries", async () => {
+test("two operator machines can publish and refresh in any order, and each warns of the other's entries", async () => {
   const steps = fc.array(fc.record({ machine: fc.constantFrom(0, 1), renews: fc.boolean() }), {
     minLength: 2,
     maxLength: 5,
@@ -56,7 +56,7 @@ test("two machines can publish and refresh in any order, and each warns of the o
   );
 });
 
-test("both machines refuse a rolled-back log, and an entry that the operator's key did not countersign", async () => {
+test("both operator machines refuse a rolled-back log, and an entry that the operator's key did not countersign", async () => {
   const { at, machines } = twoMachines();
   await publish(machines[0]);
   const first = await at.context.witness.checkpoint();
@@ -97,7 +97,7 @@ test("after the other machine's readmission, an ordinary entry still needs a maj
   expect([...at.served.values()]).toEqual(before);
 });
 
-test('an entry that the other machine has delivered is refreshed with one cosigner', async () => {
+test('an entry that another operator machine has distributed can be refreshed with one cosigner', async () => {
   const { at, first, second, setCosigners } = await withMajority();
   await publish(second, { renew: true });
   setCosigners(1);
@@ -105,7 +105,7 @@ test('an entry that the other machine has delivered is refreshed with one cosign
   expect(await refresh(first)).toMatchObject({ sequence: 2 });
 });
 
-test('an entry that lacks cosigners at the other machine is not distributed here, even if a node claims to have it', async () => {
+test("another operator machine's entry that lacks cosigners is not distributed, even if a node claims to have it", async () => {
   const { at, first, second, setCosigners } = await withMajority();
   setCosigners(1);
   await expect(publish(second, { renew: true })).rejects.toMatchObject({ evidence: { wanted: 2 } });
@@ -115,7 +115,7 @@ test('an entry that lacks cosigners at the other machine is not distributed here
 });
 
 test.each(['release', 'readmission'])(
-  'a new %s is published even if the timer has finished the previous publication',
+  'a new %s is published even if the refresh timer has finished the previous publication',
   async (what) => {
     const { at, first, setCosigners, readmit } = await withMajority();
     setCosigners(1);
@@ -132,7 +132,7 @@ test.each(['release', 'readmission'])(
   },
 );
 
-test('a readmission that the timer has finished is not published again when its command is repeated', async () => {
+test('a readmission that the refresh timer has finished is not published again when its command is repeated', async () => {
   const { first, setCosigners, readmit } = await withMajority();
   setCosigners(0);
   await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
@@ -206,7 +206,7 @@ test.each([
   { days: 100, renew: false },
   { days: 181, renew: false },
 ])(
-  'publishing with renew=$renew renews an entry that the timer finished $days days ago',
+  'publishing with renew=$renew renews an entry that the refresh timer finished $days days ago',
   async ({ days, renew }) => {
     const { at, first, setCosigners } = await withMajority();
     setCosigners(1);
@@ -219,7 +219,7 @@ test.each([
   },
 );
 
-test('a readmission that the timer finished long ago is renewed by its command, and not begun again', async () => {
+test('repeating the command of a readmission that the refresh timer finished long ago renews it, and starts no new one', async () => {
   const { at, first, setCosigners, readmit } = await withMajority();
   setCosigners(0);
   await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
@@ -248,7 +248,7 @@ test.each(['has ended', 'lacks a new release'])(
   },
 );
 
-test('a draft that has waited for a node until it is due for renewal is not published', async () => {
+test('a draft entry is not published if it has waited for a node so long that it is due for renewal', async () => {
   const { at, first } = await withMajority();
   at.unreachable.add(planned().nodes[0]!.url);
   await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });

@@ -185,7 +185,7 @@ class World {
 const hasRightClock = (...both: Made[]): boolean =>
   both.every(({ run }) => !run.nodesAheadDays) || both.every(({ run }) => !run.jobAheadDays);
 
-test('no run deletes a needed or recent snapshot, and each run counts those that outlive the retention', {
+test('retention never deletes a needed or recent snapshot, and counts those that are kept past the retention period', {
   timeout: 600_000,
 }, async () => {
   const property = fc.asyncProperty(fc.array(steps, { minLength: 3, maxLength: 9 }), async (sequence) => {
@@ -201,7 +201,7 @@ test('no run deletes a needed or recent snapshot, and each run counts those that
   await fc.assert(property, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 600 : 40 });
 });
 
-test("daily runs keep a week's snapshots, and leave other files alone", async () => {
+test("daily retention runs keep a week's snapshots, and do not touch other files", async () => {
   await using folder = await temporaryFolder();
   const world = new World(folder.path);
   const daily = { afterDays: 1, kind: 'whole' } as Run;
@@ -220,7 +220,7 @@ test("daily runs keep a week's snapshots, and leave other files alone", async ()
     expect(existsSync(path), path).toBe(true);
 });
 
-test('a full store loses what has expired by both clocks, except the last and the newest intact whole one', async () => {
+test('a full snapshot store drops snapshots that expired by both clocks, except the last and the newest intact complete one', async () => {
   await using folder = await temporaryFolder();
   const world = new World(folder.path);
   for (const kind of ['whole', 'whole', 'whole', 'empty']) await world.run({ afterDays: 1, kind } as Run);
@@ -233,7 +233,7 @@ test('a full store loses what has expired by both clocks, except the last and th
   expect(left()).toEqual(stored.slice(1));
 });
 
-test("a store reads back what it adds, and lists no other fleet's as its own", async () => {
+test("a snapshot store reads back what was added, and does not list another fleet's snapshots as its own", async () => {
   await using folder = await temporaryFolder();
   const store = new SnapshotStore(folderTarget(folder.path), FLEET, async () => ({ digest: 'another' }));
   const info = infoOf({ ...FACTS, fleet: 'another' }, []);
@@ -260,7 +260,7 @@ test.each<[Partial<SnapshotFacts>, string | undefined]>([
   [{ signers: ['a/1', 'b/1'] }, 'the last whole one before the change of tokens at number 2'],
   [{ hasAllCopies: false }, 'the newest one with copies for all spares'],
   [{ signers: ['a/1', 'b/0'], records: 99 }, undefined],
-])('after a snapshot with %j, the one before is kept as %s', (change, reason) => {
+])('after a snapshot with %j, the previous snapshot is exempt from expiry as %s', (change, reason) => {
   const first = infoOf(FACTS, []);
   expect(exemptions([first, infoOf({ ...FACTS, ...change }, [first])]).get(first)).toBe(reason);
 });

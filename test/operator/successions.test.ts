@@ -69,7 +69,7 @@ const trusted = () => requireTrusted(verifyBundle(at.state.bundle!, options()));
 const finding = (name: string) =>
   auditBundle(at.state.bundle!, options()).findings.find((one) => one.name === name);
 
-test('a pinned fleet with a replaced token can enter the log if the successor signs', async () => {
+test('a pinned fleet with a replaced token can be added to the log if the successor token signs', async () => {
   at.remove();
   at = new TestOperator();
   await expect(publishWith([ceremony(0, 2)], [idOf(0)])).rejects.toThrow(/every node of a new fleet/);
@@ -101,12 +101,12 @@ test("an entry lists a successor as present, and the node's first token as absen
   });
 });
 
-test('an audit only notes replaced tokens without proof of destruction, if they are a minority', async () => {
+test('an audit gives only a note for replaced tokens without proof of destruction, if they are a minority', async () => {
   await publishWith([ceremony(0, 3), ceremony(1, 1)]);
   expect(finding('tokens')).toMatchObject({ result: 'noted', evidence: { notDestroyed: 2 } });
 });
 
-test('a lost successor is absent until the next one takes over', async () => {
+test('a lost successor token is listed as absent until the next one takes over', async () => {
   await publishWith([ceremony(0, 2)]);
   at.unreachable.add(fleet.nodes[0]!.url);
   await publishWith([ceremony(0, 2)], [idOf(0)]);
@@ -131,7 +131,7 @@ test('clients refuse a fleet with a simulated spare', async () => {
   expect(() => requireTrusted(verifyBundle(bundle.line, options()))).toThrow(/simulated/);
 });
 
-test('no entry may drop a token, or give an absent node a new one', async () => {
+test('no fleet entry may drop a token, or give an absent node a new token', async () => {
   await expect(publishWith([ceremony(1, 1)], [idOf(1)])).rejects.toThrow(/adds some to an absent one/);
   const first = trusted().entry;
   await publishWith([ceremony(0, 3)]);
@@ -158,7 +158,7 @@ test('a replaced node must be listed as absent for earlier releases', async () =
   );
 });
 
-test('a restore needs an approval when it begins, stays listed, and cannot begin twice', () => {
+test('a fleet restore needs an approval when it begins, stays listed in later entries, and cannot begin twice', () => {
   const fleets = [{ ...fleet, ...mergeSuccessions(fleet, [ceremony(0, 2)]) }];
   const after = (last: FleetEntry, incarnation?: number): FleetEntry => {
     const restore = incarnation

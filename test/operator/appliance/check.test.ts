@@ -32,7 +32,7 @@ const PLAIN = FIRMWARES['as the profile says'];
 const IN_PCR_11 = event(11, 0xd, Buffer.from('section'));
 
 test.for(Object.entries(FIRMWARES))(
-  'a firmware %s passes the check, whatever system it has booted',
+  'a firmware %s passes the appliance check, whatever system it has booted',
   async ([name, events]) => {
     const { code, out } = await check(writeLog([secureBoot(0), ...events, LOADER, program(), IN_PCR_11]));
     expect([code, out.includes('it first runs')]).toEqual([0, name.includes('of its own')]);
@@ -48,7 +48,7 @@ test.for<[string, Buffer]>([
   ['SHA-256 bank', writeLog([...PLAIN, LOADER], { algorithms: [0x4] })],
   ['not a binary TCG event log', Buffer.from('---\nversion: 1\nevents:\n- EventNum: 0\n')],
   ['truncated', Buffer.of()],
-])('an unsuitable event log fails the check with "%s"', async ([words, log]) => {
+])('an unsuitable TPM event log fails the appliance check with "%s"', async ([words, log]) => {
   expect(await check(log)).toMatchObject({ code: 1, out: expect.stringContaining(words) });
 });
 

@@ -23,7 +23,7 @@ test.for([
   },
 );
 
-test("a shared firmware is judged by each host's current firmware, not the enrolled one", () => {
+test("the check for shared firmware uses each host's current firmware, not the one at enrolment", () => {
   const sites = ['a', 'b', 'c'].map((sealingKey) => [
     { published: { sealingKey, host: { firmware: 'enrolled' } } } as never,
   ]);

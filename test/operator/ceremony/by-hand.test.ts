@@ -134,7 +134,7 @@ it(
   WAIT_MS,
 );
 
-it('verify names a file that the folder lacks', { timeout: WAIT_MS }, async () => {
+it("verify names a file that is missing from the ceremony's folder", { timeout: WAIT_MS }, async () => {
   rmSync(join(folder, 'first-fleet/node-3/tls.csr'));
   const { out } = await holdfast('ceremony', 'verify', '--dir', join(folder, 'first-fleet'));
   expect(out).toContain('node-3/tls.csr, WHICH IS MISSING');
@@ -144,7 +144,7 @@ const nodesThere = (template: Json): Json[] =>
   (template['nodes'] as Json[]).map(({ name }) => ({ name, token: { softhsm: `../first-fleet/${name}` } }));
 
 it(
-  'another TLS key for one node is made in its token, with the cards of the first ceremony, one of them from a smart card',
+  "TLS renewal makes a new key in one node's token, using the first ceremony's cards, including a smart card",
   async () => {
     const parameters = await filled('tls-renewal', (template) => ({
       ...prompter('TLS keys', FIRST),
@@ -173,7 +173,7 @@ it(
 );
 
 it(
-  'release signing makes keys of three kinds, uses existing ones, stops when somebody says no, and the roots name all keys',
+  'release signing makes three kinds of key, reuses existing ones, stops at a refusal, and roots list all keys',
   async () => {
     const first = new Map(ceremony.cards);
     execFileSync('age-keygen', ['-o', join(folder, 'machine.key')], { stdio: 'pipe' });

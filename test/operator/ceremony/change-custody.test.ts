@@ -78,7 +78,7 @@ it.each([
   [{ ceremony: 'first' }, /expected a new name/],
   [{ tokens: [tokenOf('code', 'first', { securityOfficer: undefined })] }, /securityOfficer/],
   [{ tokens: [tokenOf('code', 'first'), tokenOf('code', 'first')] }, /a name of its own/],
-])('parameters with %j are refused', (changed, why) => {
+])('the change-custody ceremony refuses parameters with %j', (changed, why) => {
   expect(() => kindOf('change-custody').plan({ people, ...second, ...changed })).toThrow(why);
 });
 
@@ -121,7 +121,7 @@ it("the new custodians sign a release with the token's existing key", async () =
   expect(verified('signing').files).toHaveProperty(['manifest.note']);
 });
 
-it("the CLI gives the operator's token new cards, and its machine the new PIN", async () => {
+it("the CLI issues new cards for the operator's HSM token, and gives the operator's machine the new PIN", async () => {
   const day = await CeremonyProcess.prepare(folder, ['Ada', 'Ben']);
   const identity = await generateIdentity();
   const signer = (name: string) => ({ name, key: day.keys.get(name) });

@@ -98,7 +98,7 @@ it('the ceremony shows what each HSM lets the PIN holder do, and SoftHSM behaves
     expect(facts['open']).toEqual(['derive a readable value with the sealing key']);
 });
 
-it('the ceremony makes an entry that clients accept only if they allow simulated tokens', () => {
+it('the ceremony makes a fleet entry that clients accept only if they allow simulated tokens', () => {
   const entry = parseEntry(read('fleet-entry.json'));
   expect(activeFleet(entry, { allowSimulated: true }).nodes.map(({ name }) => name)).toEqual([
     'node-1',
@@ -153,7 +153,7 @@ it('the ceremony changes nothing when it is run again', async () => {
   expect(read('transcript.jsonl')).toBe(before);
 });
 
-it('the ceremony continues after an interruption, and reports what it found done but not recorded', async () => {
+it('the ceremony resumes after an interruption, and reports steps that were done but not recorded', async () => {
   const interrupted = mkdtempSync(join(tmpdir(), 'holdfast-ceremony-'));
   const here = new DevelopmentWorkspace(interrupted);
   const transcript = join(interrupted, 'transcript.jsonl');
@@ -170,14 +170,14 @@ it('the ceremony continues after an interruption, and reports what it found done
 });
 
 describe('verifying a transcript', () => {
-  it('gives the entry in use', () => {
+  it('returns the fleet entry that the ceremony published', () => {
     const published = { 'fleet-entry.json': read('fleet-entry.json') };
     expect(verifyTranscript(read('transcript.jsonl'), published).entry?.line).toBe(
       read('fleet-entry.json').trimEnd(),
     );
   });
 
-  it('finds any changed byte except in the last line, which nobody signs here', () => {
+  it('detects any changed byte except in the last line, which is unsigned in a development fleet', () => {
     const bytes = Buffer.from(read('transcript.jsonl'));
     const last = bytes.lastIndexOf('\n', bytes.length - 2);
     for (let at = 3; at < last; at += 97) {
@@ -229,7 +229,7 @@ describe('verifying a transcript', () => {
     expect(() => verifyTranscript(readFileSync(forged, 'utf8'))).toThrow(why);
   });
 
-  it('fails for published evidence whose entry claims more about tokens than was read back', () => {
+  it('fails if the published fleet entry claims token properties that the ceremony did not read back', () => {
     const files = new Map([
       [
         ABOUT_FILE,

@@ -70,7 +70,7 @@ afterAll(() => hsm.remove());
 const excused = (step: string) =>
   verified.exceptions.filter(({ about }) => about === step).map(({ must }) => must);
 
-it('the entry claims what observers confirmed, and the weakest properties for an unknown HSM', () => {
+it('the fleet entry lists the HSM properties that observers confirmed, and the weakest ones for an unknown HSM', () => {
   expect(verified.entry?.fleets[0]?.nodes.map(({ token }) => token)).toMatchObject([
     { class: 'host', simulated: false },
     { class: 'device', simulated: false },
@@ -91,7 +91,7 @@ it('custodians get shares of a PIN that cannot be replaced, and the transcript r
   expect(readFileSync(join(folder, 'transcript.jsonl'), 'utf8')).not.toContain(CLOUD_PIN);
 });
 
-it('an HSM whose PIN cannot be changed gets new cards with an exception, or for a PIN that its tool has set', async () => {
+it("an HSM whose PIN cannot be changed gets new cards only with an exception, or for a PIN set by the vendor's tool", async () => {
   const { people, custody, ceremony } = rehearsalParameters(exampleParameters('first-fleet'), prompter) as {
     [name: string]: unknown;
   };
@@ -113,7 +113,7 @@ it('an HSM whose PIN cannot be changed gets new cards with an exception, or for 
   expect(existsSync(adopt.pinFile)).toBe(false);
 });
 
-it("a key from the vendor's tool is recorded as found, with an exception for what it lacks", () => {
+it("a key made by the vendor's tool is recorded as pre-existing, with an exception for the attributes that it lacks", () => {
   expect(verified.found).toEqual(['node-2/identity']);
   expect(excused('node-2/token')).toEqual(['there is nothing in it']);
   expect(excused('node-2/identity')).toContainEqual(expect.stringContaining('CKA_MODIFIABLE'));

@@ -30,13 +30,13 @@ function typed(command: string): Promise<{ failed: boolean; out: string }> {
   });
 }
 
-test('the document names every existing plan, and no other', () => {
+test('the ceremony documentation names every existing plan, and no other', () => {
   const [plans = ''] = text.split('\n### Roles');
   const named = [...plans.matchAll(/^- `([a-z-]+)`: /gm)].map(([, name]) => name);
   expect(named.toSorted()).toEqual(CEREMONY_KINDS.map(({ name }) => name).toSorted());
 });
 
-test("the document's commands work in their order, and refuse parameters that nobody filled in", {
+test('the commands in the ceremony documentation work in order, and refuse parameters that nobody filled in', {
   timeout: LONG_MS,
 }, async () => {
   expect((await typed('key')).out).toMatch(/^[A-Za-z0-9_-]{43,}\n$/);

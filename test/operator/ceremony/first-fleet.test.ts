@@ -49,7 +49,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('the first-fleet ceremony', () => {
-  it('verifies, names everybody who signed and every exception, and gives the entry', () => {
+  it('has a transcript that verifies, names every signer and exception, and yields the fleet entry', () => {
     const published = Object.fromEntries(
       ['fleet-entry.json', ...NODES.map((node) => `${node}/tls.csr`)].map((file) => [file, read(file)]),
     );
@@ -66,21 +66,21 @@ describe('the first-fleet ceremony', () => {
     expect(found).toEqual([]);
   });
 
-  it('stopped when somebody said no, and did nothing twice when it continued', () => {
+  it('stops when a participant declines, and repeats no step when it resumes', () => {
     expect(firstTry).toMatchObject({ code: 'not-confirmed', message: expect.stringContaining('Observer 1') });
     const steps = lines.map(({ step }) => step).filter((step) => !['signature', 'exception'].includes(step));
     expect(new Set(steps).size).toBe(steps.length);
     expect(lines.filter(({ found }) => found)).toEqual([]);
   });
 
-  it('found every token uninitialised, initialised it, and found it empty', () => {
+  it('checks that every token is uninitialised, initialises it, and checks that it is empty', () => {
     for (const node of NODES) {
       expect(line(`${node}/fresh`).facts).toMatchObject({ initialised: false });
       expect(line(`${node}/token`).facts).toMatchObject({ objects: 0, profile: 'softhsm2', simulated: true });
     }
   });
 
-  it('read back every attribute of every key', () => {
+  it('reads back every attribute of every key', () => {
     for (const node of NODES) {
       for (const role of ['identity', 'sealing', 'tls', 'tags']) {
         expect(line(`${node}/${role}`).facts['attributes']).toEqual({
@@ -100,7 +100,7 @@ describe('the first-fleet ceremony', () => {
     }
   });
 
-  it('showed every digest that is read aloud as 24 words, and had every observer compare them', () => {
+  it('shows every digest that is read aloud as 24 words, and has every observer compare them', () => {
     const readAloud = prompter.shown.filter((shown) => shown.startsWith('Read aloud'));
     expect(readAloud.map((shown) => shown.split('\n')[0])).toEqual(['Read aloud: the digest of the program']);
     expect(
@@ -116,7 +116,7 @@ describe('the first-fleet ceremony', () => {
     expect(compared.map(({ by }) => by.name)).toEqual(['Observer 1', 'Observer 2']);
   });
 
-  it('showed the exceptions on record for the observers to compare', () => {
+  it('shows the recorded exceptions for the observers to compare', () => {
     expect(prompter.shown).toContain(
       'Compare: exceptions on record: 1\n  a word was misheard, and was read again (Observer 1)',
     );
@@ -274,7 +274,7 @@ describe('a transcript that somebody changed', () => {
     );
   });
 
-  it('is refused with a repeated line, even in a new chain, and with a changed line whose new chain nobody signed', () => {
+  it('is refused with a repeated line even if the hash chain is rebuilt, and with a changed line if nobody signs again', () => {
     const renewed = (some: readonly string[]): string => {
       const made: string[] = [];
       for (const [i, one] of some.entries()) {
@@ -329,7 +329,7 @@ describe('a transcript that somebody changed', () => {
     });
   });
 
-  it('may name extra participants at a step only if another version ran the ceremony, and never fewer, or strangers', async () => {
+  it('may list extra participants at a step only if another version ran the ceremony, and never fewer or unknown ones', async () => {
     const signedAnew = async (who: string[], begun: Line['facts']): Promise<string> => {
       const file = join(mkdtempSync(join(folder, 'anew-')), 'transcript.jsonl');
       const made = new Transcript(file, () => 0);
@@ -375,7 +375,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused('')?.message).toMatch(/has no beginning/);
   });
 
-  it('does not verify keys that it did not make, and names the first one', () => {
+  it('is refused as evidence for keys that the ceremony did not make, and the error names the first such key', () => {
     const entry = JSON.parse(read('fleet-entry.json'));
     entry.fleets[0].nodes[2].sealingKey = entry.fleets[0].nodes[0].identityKey;
     expect(() => verifyTranscript(text, { 'fleet-entry.json': JSON.stringify(entry) })).toThrow(

@@ -49,7 +49,7 @@ describe('release-signing', () => {
     made = verifyTranscript(readFileSync(join(where(), 'transcript.jsonl'), 'utf8'));
   }, WAIT_MS);
 
-  it('makes keys, and a note by each of them that the launcher accepts', () => {
+  it('makes keys, and signs with each of them a note that the launcher accepts', () => {
     const vkeys = made.files['keys.vkey']!.trim().split('\n');
     expect(vkeys).toHaveLength(2);
     expect(openNote(made.files['manifest.note']!, vkeys.map(parseReleaseKey))).toBe(
@@ -104,7 +104,7 @@ describe('release-signing', () => {
 
 describe('root-keys', () => {
   it(
-    'gives a root that clients accept, signed by both sides',
+    'produces a root that clients accept, signed by both the operator and the witness',
     async () => {
       const { files } = await rehearse({
         kind: 'root-keys',
@@ -205,7 +205,7 @@ describe('next-root', () => {
   );
 });
 
-it('the error for a card from another ceremony with the same name says so', async () => {
+it('a card from another ceremony with the same name is refused with an error that explains this', async () => {
   const prompter = new ScriptedPrompter();
   const { handOver } = new ScriptedPrompter();
   prompter.handOver = async (to, files) => {
@@ -254,7 +254,7 @@ describe("a ceremony for a witness's token", () => {
     expect(linesIn('witness-token').filter(({ step }) => step.startsWith('witness-1/key'))).toEqual([]);
   }, 600_000);
 
-  it('makes no token with the name of a key, and release signing does not use it', () => {
+  it("refuses a key name for the witness's token, and release signing refuses to use that token", () => {
     expect(() =>
       plan('release-signing', { ...making, tokens: [{ ...token, keyName: 'example.org/w' }] }),
     ).toThrow(/has none/);
@@ -269,7 +269,7 @@ describe("a ceremony for a witness's token", () => {
 
 describe('tls-renewal', () => {
   it(
-    'makes another TLS key in the token, destroys the previous one, and requests its certificate',
+    'makes a new TLS key in the token, destroys the previous one, and requests its certificate',
     async () => {
       const { files } = await rehearse({
         kind: 'tls-renewal',
@@ -338,7 +338,7 @@ describe('retire-fleet', () => {
   const parameters = exampleParameters('retire-fleet') as { entry: string; nodes: object[] };
 
   it(
-    'leaves nothing in any token, and gives the entry that says so',
+    'empties every token, and produces a fleet entry that marks the fleet as retired',
     async () => {
       const { entry } = await rehearse({ kind: 'retire-fleet', folder: join(folder, 'retired'), parameters });
       const lines = linesIn('retired');

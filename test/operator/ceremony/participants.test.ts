@@ -172,7 +172,7 @@ describe('signing a transcript', () => {
     });
   });
 
-  it('that was interrupted is done later, once', async () => {
+  it('is completed exactly once after an interruption', async () => {
     const steps = plan(step('a'));
     const signer = prompter.signer.bind(prompter);
     prompter.signer = async (entrusted) => {

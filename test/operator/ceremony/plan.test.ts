@@ -69,7 +69,7 @@ describe('executing a plan', () => {
     expect(workspace.done).toEqual(['a', 'b']);
   });
 
-  it('finds a step that was done but not recorded, and does not repeat it', async () => {
+  it('detects a step that was done but not recorded, and does not repeat it', async () => {
     workspace.killAfter = 'b';
     const steps = plan(step('a'), step('b', ['a']), step('c', ['b']));
     await expect(executePlan(steps, workspace, transcript())).rejects.toThrow('killed');
@@ -103,7 +103,7 @@ describe('executing a plan', () => {
     });
   });
 
-  it('discards an unfinished line', async () => {
+  it('discards an incomplete last line of the transcript', async () => {
     const steps = plan(step('a'), step('b', ['a']));
     await executePlan(steps, workspace, transcript());
     const lines = readFileSync(file, 'utf8').split('\n');

@@ -16,7 +16,7 @@ function script(changes: object, nodes = 3) {
 }
 
 it.each([3, 5, 7])(
-  'the script for %i nodes has eleven checks, each with its own page and checkbox',
+  'the printed ceremony script for %i nodes has eleven checks, each with its own page and checkbox',
   (nodes) => {
     const pages = script({}, nodes).map((page) => renderMarkdown([page]));
     expect(pages.map((page) => page.split('- [ ]').length - 1)).toEqual([0, ...Array(11).fill(1), 0]);
@@ -33,7 +33,7 @@ it('observers are asked to confirm that there is no network only in an offline c
   );
 });
 
-it('the script warns if every custodian is needed', () => {
+it('the printed ceremony script warns if every custodian is needed', () => {
   expect(renderHtml(script({}))).not.toContain('Before you begin');
   expect(
     renderHtml(script({ custody: { threshold: 2, custodians: [{ name: 'Eve' }, { name: 'Fay' }] } })),

@@ -110,7 +110,7 @@ it(
 );
 
 it(
-  'a planned replacement destroys nothing until every share has opened in the successor',
+  'a planned token replacement destroys nothing until the successor has decrypted every share',
   async () => {
     const own = {
       entry: entry.line,
@@ -150,7 +150,7 @@ it(
 );
 
 it(
-  'a successor renews its TLS key',
+  'a successor token can renew its TLS key',
   async () => {
     const nodes = [{ ...token('spare-a', 'spare'), succession }];
     const { files } = await hold('tls-renewal', 'renewal', { entry: entry.line, nodes });

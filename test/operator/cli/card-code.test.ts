@@ -34,7 +34,7 @@ it("a custodian types a card's code row by row, without echo", async () => {
   expect(asked.every(({ hidden }) => hidden)).toBe(true);
 });
 
-it('a custodian retypes only a row that has a mistake, or that answers another question', async () => {
+it('a custodian retypes only a row of the card that has a mistake, or that belongs to another prompt', async () => {
   const [first = '', second = '', ...others] = rows;
   const mistyped = second.replace(/.$/, (letter) => (letter === 'q' ? 'p' : 'q'));
   expect(await typing(first, mistyped, second.toUpperCase(), 'yes', ...others)).toBe(code);

@@ -53,7 +53,7 @@ async function deviceOf(name: string): Promise<Device> {
   return device;
 }
 
-test('a folder that has other files is refused, and left as it is', async () => {
+test('a development fleet with TPM custody refuses a folder that has other files, and leaves it unchanged', async () => {
   mkdirSync(at('taken'));
   writeFileSync(at('taken/ca-key.pem'), 'mine');
   const { err } = await holdfast('dev', 'up', '--custody', 'tpm', '--dir', at('taken'));
@@ -88,21 +88,25 @@ test('a run that is interrupted leaves nothing running after "dev down"', {
   await interruptAt('fleet/operator/state/bundle.json', 'SIGKILL', -1);
 });
 
-test('one command makes a fleet whose root demands TPM custody, and it takes a backup', LONG, async () => {
-  await up('--custody', 'tpm');
-  const { entry, custody = [] } = verifyTranscript(read(TRANSCRIPT));
-  expect(custody).toHaveLength(6);
-  expect(parseRoot(read('fleet/root.json')).custody).toEqual([entry?.fleets[0]?.fleet.id]);
-  expect(JSON.parse(read('fleet/profile.json'))).toMatchObject({ custody: 'tpm' });
+test(
+  'one command starts a fleet whose root requires TPM custody, and a backup to it succeeds',
+  LONG,
+  async () => {
+    await up('--custody', 'tpm');
+    const { entry, custody = [] } = verifyTranscript(read(TRANSCRIPT));
+    expect(custody).toHaveLength(6);
+    expect(parseRoot(read('fleet/root.json')).custody).toEqual([entry?.fleets[0]?.fleet.id]);
+    expect(JSON.parse(read('fleet/profile.json'))).toMatchObject({ custody: 'tpm' });
 
-  mkdirSync(at('files'));
-  writeFileSync(at('files/letter'), 'Dear Bob');
-  const { code, err } = await (await deviceOf('laptop')).run(
-    ['backup', at('files'), '--to', at('backups')],
-    passcode,
-  );
-  expect(code, err).toBe(0);
-});
+    mkdirSync(at('files'));
+    writeFileSync(at('files/letter'), 'Dear Bob');
+    const { code, err } = await (await deviceOf('laptop')).run(
+      ['backup', at('files'), '--to', at('backups')],
+      passcode,
+    );
+    expect(code, err).toBe(0);
+  },
+);
 
 test('clients and auditors see that the fleet is for development', LONG, async () => {
   expect(verifyTranscript(read(TRANSCRIPT)).exceptions[0]?.text).toMatch(/^Nobody attended/);

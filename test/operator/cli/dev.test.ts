@@ -125,7 +125,7 @@ describe('an app', () => {
   );
 });
 
-it('a fleet reveals nothing to other users, and logs no PIN', () => {
+it("a development fleet reveals nothing to the machine's other users, and logs no PIN", () => {
   for (const path of readdirSync(folder, { recursive: true }) as string[])
     expect(statSync(join(folder, path)).mode & 0o077, path).toBe(0);
   for (const node of PROGRAMS.slice(0, 3))
@@ -168,7 +168,7 @@ it('the tokens can be inspected while the nodes run', async () => {
 });
 
 describe("the fleet's transcript", () => {
-  it('proves the entry in use', async () => {
+  it('verifies, and yields the fleet entry that the nodes use', async () => {
     const verified = await holdfastJson('ceremony', 'verify', '--dir', folder);
     expect(verified).toMatchObject({
       compared: ['fleet-entry.json'],
@@ -177,7 +177,7 @@ describe("the fleet's transcript", () => {
     });
   });
 
-  it('reveals a changed byte', async () => {
+  it('fails verification if a byte is changed', async () => {
     const changed = join(root, 'changed.jsonl');
     writeFileSync(changed, read('transcript.jsonl').replace('"LOCAL":true', '"LOCAL":null'));
     const { code, err } = await holdfast('ceremony', 'verify', '--dir', folder, '--transcript', changed);

@@ -131,7 +131,7 @@ test.each([
   [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a cosigner/],
   [{ logged: { ...logged, cosigners: ['witness/offer.json'] } }, /two offers are from witness.example/],
   [{ logged: { ...logged, witness: 'witness/witness.json' } }, /witness.json is not the offer/],
-])('no root ceremony begins with the invalid settings %j', async (changes, message) => {
+])('the root ceremony does not begin with the invalid settings %j', async (changes, message) => {
   await expect(signRoot(changes)).rejects.toThrow(message);
   expect(readdirSync(at('ceremonies'))).toEqual(['1-deployment']);
 });

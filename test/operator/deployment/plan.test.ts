@@ -116,7 +116,7 @@ test('after any change, the generated files are consistent, and equal those of a
   await fc.assert(invariant, { numRuns: runs(6, 200) });
 });
 
-test('no single change has a stronger effect than its row in the table of effects', async () => {
+test('no single change to the deployment file has a stronger effect than the table of effects states', async () => {
   for (const runtime of RUNTIMES) {
     await generated(runtime);
     for (const edit of EDITS) expectWithinTable(new Generation(contextWith(runtime, edit)).plan);
@@ -170,13 +170,13 @@ test.for([false, true])(
   },
 );
 
-test('without a record of the last files, a plan warns of restarts', async () => {
+test('without a record of the previously generated files, the plan warns of restarts', async () => {
   expect(paper.firstScreen).not.toContain('no record');
   rmSync(paper.at('ceremonies/generated.json'));
   expect(await paper.generate()).toMatch(/may restart its core.*Bring each folder/s);
 });
 
-test('after a failed run, the next run still shows the steps of the plan', async () => {
+test('after a failed generate, the next run still shows the steps of the plan', async () => {
   paper.edit({ tls: { caFile: 'other-ca.pem', caKeyFile: 'lost.pem' }, login: { minWaitSeconds: 60 } });
   await expect(paper.generate()).rejects.toThrow('tls.caKeyFile');
   renameSync(paper.at('other-ca-key.pem'), paper.at('lost.pem'));
@@ -270,7 +270,7 @@ test('if any one file is lost, either the check before a ceremony reports it, or
   expect(refused).toEqual(expect.arrayContaining(['ca.pem', 'ca-key.pem', 'other-ca.pem', ...shares]));
 });
 
-test('a moved copy of the folder can replace a token, and stops before any question if the CA key is missing', async () => {
+test('a moved copy of the deployment folder can replace a token, and stops before any prompt if the CA key is missing', async () => {
   paper.startOver('new-laptop');
   expect(await paper.generate()).toContain('Nothing changes for hosts');
   const replace = () =>

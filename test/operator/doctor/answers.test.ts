@@ -75,7 +75,7 @@ test('doctor reports a token as lost only if its host cannot open it', () => {
   ]);
 });
 
-test('a spare counts as switched off only if nothing answers, and a lost one is not told to take over', async () => {
+test('doctor reports a spare as switched off only if nothing answers, and never advises a takeover by a lost spare', async () => {
   const held = { appliance: { url }, published: { sealingKey: 'key', host: { firmware: '' } } };
   const ceremonies = {
     records: { firmwares: [] },

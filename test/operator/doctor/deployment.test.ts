@@ -25,7 +25,7 @@ async function found(changes: object): Promise<string> {
   ].join('\n');
 }
 
-test('a valid deployment file has no error, and a single organisation is reported', async () => {
+test('doctor finds no error in a valid deployment file, and reports that a single organisation runs the fleet', async () => {
   const report = await found({ organisation: 'Acme', ...sites(() => ({ operator: undefined })) });
   expect(report).not.toMatch(/^error/m);
   expect(report).toMatch(/^ok: spread: .*One organisation, Acme, runs 3/m);

@@ -34,7 +34,7 @@ const errorsIn = ({ findings, duties }: Report): string[] => [
   ...duties.flatMap(({ level, what }) => (level === 'error' ? `overdue: ${what}` : [])),
 ];
 
-test('a healthy fleet has no error, and its duties have dates and commands', async () => {
+test('doctor finds no error in a healthy fleet, and lists its maintenance tasks with dates and commands', async () => {
   const profile = join(fleet.folder, 'profile.json');
   const { code, out } = await holdfast('doctor', profile, '--metrics', `node-1=${nodes[0].metrics}`);
   expect(code, out).toBe(0);
@@ -46,7 +46,7 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
   expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
 });
 
-test('a duty that doctor could not check is a warning, not "ok"', async () => {
+test('a maintenance task that doctor could not check is a warning, not "ok"', async () => {
   const { duties } = await examine(join(fleet.folder, 'profile.json'), options);
   expect(duties.find(({ what }) => what.includes('not asked'))).toMatchObject({ level: 'warning' });
 });

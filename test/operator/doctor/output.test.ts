@@ -31,7 +31,7 @@ function printed(columns?: number, shown = report): string {
   return text;
 }
 
-test('a terminal that does not report its width gets 80 columns', () => {
+test('doctor uses 80 columns in a terminal that does not report its width', () => {
   expect(printed(0)).toBe(printed(80));
   expect(printed(80)).toMatchInlineSnapshot(`
     "         CHECK                    RESULT
@@ -51,17 +51,20 @@ test('a terminal that does not report its width gets 80 columns', () => {
   `);
 });
 
-test.each([60, 72, 100, 130])('in %i columns every line fits, and no word is lost', (columns) => {
-  const text = printed(columns);
-  expect(text.split('\n').filter((line) => line.length > columns)).toEqual([]);
-  const words =
-    printed()
-      .replace(/OTHERWISE|HOW/g, '')
-      .match(/\S+/g) ?? [];
-  expect(text.match(/\S+/g)).toEqual(expect.arrayContaining(words));
-});
+test.each([60, 72, 100, 130])(
+  "in %i columns every line of doctor's output fits, and no word is lost",
+  (columns) => {
+    const text = printed(columns);
+    expect(text.split('\n').filter((line) => line.length > columns)).toEqual([]);
+    const words =
+      printed()
+        .replace(/OTHERWISE|HOW/g, '')
+        .match(/\S+/g) ?? [];
+    expect(text.match(/\S+/g)).toEqual(expect.arrayContaining(words));
+  },
+);
 
-test('lines are not wrapped in a pipe, or in a terminal that is wide enough', () => {
+test('doctor does not wrap lines in a pipe, or in a terminal that is wide enough', () => {
   expect(printed()).toContain(`next: ${REMEDIES['clock-differs']}\n`);
   expect(printed()).toMatch(/^warning +last drill of node-2: none +now +a dead spare .* SNAPSHOT$/m);
   expect(printed(300)).toBe(printed());

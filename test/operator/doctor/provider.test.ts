@@ -52,7 +52,7 @@ async function findings(provider: Provider, options?: ProviderOptions): Promise<
   return report.findings.map(({ level, message }) => `${level}: ${message}`).join('\n');
 }
 
-test('a core trusts the authority only for the account service that names it', async () => {
+test('a core trusts a custom CA only for the account service whose caFile names it', async () => {
   const jwksUrl = `${issuer}/keys`;
   const services = [
     { issuer, caFile },
@@ -123,7 +123,7 @@ test('doctor refuses an expired certificate, and names a wrong clock', async () 
   expect(await findings({ issuer, caFile })).toMatch(/^error: .*certificate has expired/);
 });
 
-test('an exchange trusts the authority in its caFile', async () => {
+test('a token exchange trusts the CA in its caFile', async () => {
   const before = getCACertificates('default');
   onTestFinished(() => setDefaultCACertificates(before));
   const keys = {

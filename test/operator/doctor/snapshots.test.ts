@@ -14,7 +14,7 @@ test.each([
   [undefined, 1, 'warning'],
   [undefined, 3, 'error'],
 ])(
-  'a snapshot that is %s days old, in a fleet that is %i days old, is rated %s',
+  'doctor rates a snapshot that is %s days old, in a fleet that is %i days old, as %s',
   async (snapshotDays, fleetDays, level) => {
     const sites = [{ name: 'node-1', snapshotMs: ago(snapshotDays), drilledMs: 0 }];
     await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
@@ -29,7 +29,7 @@ test.each([
 test.each([
   [149, 'ok'],
   [151, 'warning'],
-])('a drill that was %i days ago is rated %s', async (days, level) => {
+])('doctor rates a drill from %i days ago as %s', async (days, level) => {
   const sites = [{ name: 'node-1', snapshotMs: ago(0), drilledMs: ago(days) }];
   await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -37,7 +37,7 @@ test.each([
   expect(await snapshotDuties([url])).toMatchObject([{ level: 'ok' }, { level }]);
 });
 
-test('a snapshot past its retention is a warning', async () => {
+test('doctor warns of a snapshot that is past its retention period', async () => {
   const sites = [{ name: 'node-1', snapshotMs: ago(0), drilledMs: ago(0) }];
   await using server = createServer(({ url }, response) =>
     response.end(JSON.stringify(url === '/snapshot-job' ? { overdue: 1 } : sites)),

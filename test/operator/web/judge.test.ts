@@ -80,7 +80,7 @@ describe("the fleet page's verdict:", () => {
     ]);
   });
 
-  test("a silent node's own explanation is shown, and its peers' reports that it is unreachable are not", () => {
+  test("an unreachable node's own explanation is shown instead of its peers' reports about it", () => {
     const [first, second, ...others] = well.nodes as [NodeOverview, NodeOverview, ...NodeOverview[]];
     const silent = {
       ...first,
@@ -101,7 +101,7 @@ describe("the fleet page's verdict:", () => {
       expect(said(ill(1, { troubles: [`${word}: why`] })), word).toContain(`node-1: ${word}: why`);
   });
 
-  test('a quarantined node is to be resynchronised, not readmitted, which would cost users guesses', () => {
+  test('the advice for a quarantined node is to resynchronise it, because readmitting it would cost users guesses', () => {
     const [alert] = assess(ill(1, { membership: 'quarantined', ready: false }), NOW_MS).matters;
     expect(alert?.next).toBe(REMEDIES.quarantined);
     expect(alert?.next).toMatch(/resynchronise/);
@@ -114,7 +114,7 @@ describe("the fleet page's verdict:", () => {
     expect(said(waiting).slice(2)).toEqual([`node-1: ${troubles[0]}`]);
   });
 
-  test('exactly a quorum of nodes is a warning, and fewer is an outage', () => {
+  test('with only a quorum of nodes up the page shows a warning, and with fewer an outage', () => {
     expect(said(ill(2, { membership: 'starting', ready: false })).slice(0, 2)).toEqual([
       'warn',
       'The fleet works, with none to spare',
@@ -155,7 +155,7 @@ holdfast_request_seconds_count{path="/v1/attempt",status="200"} 900`);
 test.each([
   ['ten minutes ago are shown at once', 600_000, 48, NOW_MS - 600_000],
   ['yesterday are left out, and the page knows from when it counts', 86_400_000, 0, NOW_MS],
-])('the guesses of a node that started %s', (_, ageMs, guesses, sinceMs) => {
+])("the charts' count of guesses for a node that started %s", (_, ageMs, guesses, sinceMs) => {
   const history = new MetricSamples();
   const text = `process_start_time_seconds ${(NOW_MS - ageMs) / 1000}\nholdfast_events_total{kind="guess"} 48`;
   history.add(NOW_MS, new Map([['node-1', parseMetrics(text)]]));

@@ -341,7 +341,7 @@ describe('a tampered host gets no PIN and no share, and verify reports it', () =
     );
   });
 
-  test('when a man in the middle has relayed the genuine quote', async () => {
+  test('when a man in the middle has relayed the genuine TPM quote', async () => {
     const { send } = await custodianChecks();
     await one.powerOff();
     const pem = await new Promise<string>((resolve) =>

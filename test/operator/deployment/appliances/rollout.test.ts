@@ -40,7 +40,7 @@ test('an upgrade asks the operator to switch on the spares that do not answer', 
 test.for<[string, (socket: Socket) => void]>([
   ['speaks no TLS', (socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
   ['drops the connection', (socket) => socket.resetAndDestroy()],
-])('a spare that %s is reported with its error, without the advice to pass --without', async ([, answer]) => {
+])('an upgrade reports the error of a spare that %s, and does not suggest --without', async ([, answer]) => {
   const spares = new Map([
     ['off', await agent()],
     ['odd', await agent(answer)],
@@ -62,7 +62,7 @@ test('an upgrade accepts the current or a higher serial number, and only spares 
   expect(() => check(4, 'a')).toThrow('a is none of the spares');
 });
 
-test('a spare that missed an upgrade is remembered until it is replaced or upgraded', () => {
+test('a spare that missed an upgrade stays recorded as outdated until it is replaced or upgraded', () => {
   const leftOut = (...spares: string[]) => new CustodyRecords(at).leftOutAmong(spares);
   expect(leftOut('a-spare-1')).toEqual([]);
   new CustodyRecords(at).saveLeftOut(['a-spare-1']);

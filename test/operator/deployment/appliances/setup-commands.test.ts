@@ -108,7 +108,7 @@ test('--check begins no ceremony, refuses a wrong signing key, and warns of an u
   expect(existsSync(at('ceremonies'))).toBe(false);
 });
 
-test("the observer sees every partner's key before vouching for them", async () => {
+test("the observer is shown every partner's key before confirming the keys", async () => {
   prompter.refuse = /those that their owners told me/;
   await expect(holdFirstCeremony(file, prompter)).rejects.toThrow('checklist/sources');
   for (const name of Object.keys(PARTNERS)) {
@@ -120,7 +120,7 @@ test("the observer sees every partner's key before vouching for them", async () 
   expect(existsSync(at('snapshot-secrets/node-1.secret'))).toBe(true);
 });
 
-test('a ceremony that has begun skips --check, and resumes only with the same partners', async () => {
+test('a ceremony that has already begun skips --check, and resumes only with the same partners', async () => {
   expect((await deploy('ceremony', '--root', '--check')).out).toContain('were not checked');
   save(folder, { ...content, logged: { ...content.logged, standby: undefined } });
   await expect(holdFirstCeremony(file, prompter)).rejects.toThrow('began with another command or file');
@@ -134,7 +134,7 @@ test('a resumed ceremony hands out no card until the observer has checked for ca
   expect(prompter.cardsOf.size).toBe(0);
 });
 
-test('the first ceremony signs the same root as "deploy root" would, including the standby', async () => {
+test('the first ceremony signs the same root as "deploy root" would, including the standby witness', async () => {
   await holdFirstCeremony(file, prompter);
   expect(await rootCeremony(await load({ file }), false, Date.now())).toBeUndefined();
   expect((await witness('standby', 'join', at('request.json'))).err).toContain('names this standby');

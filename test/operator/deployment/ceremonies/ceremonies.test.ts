@@ -113,7 +113,7 @@ test('an interrupted first ceremony resumes with the cards, and ends with a sign
   expect(globSync('sheets/*', { cwd: folder })).toHaveLength(12);
 });
 
-test('a card opens only the shares of its own site, and a host has only the shares of its active token', async () => {
+test("a card decrypts only its own site's shares, and a host has only the shares of its active token", async () => {
   const card = prompter.cardsOf.get('Fay north')!;
   const open = (token: string, where: string) =>
     openShares(card, [{ ceremony: 'vault.example', token }], [at(where)]);
@@ -126,7 +126,7 @@ test('a card opens only the shares of its own site, and a host has only the shar
   await expect(open('node-2', 'ceremonies')).rejects.toThrow(/does not open node-2.*Fay east/);
 });
 
-test('a site gets a spare later, without new cards', async () => {
+test('a spare can be added to a site later, without new cards', async () => {
   const cards = new Map(prompter.cardsOf);
   file.sites[2].spare = { module: 'softhsm' };
   const context = await load();
@@ -208,7 +208,7 @@ test('a tls.caFile that contains a private key is refused', async () => {
   );
 });
 
-test('with tls.caKeyFile, a node gets a certificate only when one is due, and a wrong key is refused', async () => {
+test('with tls.caKeyFile, a node gets a certificate only when renewal is due, and a wrong CA key is refused', async () => {
   expect(await holdfast('init', '--file', at('other.yaml'), '--authority')).toMatchObject({ code: 0 });
   expect((await holdfast('init', '--file', at('third.yaml'), '--authority')).err).toContain('ca.pem exists');
   const certified = async (caKeyFile: string) => {

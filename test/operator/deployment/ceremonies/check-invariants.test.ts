@@ -67,7 +67,7 @@ async function checked({ kind, accounts, limits }: Device, more: Rules[] = []) {
 }
 
 test.for(sample(devices, 2))(
-  'after a passed check, the ceremony finishes with the announced exceptions and counters: %j',
+  'after the HSM check passes, the ceremony finishes with the exceptions and counters that it predicted: %j',
   async (device) => {
     const { world, verdict, text } = await checked(device);
     expect(verdict, text).toBe('passed');
@@ -87,11 +87,14 @@ test.for(sample(devices, 2))(
 test.for([
   ...sample(fc.tuple(devices, obstacles), 2),
   ...sample(devices, LATE.length).map((device, i) => [device, [LATE[i % LATE.length]!]] as const),
-])('the check fails on an unsuitable HSM, and names every limitation: %j %j', async ([device, fatal]) => {
-  const { verdict, errors } = await checked(
-    device,
-    fatal.map(([rules]) => rules),
-  );
-  expect(verdict).toBe('failed');
-  for (const [, message] of fatal) expect(errors.join('\n')).toMatch(message);
-});
+])(
+  'the pre-ceremony check fails on an unsuitable HSM, and names every limitation: %j %j',
+  async ([device, fatal]) => {
+    const { verdict, errors } = await checked(
+      device,
+      fatal.map(([rules]) => rules),
+    );
+    expect(verdict).toBe('failed');
+    for (const [, message] of fatal) expect(errors.join('\n')).toMatch(message);
+  },
+);

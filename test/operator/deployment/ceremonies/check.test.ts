@@ -22,7 +22,7 @@ async function withNodeOn(kind: keyof typeof HSMS, rules: Rules = {}) {
 }
 const NEW_KEY = ['--pin', FIRST_PIN, '--keypairgen', '--key-type', 'EC:prime256v1', '--usage-sign'];
 
-test('on request, the check tries one wrong PIN, between two successful logins', async () => {
+test('on request, the HSM check tries one wrong PIN, between two successful logins', async () => {
   const { world } = await withNodeOn('luna');
   expect(await world.check(true)).toMatchObject({
     verdict: 'passed',
@@ -40,7 +40,7 @@ test('a PIN file with a wrong PIN costs only one login attempt', async () => {
   expect(world.audit()).toEqual(['C_Login refused']);
 });
 
-test('the check fails for a token that accepts any PIN', async () => {
+test('the HSM check fails for a token that accepts any PIN', async () => {
   const { world, module } = await withNodeOn('nShield', { PRELOADED_PIN: `"${FIRST_PIN}"` });
   expect((await world.check(true)).errors).toEqual([expect.stringContaining('it takes a wrong PIN')]);
   module.environment.NFAST_NFKM_TOKENSFILE = world.at('preloaded');
@@ -49,7 +49,7 @@ test('the check fails for a token that accepts any PIN', async () => {
   expect((await world.check()).errors).toEqual([expect.stringContaining('module protection')]);
 });
 
-test('the check fails for a Luna whose first PIN has expired, and says how to change it', async () => {
+test('the HSM check fails for a Luna HSM whose first PIN has expired, and says how to change it', async () => {
   const { world, tool } = await withNodeOn('luna');
   tool('--login-type', 'so', '--so-pin', 'officer-pin', '--init-pin', '--new-pin', FIRST_PIN);
   expect((await world.check()).errors).toEqual([
@@ -57,7 +57,7 @@ test('the check fails for a Luna whose first PIN has expired, and says how to ch
   ]);
 });
 
-test('the check of a blank token is incomplete, and the ceremony copes with a short PIN that expires', async () => {
+test('the HSM check of a blank token is incomplete, and the ceremony handles a short PIN that expires', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'luna', { INIT_TOKEN: 'CKR_OK', PIN_MAX: '16' });
   world.file.signing = { module: 'hsm', slot: 0 };
@@ -70,7 +70,7 @@ test('the check of a blank token is incomplete, and the ceremony copes with a sh
   expect((await world.hold()).exceptions).toEqual([]);
 });
 
-test('a signing token without Ed25519 stops the ceremony before any question, and another token fixes that', async () => {
+test('a signing token without Ed25519 stops the ceremony before any prompt, and switching tokens fixes that', async () => {
   const { world } = await withNodeOn('lunaFips');
   world.file.signing = world.addToken('hsm', 'code-1');
   await expect(world.hold()).rejects.toThrow(/code-1: it has no Ed25519.*Only "signing" and "logged.tokens"/);
@@ -79,7 +79,7 @@ test('a signing token without Ed25519 stops the ceremony before any question, an
   expect((await world.hold()).entry?.fleets[0]?.nodes.some(({ token }) => !token.simulated)).toBe(true);
 });
 
-test('the check reports all mistakes in the deployment file at once', async () => {
+test('the pre-ceremony check reports all mistakes in the deployment file at once', async () => {
   const { world, module } = await withNodeOn('luna');
   const { sites } = world.file;
   sites[1].token = { ...sites[0].token, label: 'node-1' };
@@ -99,7 +99,7 @@ test('the check reports all mistakes in the deployment file at once', async () =
     expect(errors.join('\n')).toContain(words);
 });
 
-test('the check removes the keys that an interrupted check has left on a token', async () => {
+test('the HSM check removes the keys that an interrupted check has left on a token', async () => {
   const { world, module, tool } = await withNodeOn('luna');
   const options = { environment: module.environment, pin: async () => ({ pin: FIRST_PIN }) };
   const trial = new RemoteToken({ module: module.path, label: 'node-1', isTrial: true }, options);
@@ -111,7 +111,7 @@ test('the check removes the keys that an interrupted check has left on a token',
   expect(world.objects()).toEqual([]);
 });
 
-test('the check leaves keys alone that a vendor or another application has made', async () => {
+test('the HSM check does not touch keys that a vendor or another application has made', async () => {
   const { world, tool } = await withNodeOn('luna');
   for (const [label, verdict] of [
     ['holdfast-identity', 'incomplete'],
@@ -131,7 +131,7 @@ test('a second check does not log in to a token that is being checked', async ()
   expect(world.audit()).toEqual([]);
 });
 
-test("the check fails if a token's folder is missing, or holds another token too", async () => {
+test("the HSM check fails if a token's folder is missing, or holds another token too", async () => {
   const { world, module } = await withNodeOn('nShieldClient');
   module.tokenFiles = { variable: 'NFAST_KMLOCAL', folder: 'kmdata' };
   module.environment.CKNFAST_LOADSHARING = '1';
@@ -164,7 +164,7 @@ test.for([
   },
 );
 
-test('the check fails if two tokens share a PIN file through a link, or a kept PIN does not fit on a card', async () => {
+test('the HSM check fails if two tokens share a PIN file through a link, or a keepPin PIN does not fit on a card', async () => {
   const { world, tool } = await withNodeOn('luna');
   world.addToken('hsm', 'code-1');
   symlinkSync(world.at('hsm/node-1.pin'), world.at('link'));
@@ -178,7 +178,7 @@ test('the check fails if two tokens share a PIN file through a link, or a kept P
   expect((await world.check()).errors).toEqual([expect.stringContaining('does not fit on a card')]);
 });
 
-test('the check sends no PIN to a slot whose token has another label, and reports one error', async () => {
+test('the HSM check sends no PIN to a slot whose token has another label, and reports one error', async () => {
   const { world } = await withNodeOn('luna');
   const slot = Number(/^Slot (\d+)/m.exec(world.tool('hsm', 'softhsm2-util', '--show-slots'))?.[1]);
   Object.assign(world.file.sites[0].token, { slot, label: 'other' });
@@ -186,7 +186,7 @@ test('the check sends no PIN to a slot whose token has another label, and report
   expect(world.audit()).toEqual([]);
 });
 
-test('the check tries no wrong PIN on a token whose count of failed logins was not reset', async () => {
+test('the HSM check tries no wrong PIN on a token whose count of failed logins was not reset', async () => {
   const { world } = await withNodeOn('luna', { HAS_FLAGS: 'CKF_USER_PIN_COUNT_LOW' });
   expect((await world.check(true)).verdict).toBe('incomplete');
   expect(world.audit()).not.toContain('C_Login refused');

@@ -41,7 +41,7 @@ async function rewritten(world: OnDoubles, change: (lines: ReturnType<typeof JSO
   return world.read('forged');
 }
 
-test('a correction that is interrupted at any question changes nothing, and a finished one needs no new cards', async () => {
+test('a ceremony correction changes nothing if it is interrupted at any prompt, and needs no new cards once finished', async () => {
   const { world, module } = await refusingItsPin();
   const handOver = vi.spyOn(world.prompter, 'handOver');
   const before = [world.read(TRANSCRIPT), world.read(SHARES)];
@@ -76,7 +76,7 @@ test('a correction that is interrupted at any question changes nothing, and a fi
   );
 });
 
-test("a blank token that accepted only the security officer's PIN keeps it through two corrections", async () => {
+test("a blank token that accepted only the security officer's PIN keeps that PIN through two ceremony corrections", async () => {
   const world = await OnDoubles.create();
   const module = world.addHsm('hsm', 'luna', { ...UNSTATED, INIT_TOKEN: 'CKR_OK' });
   world.file.signing = { module: 'hsm', slot: 0 };
@@ -88,7 +88,7 @@ test("a blank token that accepted only the security officer's PIN keeps it throu
   expect(world.audit()).not.toContain('C_Login refused');
 });
 
-test('a correction can replace a token without keys, and the verifier refuses forged corrections', async () => {
+test('a ceremony correction can replace a token that has no keys, and the verifier refuses forged corrections', async () => {
   const world = await OnDoubles.create();
   world.addHsm('first', 'luna', { INIT_TOKEN: 'CKR_OK', LACKS: 'EDDSA_KEY_GEN,' });
   world.file.signing = { module: 'first', slot: 0 };
@@ -137,7 +137,7 @@ test('a correction can replace a token without keys, and the verifier refuses fo
   }
 });
 
-test('once a token has keys, a correction can change only how it is reached', async () => {
+test('once a token has keys, a ceremony correction can change only the settings for reaching it', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'nShield');
   world.addHsm('other', 'luna');
@@ -211,7 +211,7 @@ test('the operator alone can neither correct a ceremony, nor get its new PINs', 
   expect(existsSync(world.at('hsm/node-1.pin'))).toBe(true);
 });
 
-test("a correction sends the security officer's PIN only to the HSM that was inspected", async () => {
+test("a ceremony correction sends the security officer's PIN only to the HSM that was inspected", async () => {
   const world = await OnDoubles.create();
   const rules = { ...UNSTATED, INIT_TOKEN: 'CKR_OK' };
   world.addHsm('hsm', 'luna', rules);
@@ -223,7 +223,7 @@ test("a correction sends the security officer's PIN only to the HSM that was ins
   expect(world.audit()).toEqual(before);
 });
 
-test('a later ceremony can correct only its new token, which gets the default pages if the fleet began with pages', async () => {
+test('a later ceremony can correct only its new token, which gets the default counter pages if the fleet began with pages', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'luna');
   world.file.sites[0].token = world.addToken('hsm', 'node-1');

@@ -134,7 +134,7 @@ test.for([
     { release: smallImage(at('other'), 1, '!').folder, sites: Array(3).fill({ custody: 'cards' }) },
   ],
 ] as const)(
-  'a faulty host set-up is refused before the first question: %s',
+  "a faulty host set-up is refused before the ceremony's first prompt: %s",
   LONG,
   async ([words, changes]) => {
     await expect(

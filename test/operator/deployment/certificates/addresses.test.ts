@@ -22,7 +22,7 @@ function requestBy(seed: number, hosts: string[]): Promise<string> {
   return writeRequest(p256.getPublicKey(key), hosts, async (bytes) => p256.sign(bytes, key));
 }
 
-test("a renewed request must have the node's key and names, and a dropped name is no longer contacted", async () => {
+test("a certificate renewal request must have the node's key and host names, and a dropped name is no longer contacted", async () => {
   const home = mkdtempSync(join(tmpdir(), 'holdfast-addresses-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const first = await requestBy(1, ['old.example']);
@@ -54,7 +54,7 @@ test.each(['', '*.example', 'two words', 'a\0b', 'a'.repeat(254)])(
   },
 );
 
-test("only a log's first entry may change a replaced node's URL, and it may change nothing else", () => {
+test("only a log's first fleet entry may change a replaced node's URL, and it may change nothing else", () => {
   const world = new World();
   const before = world.entry();
   const fleet = fleetsOf(before)[0]!;

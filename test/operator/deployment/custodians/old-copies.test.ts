@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => paper?.remove());
 
 test(
-  'a change of custody lists every token copy that keeps the old PIN, and so does the next command',
+  'a change of custody lists every token copy that still has the old PIN, and the next command lists them again',
   LONG,
   async () => {
     const before = tokens();
@@ -110,24 +110,28 @@ test(
   },
 );
 
-test('a drill that finds the spare dead erases the earlier pass', LONG, async () => {
-  saveDrill(ceremonies(), SPARE, true);
-  // Fake the snapshot, because no node runs that could take one.
-  vi.spyOn(snapshotFile, 'scanSnapshot').mockResolvedValueOnce({
-    entryFleet: ceremonies().entry.fleets[0],
-    recipients: [{ to: ceremonies().successionOf('node-1')?.incarnations[1]?.sealingKey }],
-  } as never);
-  const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
-  renameSync(spare, `${spare}.moved`);
-  mkdirSync(spare);
-  const drill = drillCommand().parseAsync(['node-1', 'snapshot', '--file', paper.file], { from: 'user' });
-  await expect(drill).rejects.toThrow(`${SPARE} is not there`);
-  const { err } = await deleteCopy('node-1', '--yes');
-  rmSync(spare, { recursive: true });
-  renameSync(`${spare}.moved`, spare);
-  saveDrill(ceremonies(), SPARE, true);
-  expect(err).toContain('has passed no drill');
-});
+test(
+  'a drill that cannot open the spare clears the record of the earlier successful drill',
+  LONG,
+  async () => {
+    saveDrill(ceremonies(), SPARE, true);
+    // Fake the snapshot, because no node runs that could take one.
+    vi.spyOn(snapshotFile, 'scanSnapshot').mockResolvedValueOnce({
+      entryFleet: ceremonies().entry.fleets[0],
+      recipients: [{ to: ceremonies().successionOf('node-1')?.incarnations[1]?.sealingKey }],
+    } as never);
+    const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
+    renameSync(spare, `${spare}.moved`);
+    mkdirSync(spare);
+    const drill = drillCommand().parseAsync(['node-1', 'snapshot', '--file', paper.file], { from: 'user' });
+    await expect(drill).rejects.toThrow(`${SPARE} is not there`);
+    const { err } = await deleteCopy('node-1', '--yes');
+    rmSync(spare, { recursive: true });
+    renameSync(`${spare}.moved`, spare);
+    saveDrill(ceremonies(), SPARE, true);
+    expect(err).toContain('has passed no drill');
+  },
+);
 
 test(
   'delete-copy removes only the copies of the active token, and generating files does not restore them',

@@ -31,7 +31,7 @@ test.each([
   [{ log, cosigners: [{ ...one, url: 'http://one.example' }] }, /cosigners.0.url: expected an https URL/],
   [{ log, cosigners: [{ name: one.name, key: one.key }] }, /cosigners.0.*url/],
   [{ witness: 'offer.json', standby: { offer: 'standby.json' }, cosigners: [one] }, /sends an offer/],
-])('the "logged" section %j is refused', (logged, message) => {
+])('a deployment file with the "logged" section %j is refused', (logged, message) => {
   expect(() => read(logged)).toThrow(message);
 });
 

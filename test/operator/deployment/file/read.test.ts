@@ -22,7 +22,7 @@ function changed(path: string, value: unknown, file = example()): object {
   return file;
 }
 
-test('the template is short, and every value to fill in is named with its line', () => {
+test("the deployment file's template is short, and every value to fill in is reported with its line", () => {
   const text = template({ sites: 3, organisation: 'Acme: "A" #1' });
   expect(text.split('\n').length).toBeLessThanOrEqual(40);
   expect(() => read(text)).toThrow(
@@ -30,7 +30,7 @@ test('the template is short, and every value to fill in is named with its line',
   );
 });
 
-test('the template uses the current names of renamed keys', () => {
+test("the deployment file's template uses the current names of renamed keys", () => {
   const text = template({ sites: 3, runtime: 'appliance', custody: 'tpm' });
   expect(text).toContain('appliance: { vendors: ');
   expect(text).toContain('  cosigners: [');
@@ -52,7 +52,7 @@ test.for(['vendors', 'makers'])('appliance.%s names the certificates of the TPM 
   expect(jsonSchema()).toHaveProperty(`properties.appliance.properties.${key}`);
 });
 
-test('a file with a BOM and CRLF reads like a clean one', () => {
+test('a deployment file with a BOM and CRLF is parsed like one without', () => {
   const text = stringify(example());
   expect(read(`\uFEFF${text.replaceAll('\n', '\r\n')}`).sites).toEqual(read(text).sites);
 });
@@ -87,7 +87,7 @@ test.each([
   expect(() => read(changed(path, value))).toThrow(message);
 });
 
-test('two tokens in one slot are refused', () => {
+test('a deployment file with two tokens in one PKCS#11 slot is refused', () => {
   const file = changed('modules', { hsm: { path: '/opt/hsm.so' } });
   for (const path of ['signing', 'sites.2.spare']) changed(path, { module: 'hsm', slot: 1 }, file);
   expect(() => read(file)).toThrow(/sites.2.spare: this is the same token as signing/);

@@ -74,13 +74,13 @@ test.each([
   [{ succeeds: '../gone/holdfast.yaml' }, 'there is no'],
   [{ succeeds: '../new/holdfast.yaml' }, 'run "holdfast deploy succeed"'],
 ])(
-  "a successor's deployment file is refused if it conflicts with the first fleet (%#)",
+  "a successor fleet's deployment file is refused if it conflicts with the first fleet (%#)",
   async (keys, cause) => {
     await expect(loaded('other', keys)).rejects.toThrow(cause);
   },
 );
 
-test("a successor is refused if it copies the first fleet's folder, or reuses one of its tokens", async () => {
+test("a successor fleet is refused if it copies the first fleet's folder, or reuses one of its tokens", async () => {
   cpSync(at('old'), at('copy'), { recursive: true });
   await expect(loaded('copy')).rejects.toThrow('a folder without ceremonies');
   const keys = { modules: { hsm: { path: '/hsm.so' } }, signing: { module: 'hsm', label: 'old-1' } };
@@ -89,7 +89,7 @@ test("a successor is refused if it copies the first fleet's folder, or reuses on
   expect(() => requireCompatible(lineage)).toThrow('the label or serial number of old-1');
 });
 
-test('the new nodes learn of both fleets first, then the old nodes, and only then the clients', async () => {
+test('generated files list both fleets first for the new nodes, then for the old nodes, and last for the clients', async () => {
   const { deployment, ceremonies } = await loaded('new');
   const old = await loaded('old');
   const listed = async () => {
@@ -107,7 +107,7 @@ test('the new nodes learn of both fleets first, then the old nodes, and only the
   await expect(retire({ file: old.deployment.file, abandon: 'unknown' })).rejects.toThrow('is not ready');
 });
 
-test("no edit or lost link makes a command drop a fleet or change a node's entry", async () => {
+test("no edit or lost link between deployments makes a command drop a fleet or change a node's fleet entry", async () => {
   await generate('new');
   const link = at(`old/${SUCCESSOR_FILE}`);
   const linked = readFileSync(link);
@@ -174,7 +174,7 @@ async function serveCounts(name: string) {
   return reported;
 }
 
-test('a retirement is refused while the old snapshots may have the last copy of a key', async () => {
+test('retiring a fleet is refused while its snapshots may have the last copy of a key', async () => {
   vi.mocked(isReady).mockResolvedValue(true);
   onTestFinished(() => void vi.mocked(isReady).mockReset());
   const old = await serveCounts('old');
@@ -197,7 +197,7 @@ test('a retirement is refused while the old snapshots may have the last copy of 
 });
 
 test.each([true, false])(
-  'a retirement waits for a later snapshot of the successor, and for proof that the nodes stopped (seen stopped: %s)',
+  'retiring a fleet waits for a later snapshot of the successor, and proof that the nodes stopped (seen stopped: %s)',
   async (isSeen) => {
     const { deployment } = await loaded('old');
     vi.mocked(isReady).mockImplementation(async (_, name) => name.startsWith('new'));
@@ -225,7 +225,7 @@ test.each([true, false])(
   },
 );
 
-test('only a refused connection shows that a node has stopped', async () => {
+test('a node counts as stopped only if it refuses the connection', async () => {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { deployment } = await loaded('old');

@@ -16,7 +16,7 @@ const listed = new World().entry().fleets[0]!;
 const { nodes, fleet } = listed;
 const FAULTS = ['silent', 'stranger', 'starting', 'importing', 'lost', 'full', 'alone'] as const;
 
-test('counting keys needs a quorum and every node that is not excused, and returns the highest count', () => {
+test("counting a fleet's remaining keys needs a quorum and every node that is not excused, and returns the highest count", () => {
   const fault = fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, fc.constantFrom(...FAULTS));
   const site = fc.record({ left: fc.nat(5), fault, isExcused: fc.boolean() });
   const invariant = fc.property(
@@ -71,7 +71,7 @@ test('a retirement aborts if too many keys arrive before the nodes stop, or a se
   await fc.assert(invariant, { numRuns: 500 });
 });
 
-test('a count is accepted despite an unreachable node only if that node is excused', () => {
+test('the count of remaining keys is accepted despite an unreachable node only if that node is excused', () => {
   const { id: missed, name } = nodes[0]!;
   const counts = {
     nodes: 3,

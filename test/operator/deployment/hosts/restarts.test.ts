@@ -29,7 +29,7 @@ function digestsAfter(changes: readonly Change[]) {
   return settingsDigests({ ...files, 'node.json': JSON.stringify(config) });
 }
 
-test('every combination of changes restarts exactly the processes that one of them needs', () => {
+test('every combination of changes restarts exactly the processes that at least one change requires', () => {
   const before = digestsAfter([]);
   for (let bits = 0; bits < 2 ** CHANGES.length; bits++) {
     const changes = CHANGES.filter((_, i) => bits & (1 << i));

@@ -81,7 +81,7 @@ test('the operator and the observer may hold cards only with signersHoldCards, w
   ]);
 });
 
-test('signing a patch in person takes 12 questions, and none goes to the absent custodian', async () => {
+test('signing a patch release in person takes 12 prompts, and none is for the absent custodian', async () => {
   await build('1.0.1', 'release.tar');
   room.questions = 0;
   expect(await operator.type('holdfast deploy sign', room.person)).not.toContain('Carl (custodian)');

@@ -35,7 +35,7 @@ function pinnedFleet() {
   return { deployment, approveAndRead };
 }
 
-test('each approval gets a number above those that nodes report and those of earlier approvals', () => {
+test('each restore approval gets a number above those that nodes report and those of earlier approvals', () => {
   const { deployment, approveAndRead } = pinnedFleet();
   expect([approveAndRead(4, false), approveAndRead(5, false)]).toEqual(Array(2).fill([undefined, 5]));
   endPinnedReadmission(deployment);
@@ -48,7 +48,7 @@ test('each approval gets a number above those that nodes report and those of ear
   expect(approveAndRead(0, false)).toEqual([undefined, 11]);
 });
 
-test('a repeated restore is approved once, and stays in the entry after its readmission ends', () => {
+test('a repeated restore is approved once, and stays in the fleet entry after its readmission ends', () => {
   const { deployment, approveAndRead } = pinnedFleet();
   expect(approveAndRead()).toEqual([2, 2]);
   expect(approveAndRead(2)).toEqual([2, 2]);
@@ -56,7 +56,7 @@ test('a repeated restore is approved once, and stays in the entry after its read
   expect(approveAndRead()).toEqual([2, undefined]);
 });
 
-test('a node ignores a readmission that it has already followed, if it is for a restore with no absent node', () => {
+test('a node does not apply a readmission twice after a restore with no absent node', () => {
   const entry = new World().entry();
   const { fleet, nodes } = entry.fleets[0]!;
   const self = nodes[0]!.id;

@@ -133,7 +133,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a restore that is needless or impossible, or only checked, changes nothing', async () => {
+test('a fleet restore that is unnecessary, impossible or only checked changes nothing', async () => {
   await expect(restore({ dead: ['node-1'] })).rejects.toThrow(/at no cost to users/);
   await expect(restore({ without: ['node-1'] })).rejects.toThrow(/in both/);
   await expect(restore({ dead: ['node-1'], without: ['node-2', 'node-3'] })).rejects.toThrow(
@@ -145,7 +145,7 @@ test('a restore that is needless or impossible, or only checked, changes nothing
   expect(await adviceOn('quorum')).toContain('deploy restore SNAPSHOT --dead');
 });
 
-test('a site that takes over first already gets its final folder, and sites with the same cards share a ceremony', async () => {
+test('the first site to take over already gets its final folder, and sites with the same cards share a ceremony', async () => {
   prompter.refuse = CLOSING;
   await expect(restore({ site: 'node-3' })).rejects.toThrow();
   expect(await adviceOn('quorum')).toContain('the command that began the ceremony');
@@ -161,7 +161,7 @@ test('a site that takes over first already gets its final folder, and sites with
   expect((await load({ file })).ceremonies.all).toHaveLength(3);
 });
 
-test('replacing a successor is refused until a newer snapshot exists, a month has passed, or --again is passed', async () => {
+test('replacing a successor token is refused until a newer snapshot exists, a month has passed, or --again is passed', async () => {
   await replace('node-1');
   save(vault, { ...content, sites: content.sites.map((site: object) => ({ ...site, spare: undefined })) });
   await replace('node-2');
@@ -187,7 +187,7 @@ test('replacing a successor is refused until a newer snapshot exists, a month ha
   await expect(restore()).rejects.toThrow(/node-1 has no spare that opens this snapshot/);
 });
 
-test('a restore can be abandoned until it is sent, and no approval number is used twice', async () => {
+test('a fleet restore can be abandoned until it is sent to the nodes, and no approval number is used twice', async () => {
   const twoSites = { dead: ['node-1', 'node-2'] };
   const entry = onHost('node-3', 'fleet-entry.json');
   await restore(twoSites);
@@ -231,7 +231,7 @@ const step = fc.record({
 const allowRefusal = (error: Error & { code: string }): void =>
   expect(['not-allowed', 'not-confirmed'], error.stack).toContain(error.code);
 
-test('after any sequence of commands, a restore still has every spare that opens the snapshot', {
+test('after any sequence of commands, a fleet restore still includes every spare that can decrypt the snapshot', {
   timeout: 1_500_000,
 }, async () => {
   const invariant = fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 7 }), async (steps) => {

@@ -38,7 +38,7 @@ const PAGE = 'https://app.example.org';
 const post = (url: string, body: string) => fetch(`${url}/login`, { method: 'POST', body });
 
 describe('the development account service', () => {
-  it('puts the thumbprint of the client key into a pass, which its published key verifies', async () => {
+  it("puts the client key's thumbprint into an access token that verifies with the service's published key", async () => {
     const url = await start();
     const { publicKey } = await generateClientKey();
     const response = await post(url, JSON.stringify({ user: 'alice', clientKey: clientKeyJwk(publicKey) }));

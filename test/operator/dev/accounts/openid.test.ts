@@ -62,7 +62,7 @@ async function signIn() {
 }
 
 describe('signing in', () => {
-  it('gives a pass that names the client key, and a new one later', async () => {
+  it('issues an access token that is bound to the client key, and renews it later', async () => {
     const { key, login } = await signIn();
     expect(login.name).toBe('alice');
     const again = await refreshLogin(provider, key, login);
@@ -94,19 +94,19 @@ describe('signing in', () => {
     await expect(finishSignIn(provider, key, stolen, back)).rejects.toMatchObject({ error: 'invalid_grant' });
   });
 
-  it('gives no new pass to another key', async () => {
+  it('does not renew an access token for another client key', async () => {
     const { login } = await signIn();
     expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
   });
 
-  it('is also ended at the provider when the page signs the person out', async () => {
+  it("also ends the provider's session when the page signs the person out", async () => {
     const { key, login } = await signIn();
     const { status, headers } = await fetch(login.endAt ?? '', { redirect: 'manual' });
     expect([status, headers.get('location')]).toEqual([303, BACK]);
     expect(await refreshLogin(provider, key, login)).toBeUndefined();
   });
 
-  it('is stored whole, with its logout URL', async () => {
+  it('can be saved and loaded with all its fields, including the logout URL', async () => {
     const { login } = await signIn();
     const { accessToken, ...rest } = login;
     const stored = v.encode(loginJson, login);
