@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LruCache } from '../../../src/protocol/base/lru-cache.ts';
 
-it('a full cache drops the value that was not used for the longest time', () => {
+it('a full LRU cache evicts the least recently used value', () => {
   const recent = new LruCache<string, number>(2);
   recent.keep('a', 1);
   recent.keep('b', 2);
@@ -11,7 +11,7 @@ it('a full cache drops the value that was not used for the longest time', () => 
   expect(['a', 'b', 'c'].map((key) => recent.find(key))).toEqual([1, undefined, 3]);
 });
 
-it('answers every sequence of calls as a list in the order of use would', () => {
+it('the LRU cache behaves like a simple list model for any sequence of calls', () => {
   const call = fc.tuple(fc.constantFrom('get', 'find', 'keep', 'drop'), fc.nat(6), fc.nat());
   const invariant = fc.property(
     fc.integer({ min: 1, max: 4 }),

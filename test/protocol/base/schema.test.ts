@@ -38,18 +38,18 @@ test.each<readonly [string, v.Schema, unknown]>([
   ['Invalid ISO datetime', v.isoTime(), '2030-02-30T12:00:00Z'],
   ['Invalid ISO datetime', v.isoTime(), '2030-01-31T12:00:00.000Z'],
   ['Invalid ISO datetime', v.isoTime(), '+012030-01-31T12:00:00Z'],
-])('a refusal says what was expected, and does not quote the value: %s', (message, schema, it) => {
+])('a schema error says what was expected, and does not quote the value: %s', (message, schema, it) => {
   const decode = () => v.decodeJson(v.strictObject({ it: schema }), { it }, 'the body');
   expect(decode).toThrow(refused('malformed', message));
   expect(decode).not.toThrow(SECRET);
 });
 
-test('a string counts code points, and a URL loses the white space that parsers skip', () => {
+test('a string schema measures length in code points, and a URL schema strips the white space that parsers skip', () => {
   expect(v.parse(v.text(2), '🔑🔑')).toBe('🔑🔑');
   expect(v.parse(v.url(), ' https://a.exam\nple ')).toBe('https://a.example');
 });
 
-test('a value that does not match its own schema is not stored, and an unknown member is not sent', () => {
+test('encoding refuses a value that does not match its schema, and omits unknown JSON members', () => {
   const schema = v.strictObject({ key: binary(2) });
   expect(() => encodeJson(schema, { key: new Uint8Array(3) })).toThrow(
     /does not match its own schema: key: Too big/,
@@ -58,7 +58,7 @@ test('a value that does not match its own schema is not stored, and an unknown m
   expect(() => encodeText(schema, more)).toThrow(/does not match its own schema: secret/);
 });
 
-test('each kind of reply of a peer is encoded as that kind', () => {
+test('each kind of peer reply is encoded as its own kind', () => {
   const signed = { bytes: Uint8Array.of(1), signature: Uint8Array.of(2) };
   const refusal = { refused: 'locked', message: 'no', statement: signed } as const;
   const around = <T>(schema: v.Schema<T>, value: T) => v.parse(schema, JSON.parse(encodeText(schema, value)));
@@ -68,7 +68,7 @@ test('each kind of reply of a peer is encoded as that kind', () => {
     expect(around(peerOperations.cancel.reply, reply)).toEqual(reply);
 });
 
-test('a variant reads each option, and names what is wrong in the chosen one or with the choice', () => {
+test('a variant schema parses each option, and its error names the invalid field or discriminator', () => {
   const shape = v.variant('kind', [
     v.strictObject({ kind: v.literal('a'), size: v.int() }),
     v.strictObject({ kind: v.literal('b') }),

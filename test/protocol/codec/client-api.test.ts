@@ -45,7 +45,7 @@ const reply = {
 };
 const page = { changes: [{ cursor: 3, slot: node, proof }], next: 3, head: 4 };
 
-test('the JSON of each body is that of the golden file', async () => {
+test('the JSON of each client API body matches the golden file', async () => {
   const json = {
     attempt: encodeJson(requests.attempt, attempt),
     reply: encodeJson(envelope, reply),
@@ -63,7 +63,7 @@ test('a body that is encoded decodes to the same values', () => {
   expect(around(peerOperations.changes.reply, page)).toEqual(page);
 });
 
-test('a refusal with the code of a later release counts as a refusal, and the rest of the answer is still read', () => {
+test('a refusal with an error code of a later release counts as a refusal, and the rest of the response is still read', () => {
   const json = encodeJson(envelope, reply) as { refused: object[] };
   const evidence = { tried: 3 };
   const later = {
@@ -102,7 +102,7 @@ test('a refusal with the code of a later release counts as a refusal, and the re
   });
 });
 
-test('unknown members that a later release adds to an answer are ignored', () => {
+test('unknown JSON members that a later release adds to a response are ignored', () => {
   const json = encodeJson(envelope, reply) as { refused: object[] };
   const later = {
     ...json,
@@ -116,7 +116,7 @@ test('unknown members that a later release adds to an answer are ignored', () =>
   });
 });
 
-describe('a body is refused as malformed', () => {
+describe('a client API body is refused as malformed', () => {
   const json = () => encodeJson(requests.attempt, attempt) as Record<string, unknown>;
   const decoding = (change: Record<string, unknown>) => () =>
     decodeJson(requests.attempt, { ...json(), ...change }, 'body');
@@ -142,7 +142,7 @@ describe('a body is refused as malformed', () => {
     expect(decoding(change)).toThrow(refused('malformed'));
   });
 
-  test('with a wrong member, and the message names it but quotes no value', () => {
+  test('with an invalid JSON member, and the message names the member but quotes no value', () => {
     expect(decoding({ element: 'secret-secret' })).toThrow(/^body: element: /);
     expect(decoding({ element: 'secret-secret' })).not.toThrow(/secret/);
   });

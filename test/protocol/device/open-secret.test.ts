@@ -75,7 +75,7 @@ async function dealt(fleet: Fleet, secret: Uint8Array): Promise<Registration> {
 describe('a registration', () => {
   const secret = systemRandom(32);
 
-  it('opens with the answers of any threshold of nodes for the right passcode only, and the client is sure in both cases', async () => {
+  it('decrypts with any threshold of node answers only for the right passcode, and the result is conclusive either way', async () => {
     const { fleet, open } = softwareFleet(5);
     const registration = await dealt(fleet, secret);
     for (const passcode of [RIGHT, WRONG]) {
@@ -87,7 +87,7 @@ describe('a registration', () => {
     }
   });
 
-  it('of 5 nodes opens although two lie in any way, with all others up or one down, and the client names the liars', async () => {
+  it('on 5 nodes decrypts although two lie in any way, with all others up or one down, and the client names the liars', async () => {
     const { fleet, open } = softwareFleet(5);
     const registration = await dealt(fleet, secret);
     const other = new Secret(systemRandom(32).fill(1, 0, 1));
@@ -124,7 +124,7 @@ describe('a registration', () => {
     }
   });
 
-  it('opens no share if any byte of its core is changed', async () => {
+  it('has no share that decrypts if any byte of its core fields is changed', async () => {
     const { fleet, open } = softwareFleet(3);
     const registration = await dealt(fleet, secret);
     const core = coreOf(registration).length;

@@ -21,7 +21,7 @@ const first = {
 /** No point of P-256 has this x coordinate. */
 const offCurve = toBase64url(Uint8Array.from([2, ...new Uint8Array(32).fill(7)]));
 
-test("an entry's line, digest and ids are those of the golden file", () => {
+test("a fleet entry's JSON line, digest and ids match the golden file", () => {
   const entry = makeEntry({ ...first, fleets: [entryFleet(first.namespace, 3)] });
   const golden = readFileSync(goldenFile, 'utf8');
   expect(`${entry.line}\n`).toBe(golden);
@@ -32,7 +32,7 @@ test("an entry's line, digest and ids are those of the golden file", () => {
   expect(read.validUntil).toBe(Date.UTC(2027, 0, 1));
 });
 
-test('an entry keeps the attestation of a sealing key with its node, as in the golden file', () => {
+test('a fleet entry stores the attestation of a sealing key with its node, as in the golden file', () => {
   const golden = readFileSync(join(import.meta.dirname, 'golden/attested.golden.json'), 'utf8');
   const attestation = {
     format: 'example-attestation-v1',

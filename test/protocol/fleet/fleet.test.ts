@@ -49,7 +49,7 @@ describe('the keys of a fleet', () => {
     ReturnType<typeof keys>[0],
   ];
 
-  test('are all different, because two nodes with one key would be one node', () => {
+  test('must all differ, because two nodes with one key would be one node', () => {
     expect(() =>
       makeFleet('ns', 2, 2, [first, second, { ...third, identityKey: first.identityKey }]),
     ).toThrow(refused('malformed'));

@@ -16,7 +16,7 @@ const homes = (choices: readonly Choice[]) =>
 const shares = (chosen: readonly number[]) =>
   [0, 1, 2].map((fleet) => chosen.filter((one) => one === fleet).length / ACCOUNTS.length);
 
-test('accounts begin in active fleets by weight, and none in a fleet that is full or being retired', () => {
+test('new accounts go to active fleets by weight, and none to a fleet that is full or being retired', () => {
   const [one, two, three] = shares(homes(fleets(undefined, 3, 6)));
   expect([one, two, three]).toEqual([expect.closeTo(0.1, 1), expect.closeTo(0.3, 1), expect.closeTo(0.6, 1)]);
   const [first, full, last] = fleets(1, 0, 1);
@@ -24,7 +24,7 @@ test('accounts begin in active fleets by weight, and none in a fleet that is ful
   expect(homeOf({ fleets: [full!] }, ACCOUNTS[0]!)).toBeUndefined();
 });
 
-test('a fleet that gets more weight attracts accounts, and moves none between the others', () => {
+test("raising a fleet's weight assigns more accounts to it, and moves none between the other fleets", () => {
   const before = homes(fleets(2, 2, 1));
   const after = homes(fleets(2, 2, 8));
   const changed = after.filter((home, i) => home !== before[i]);

@@ -16,7 +16,7 @@ const golden = (name: string) =>
   readFileSync(join(import.meta.dirname, `golden/${name}.golden.json`), 'utf8').trimEnd();
 const later = () => JSON.parse(golden('later'));
 
-test('JSON members that an entry names as ignorable change nothing else', () => {
+test('JSON members that a fleet entry lists as ignorable do not affect the rest of the parsed entry', () => {
   const [entry, before] = [parseEntry(golden('later')), parseEntry(golden('entry'))];
   expect(entry.ignored).toEqual(['fleets.nodes.colour', 'motto']);
   expect(activeFleet(entry, { allowSimulated: true })).toEqual(activeFleet(before, { allowSimulated: true }));
@@ -62,20 +62,20 @@ describe('an entry is refused', () => {
     expect(() => parseEntry(JSON.stringify(value))).toThrow(refused(code, message));
   });
 
-  test('with a member twice, even an ignored one', () => {
+  test('with a duplicate JSON member, even an ignorable one', () => {
     const twice = golden('later').replace('"motto":"later"', '"motto":"sooner","motto":"later"');
     expect(() => parseEntry(twice)).toThrow(refused('malformed', 'canonical form'));
   });
 });
 
-test('whoever signs or admits an entry may not ignore any of its JSON members', () => {
+test('signing or admitting a fleet entry ignores none of its JSON members', () => {
   expect(requireKnown(parseEntry(golden('entry'))).digest).toBe(parseEntry(golden('entry')).digest);
   expect(() => requireKnown(parseEntry(golden('later')))).toThrow(
     refused('unrecognised', 'update this program first'),
   );
 });
 
-test('many unknown members cost no more passes than one', () => {
+test('many unknown JSON members need no more parsing passes than one', () => {
   let passes = 0;
   const counted = v.custom(() => ++passes > 0);
   const names = Array.from({ length: 32 }, (_, i) => `later${i}`);

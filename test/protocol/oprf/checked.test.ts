@@ -31,15 +31,15 @@ const publicOf = (k: Secret<Uint8Array>) => evaluate(k, encodePoint(GENERATOR));
 const answerOf = (k: Secret<Uint8Array>, to = checked) =>
   concatBytes(evaluate(k, elementIn(to)).subarray(1), evaluate(k, checkIn(to)).subarray(1));
 
-describe('a checked element', () => {
-  test('begins with the element, is proven, and is the same for the same blind', () => {
+describe('an OPRF element with a check', () => {
+  test('begins with the element, has a valid proof, and is deterministic for the same blind', () => {
     expect(checked).toHaveLength(CHECKED_BYTES);
     expect(elementIn(checked)).toEqual(made.element);
     expect(isProven(checked)).toBe(true);
     expect(addCheck(made.element, made.blind)).toEqual(checked);
   });
 
-  test('is not proven if any byte is changed, missing or added', () => {
+  test('fails verification if any byte is changed, missing or added', () => {
     fc.assert(
       fc.property(fc.nat(CHECKED_BYTES - 1), fc.integer({ min: 1, max: 255 }), (at, difference) => {
         expect(isProven(checked.map((byte, i) => (i === at ? byte ^ difference : byte)))).toBe(false);
@@ -51,7 +51,7 @@ describe('a checked element', () => {
     expect(isProven(new Uint8Array(CHECKED_BYTES))).toBe(false);
   });
 
-  test('is not proven unless its points are on the curve, in their canonical encoding', () => {
+  test('fails verification unless its points are on the curve and canonically encoded', () => {
     const offCurve = Uint8Array.of(2, ...new Uint8Array(32).fill(7));
     // p + 5, where 5 is the x of a point.
     const notBelowP = Uint8Array.of(
@@ -64,7 +64,7 @@ describe('a checked element', () => {
     }
   });
 
-  test('cannot carry a second guess: it is not proven with the element of another guess in place of its check', () => {
+  test("cannot carry a second guess: verification fails if another guess's element replaces its check", () => {
     const second = guess('314159');
     const other = addCheck(second.element, second.blind);
     for (const check of [
@@ -79,7 +79,7 @@ describe('a checked element', () => {
 
   // If the challenge did not cover the check, an attacker who wants to evaluate a second guess W could solve
   // for it: B' = (z * B + y * G - W) / c.
-  test('is not proven if its check was chosen after the challenge', () => {
+  test('fails verification if its check was chosen after the challenge', () => {
     const W = decodePoint(guess('314159').element);
     const challenge = (...parts: readonly Uint8Array[]) =>
       BigInt(`0x${toHex(sha256(concatBytes(utf8('holdfast/v1/checked'), ...parts)).subarray(0, 16))}`);
@@ -130,7 +130,7 @@ describe('an answer', () => {
     expect(verifiedAnswer(made.blind, publicOf(other), right)).toBeUndefined();
   });
 
-  test('that scales both parts alike is refused, because the public share is part of the check', () => {
+  test('is refused if both parts are scaled by the same factor, because the check includes the public share', () => {
     const k = key();
     const doubled = (encoded: Uint8Array) =>
       encodePoint(multiply(decodePoint(evaluate(k, encoded)), 2n)).subarray(1);

@@ -60,7 +60,7 @@ test.for(rfc9497.vectors.map((vector, i) => [i + 1, vector] as const))(
   },
 );
 
-test('the output depends on the key and the input, and not on the blind', () => {
+test('the OPRF output depends on the key and the input, and not on the blind', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), fc.uint8Array({ maxLength: 64 }), (one, other) => {
       const key = new Secret(encodeScalar(randomScalar(systemRandom)));
@@ -82,7 +82,7 @@ test('the output depends on the key and the input, and not on the blind', () => 
   );
 });
 
-test('an answer that is not a point, and an input above the bound, are refused', () => {
+test('the OPRF refuses an answer that is not a curve point, and an input that is too long', () => {
   const input = secret('00');
   const { blind: blinding, element } = blind(input, systemRandom);
   expect(() => finalize(input, blinding, new Uint8Array(33))).toThrow(refused('malformed'));

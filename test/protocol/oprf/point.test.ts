@@ -111,7 +111,7 @@ test('scalars outside 1..n-1 are refused in both directions', () => {
   expect(decodeScalar(encodeScalar(ORDER - 1n))).toBe(ORDER - 1n);
 });
 
-test('a scalar made of 48 bytes is their residue modulo n-1, plus one', () => {
+test('a scalar derived from 48 bytes is their value modulo n-1, plus one', () => {
   const seedOf = (value: bigint) => hexToBytes(value.toString(16).padStart(96, '0'));
   expect(scalarFromSeed(seedOf(0n))).toBe(1n);
   expect(scalarFromSeed(seedOf(ORDER - 2n))).toBe(ORDER - 1n);

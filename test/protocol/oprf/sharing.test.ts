@@ -39,7 +39,7 @@ const scenario = (spareMin: number, spareMax = 6) =>
       }),
     );
 
-test('any t answers, in any order, combine to k * B', () => {
+test('any t partial OPRF answers, in any order, combine to k * B', () => {
   fc.assert(
     fc.property(scenario(0, 0), ({ t, n, order }) => {
       const { pieces, z } = answered(t, n);
@@ -60,7 +60,7 @@ test('share number 0 or 8, a repeated share number, and bytes that are not a poi
     expect(() => combineElements([first, second, { ...third, index }])).toThrow(refused('malformed'));
 });
 
-test('any t public shares in a row give the public key, and fewer do not', () => {
+test('any t consecutive public shares combine to the public key, and fewer do not', () => {
   fc.assert(
     fc.property(scenario(2), ({ t, n }) => {
       const scalar = randomScalar(systemRandom);

@@ -28,7 +28,7 @@ beforeEach(() => {
   bench.activateEverywhere(first);
 });
 
-it('a member acknowledges an activation with the final counts of the old registration, and starts the new one at zero', () => {
+it("a member acknowledges an activation with the old registration's final guess counts, and starts the new one at zero", () => {
   const [a, b] = bench.members;
   bench.votes(first, 1, element(1), [a, b]);
   const activeRegistration = bench.certify(second, bench.replacing(second, first));
@@ -50,7 +50,7 @@ it('a member answers a repeated activation with the same acknowledgement, and ch
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
-it('a member stores the new registration before the token ends the old one, and signs after both', () => {
+it('a member stores the new registration before its HSM token retires the old one, and signs only after both', () => {
   const [a] = bench.members;
   accepted(
     a.handle({ op: 'activate', activeRegistration: bench.certify(second, bench.replacing(second, first)) }),
@@ -63,7 +63,7 @@ it('a member stores the new registration before the token ends the old one, and 
   ]);
 });
 
-it('a member opens its share at the activation unless it did so for its own vote on that registration', () => {
+it('a member decrypts its share at activation, unless it already did so when it voted for that registration', () => {
   const [a, b, c] = bench.members;
   const approved = bench.replacing(second, first);
   const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
@@ -77,7 +77,7 @@ it('a member opens its share at the activation unless it did so for its own vote
   }
 });
 
-it('a member that lost its store opens its share unless the certificate has its vote and the share is there', () => {
+it('a member that lost its store decrypts its share, unless the certificate has its vote and the share is present', () => {
   const [a, b, c] = bench.members;
   const approved = bench.replacing(second, first);
   const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
@@ -108,7 +108,7 @@ it('a member reserves space for a new slot in a nearly full token before it stor
   expect(c.did.indexOf('commit')).toBeLessThan(c.did.indexOf('save'));
 });
 
-it('a member does not refill the guesses when the store lost the record', () => {
+it('a member does not reset the guess count when its store has lost the record', () => {
   const [a, b] = bench.members;
   const activeRegistration = bench.certify(second, bench.replacing(second, first));
   for (const member of [a, b]) accepted(member.handle({ op: 'activate', activeRegistration }));
@@ -177,7 +177,7 @@ it('a member restores a missing share in its record without changing a counter o
   expect(a.records.get(slot)?.attempt?.votes).toEqual(votes);
 });
 
-it('a member does not restore an erased share, and accepts a registration without shares if a lock explains it', () => {
+it('a member does not restore an erased share, and accepts a registration without shares if it is locked', () => {
   const [a, b, c] = bench.members;
   const { slot, core } = second.registration;
   const activeRegistration = bench.certify(second, bench.replacing(second, first));
@@ -194,7 +194,7 @@ it('a member does not restore an erased share, and accepts a registration withou
   expect(c.counters.get(slot)).toMatchObject({ active: 2, tried: 3, locked: true });
 });
 
-it('a member says in its acknowledgement whether its share opened', () => {
+it('a member reports in its acknowledgement whether it could decrypt its share', () => {
   const [, , c] = bench.members;
   const { registration } = second;
   const anothers = registration.shares[0] ?? expect.fail('no share');

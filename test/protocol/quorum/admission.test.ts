@@ -79,46 +79,46 @@ describe('a guest who may not create an account', () => {
     return codeOf(a.handle({ ...request, owners, caller: { ...request.caller, existingAccountOnly: true } }));
   }
 
-  it('takes no room in token or store', () => {
+  it('is refused a new account, and uses no space in the HSM token or the store', () => {
     expect(asGuest(nothing())).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
 
-  it('moves here from another fleet', () => {
+  it('can move their account here from another fleet', () => {
     expect(asGuest(owned(first))).toBe('accepted');
   });
 });
 
 describe('an account that is empty in this fleet', () => {
-  it.each([0, 1, 2])('does not begin if statement %i of the other fleet has a false signature', (at) => {
+  it.each([0, 1, 2])('is not created if statement %i of the other fleet has an invalid signature', (at) => {
     const all = nothing();
     const forged = all.with(at, { ...all[at]!, signature: all[(at + 1) % 3]!.signature });
     expect(() => outcome(first, forged)).toThrow(expect.objectContaining({ code: 'not-signed' }));
   });
 
-  it('begins when enough members of the other fleet say that nobody owns it there', () => {
+  it('is created when enough members of the other fleet state that nobody owns it there', () => {
     expect(outcome(first, nothing())).toBe('accepted');
   });
 
-  it('does not begin on the word of a token that is known to be replaced', () => {
+  it('is not created on the statement of an HSM token that is known to be replaced', () => {
     old.fleet.successors.noteInForce(decodeMessage('node/owners', nothing()[0]!.bytes).signer, 1);
     expect(outcome(first, nothing())).toBe('held-elsewhere');
     expect(outcome(first, nothing([0, 1, 2, 3]))).toBe('accepted');
   });
 
-  it('begins when its owner in the other fleet approves, and not for somebody who only has the login', () => {
+  it('is created when its owner in the other fleet approves, but not for somebody who only has the login', () => {
     expect(outcome(thief(), owned(first), approved(thief(), thief()))).toBe('held-elsewhere');
     expect(outcome(thief(), owned(first))).toBe('held-elsewhere');
     expect(a.changed).toBe(false);
     expect(outcome(first, owned(first), approved(first, first))).toBe('accepted');
   });
 
-  it('begins with another backup key if the owner in the other fleet approves it', () => {
+  it('is created with another backup key if the owner in the other fleet approves it', () => {
     const other = bench.deal(1, false, { by: 'ada with a new key' });
     expect(outcome(other, owned(first), approved(other, first))).toBe('accepted');
   });
 
-  it('begins only if every other fleet agrees', () => {
+  it('is created only if every other fleet agrees', () => {
     const third = new Elsewhere(bench, 'third');
     bench.elsewhere = [old.fleet, third.fleet];
     const there = third.say([0, 1, 2], first.registration, [first.owner], now);
@@ -135,7 +135,7 @@ describe('an account that is empty in this fleet', () => {
     expect(outcome(first, nothing())).toBe('accepted');
   });
 
-  it('cannot begin with a recovery code', () => {
+  it('cannot be created with a recovery code as its first method', () => {
     expect(outcome(bench.deal(1, false, { method: RECOVERY_CODE }), nothing())).toBe('not-allowed');
   });
 });
@@ -182,7 +182,7 @@ describe('a member that is asked who owns an account', () => {
     bench.elsewhere = [];
   });
 
-  it('names nobody before a deposit, the owners of all ways in after it, and nobody after deletion', () => {
+  it('names nobody before a deposit, the owners of all recovery methods after it, and nobody after deletion', () => {
     expect(owners()).toEqual([]);
     bench.activateEverywhere(first);
     const code = bench.deal(1, false, { method: RECOVERY_CODE });

@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 
 describe('a member that votes on a guess', () => {
-  it('counts the same element again under the next number', () => {
+  it('counts the same OPRF element again as a new guess under the next attempt number', () => {
     const [a, b] = bench.members;
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(1), [a, b]);
     bench.votes(deal, 3, element(1), [a]);
@@ -33,7 +33,7 @@ describe('a member that votes on a guess', () => {
     expect(a.did.filter((kind) => kind !== 'load' && kind !== 'mark')).toEqual(['commit', 'sign', 'save']);
   });
 
-  it('votes once for each number: it repeats the stored vote, and refuses another guess', () => {
+  it('votes once for each attempt number: it repeats the stored vote, and refuses another guess', () => {
     const [a] = bench.members;
     const first = accepted(a.handle(bench.attempt('attempt-vote', deal, 1, element(1))));
     expect(accepted(a.handle(bench.attempt('attempt-vote', deal, 1, element(1))))).toBe(first);
@@ -58,7 +58,7 @@ describe('a member that votes on a guess', () => {
     expect(a.counters.get(deal.registration.slot)).toMatchObject({ tried: 1 });
   });
 
-  it('does not vote under a number that it learnt from the votes of others', () => {
+  it('does not vote under an attempt number that it learnt from the votes of others', () => {
     const [a, b, c] = bench.members;
     bench.guess(deal, 1, element(1), [a, b]);
     accepted(
@@ -93,7 +93,7 @@ describe('a member that votes on a guess', () => {
     expect(decodeMessage('node/attempt-vote', own.bytes).signer).toBe(one.member.self);
   });
 
-  it('votes for the active registration, not for the one in an old store', () => {
+  it('votes for the active registration, not for the one in an outdated store', () => {
     const [one] = bench.members;
     expect(refusalOf(() => one.handle(bench.attempt('attempt-vote', bench.deal(1), 1, element(1))))).toBe(
       'stale-generation',
@@ -122,14 +122,14 @@ describe('a member that votes on a guess', () => {
     accepted(third.handle(bench.attempt('answer', deal, 1, element(1), votes)));
   });
 
-  it('votes only for the element that the client signed', () => {
+  it('votes only for the OPRF element that the client signed', () => {
     const [one] = bench.members;
     const requested = { ...bench.attempt('attempt-vote', deal, 1, element(1)), element: element(2) };
     expect(refusalOf(() => one.handle(requested as Parameters<typeof one.handle>[0]))).toBe('malformed');
     expect(one.changed).toBe(false);
   });
 
-  it('refuses to vote on a guess at a deletion', () => {
+  it('refuses to vote on a guess at a deleted registration', () => {
     const [a] = bench.members;
     const tombstone = bench.deal(2, true);
     bench.activateEverywhere(tombstone, bench.replacing(tombstone, deal));
@@ -140,8 +140,8 @@ describe('a member that votes on a guess', () => {
   });
 });
 
-describe('a guess whose element is not a point, or whose check is not proven', () => {
-  it('is not counted anywhere', () => {
+describe('a guess whose OPRF element is not a point, or whose proof is invalid,', () => {
+  it('is not counted by any member', () => {
     const [a] = bench.members;
     expect(refusalOf(() => a.handle(bench.attempt('attempt-vote', deal, 1, element(BAD))))).toBe('malformed');
     expect(a.changed).toBe(false);
@@ -197,7 +197,7 @@ describe('a member that answers a guess', () => {
     expect(c.changed).toBe(false);
   });
 
-  it('counts again what its store has and its token has lost', () => {
+  it('counts a guess again that its store has but its HSM token has lost', () => {
     const [a, b, c] = bench.members;
     const before = new Map(c.counters);
     const votes = bench.votes(deal, 1, element(1), [a, b]);
@@ -231,7 +231,7 @@ describe('a member that answers a guess', () => {
     expect(c.changed).toBe(false);
   });
 
-  it('refuses votes from before a restart of their voter that it knows of', () => {
+  it('refuses votes that were cast before a known restart of their voter', () => {
     const [a, b, c] = bench.members;
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     for (const shown of [a.key.id, startsId(a.key.id)]) {
@@ -244,7 +244,7 @@ describe('a member that answers a guess', () => {
     }
   });
 
-  it('repeats an answer only for the exact guess that it answered under this number', () => {
+  it('repeats an answer only for the exact guess that it answered under this attempt number', () => {
     const [a, b, c] = bench.members;
     const before = [a, b].map((member) => new Map(member.counters));
     const old = bench.votes(deal, 1, element(2), [a, b]);
@@ -266,8 +266,8 @@ describe('a member that answers a guess', () => {
   });
 });
 
-describe('a member that receives a confirmation', () => {
-  it('refills the guesses if the unlock key signed and the votes are for exactly that attempt', () => {
+describe('a member that receives the confirmation of a correct guess', () => {
+  it('resets the guess count if the unlock key signed and the votes are for exactly that attempt', () => {
     const [a, b, c] = bench.members;
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     expect(refusalOf(() => c.handle(bench.confirm(deal, 2, votes)))).toBe('not-certified');
@@ -280,7 +280,7 @@ describe('a member that receives a confirmation', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 1, cleared: 1 });
   });
 
-  it('refuses the success after it stated a lock, and asks the others before it states one', () => {
+  it('refuses it after signing a lock statement, and asks the other members before it signs one', () => {
     const [a, b] = bench.members;
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const votes = bench.guess(deal, 3, element(3), [a, b]);
@@ -291,7 +291,7 @@ describe('a member that receives a confirmation', () => {
     accepted(b.handle(bench.confirm(deal, 3, votes)));
   });
 
-  it('drops a lock that it stated alone when a quorum acknowledged the success, not when fewer did', () => {
+  it('drops a lock that only it has signed if a quorum acknowledged the correct guess, but not if fewer did', () => {
     const [a, b, c] = bench.members;
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const votes = bench.guess(deal, 3, element(3), [a, b]);
@@ -322,7 +322,7 @@ describe('a member that receives a confirmation', () => {
   });
 
   it.for(['before', 'after'])(
-    'keeps the success that a quorum acknowledged when a liar completes a lock',
+    'keeps a correct guess that a quorum acknowledged, even if a liar completes a lock certificate',
     (when) => {
       const [a, b, c] = bench.members;
       for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);

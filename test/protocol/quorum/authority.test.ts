@@ -38,7 +38,7 @@ const object = (to: Deal, by: Deal, key = by.owner) => {
   return a.run(cancel(a.member, to.registration.core.place, cancellation));
 };
 
-describe('in an account where nothing is active, a member', () => {
+describe('in an account with no active registration, a member', () => {
   it('accepts the first passcode at once', () => {
     expect(outcome(first)).toBe('accepted');
   });
@@ -71,7 +71,7 @@ describe('somebody with only a login', () => {
     expect(outcome(next, { ...approval(next), signature: new Uint8Array(64) })).toBe('cooling-off');
   });
 
-  it('cannot add a way in without waiting as long as the owner chose', () => {
+  it('cannot add a recovery method without the waiting time that the owner chose', () => {
     const code = thief(1, { method: RECOVERY_CODE, waits: 0 });
     expect(requested(code, approval(code))).toMatchObject({
       refused: 'cooling-off',
@@ -79,7 +79,7 @@ describe('somebody with only a login', () => {
     });
   });
 
-  it('waits until the time is over, and no longer', () => {
+  it('must wait until the waiting time is over, and no longer', () => {
     const next = thief(2);
     expect(outcome(next)).toBe('cooling-off');
     bench.pass(59_999);
@@ -89,7 +89,7 @@ describe('somebody with only a login', () => {
     expect(a.records.get(first.registration.slot)?.announcements).toEqual([]);
   });
 
-  it('can have at most eight announcements waiting, and cannot evict any', () => {
+  it('can have at most eight announced changes pending, and cannot evict any', () => {
     for (let generation = 2; generation < 10; generation += 1)
       expect(outcome(thief(generation))).toBe('cooling-off');
     expect(outcome(thief(10))).toBe('overloaded');
@@ -130,7 +130,7 @@ describe('the holder of the backup key', () => {
     bench.activateEverywhere(first);
   });
 
-  it('replaces, adds and removes a way in at once', () => {
+  it('replaces, adds and removes a recovery method at once', () => {
     const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('accepted');
     const next = bench.deal(2);
@@ -163,7 +163,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(own, bench.replacing(own, first))).toBe('accepted');
   });
 
-  it('makes room for announcements by cancelling; the latest cancellations are kept', () => {
+  it('frees room for announced changes by cancelling, and the latest cancellations are kept', () => {
     const { slot } = first.registration;
     const last = bench.deal(2, false, { by: 'thief' });
     expect(outcome(last)).toBe('cooling-off');
@@ -174,7 +174,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(last)).toBe('cancelled');
   });
 
-  it('cannot object with the key of a way in that was deleted', () => {
+  it('cannot cancel with the key of a deleted recovery method', () => {
     const code = bench.deal(1, false, { method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, first));
     const gone = bench.deal(2, true, { method: RECOVERY_CODE });
@@ -182,7 +182,7 @@ describe('the holder of the backup key', () => {
     expect(object(bench.deal(2), gone, gone.unlock)).toMatchObject({ refused: 'not-allowed' });
   });
 
-  it('makes cancellations that last, whatever becomes active meanwhile', () => {
+  it('cancels a change permanently, even if another registration becomes active later', () => {
     const announced = bench.deal(3, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -191,7 +191,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(announced)).toBe('cancelled');
   });
 
-  it('objects too late once a member has voted, unless it voted for another registration', () => {
+  it('cannot cancel a change once a member has voted for it, but can if the vote was for another registration', () => {
     const next = bench.deal(2);
     const other = bench.deal(2, false, { by: 'thief' });
     expect(outcome(next, bench.replacing(next, first))).toBe('accepted');
@@ -200,14 +200,14 @@ describe('the holder of the backup key', () => {
     expect(object(other, first)).toBe(true);
   });
 
-  it('cannot cancel what is active', () => {
+  it('cannot cancel an active registration', () => {
     expect(object(first, first)).toMatchObject({ refused: 'stale-generation' });
     expect(object(bench.deal(1, false, { by: 'thief' }), first)).toMatchObject({
       refused: 'stale-generation',
     });
   });
 
-  it('can object only in this account and slot', () => {
+  it('can cancel changes only in this account and slot', () => {
     const next = bench.deal(2, false, { by: 'thief' });
     const code = bench.deal(2, false, { method: RECOVERY_CODE });
     const { cancel: cancellation, by } = bench.cancelling(next, first);
@@ -217,14 +217,14 @@ describe('the holder of the backup key', () => {
     expect(at(code.registration.core.place, by)).toThrow(refused('malformed'));
   });
 
-  it('is not recognised while the store is behind the token, so the member decides nothing', () => {
+  it("is not recognised while a member's store is behind its HSM token, so that member decides nothing", () => {
     a.records.delete(first.registration.slot);
     const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('unknown-generation');
   });
 });
 
-describe('when the record of what is active is lost, a member', () => {
+describe('when the record of the active registration is lost, a member', () => {
   const next = () => bench.deal(2, false, { waits: 60 });
   /** Two other members are asked. At least one of them acknowledged whatever q members did. */
   const requested = (deal: Deal, peersSynced = 2, approval?: Signed) => {
@@ -298,7 +298,7 @@ describe('when the record of what is active is lost, a member', () => {
     expect(requested(deal, 2, bench.replacing(deal, deal))).toMatchObject({ refused: 'cooling-off' });
   });
 
-  it('uses the record as soon as anybody brings it, and makes what was announced meanwhile wait again', () => {
+  it('uses the record as soon as anybody supplies it, and restarts the wait of changes announced meanwhile', () => {
     const thief = bench.deal(2, false, { by: 'thief' });
     expect(requested(thief)).toMatchObject({ refused: 'cooling-off' });
     bench.pass(90_000);
@@ -315,7 +315,7 @@ describe('a member', () => {
     expect(() => a.handle(ask as Parameters<typeof a.handle>[0])).toThrow(refused('malformed'));
   });
 
-  it('with a full token refuses new slots, and continues with the slots that it counts', () => {
+  it('with a full HSM token refuses new slots, and keeps serving the existing ones', () => {
     bench.activateEverywhere(first);
     a.hasRoom = false;
     const [code, next] = [bench.deal(1, false, { method: RECOVERY_CODE }), bench.deal(2)];
@@ -323,13 +323,13 @@ describe('a member', () => {
     expect(outcome(next, bench.replacing(next, first))).toBe('accepted');
   });
 
-  it('refuses a registration whose share does not open in its token', () => {
+  it('refuses a registration whose share its HSM token cannot decrypt', () => {
     const registration = parseRegistration(dropShares(first.registration, bench.fleet).bytes, bench.fleet);
     expect(outcome({ ...first, registration })).toBe('share-refused');
     expect(a.changed).toBe(false);
   });
 
-  it('does not vote again for a generation when a power cut took its vote from the token but left the record', () => {
+  it('does not vote again for a generation if a power cut erased its vote from the token but not from the record', () => {
     bench.activateEverywhere(first);
     const { slot } = first.registration;
     const before = a.counters.get(slot) ?? expect.fail('no counters');
@@ -350,7 +350,7 @@ describe('a member', () => {
     expect(outcome(near, bench.replacing(near, first))).toBe('accepted');
   });
 
-  it('keeps its vote and later announcements when an earlier generation becomes active', () => {
+  it('keeps its vote and later announced changes when an earlier generation becomes active', () => {
     bench.activateEverywhere(first);
     const [next, later, waits] = [bench.deal(2), bench.deal(3), bench.deal(4, false, { by: 'thief' })];
     expect(outcome(bench.deal(2, false, { by: 'thief' }))).toBe('cooling-off');
@@ -365,14 +365,14 @@ describe('a member', () => {
   });
 });
 
-it('an account is free after everything in it was deleted', () => {
+it('an account has no owner after everything in it was deleted', () => {
   bench.activateEverywhere(first);
   const gone = bench.deal(2, true);
   bench.activateEverywhere(gone, bench.replacing(gone, first));
   expect(outcome(bench.deal(3, false, { by: 'somebody' }))).toBe('accepted');
 });
 
-it('an approval is valid in one fleet only', () => {
+it("an owner's approval is valid in one fleet only", () => {
   bench.activateEverywhere(first);
   const { slot, generation, digest } = bench.deal(2).registration;
   const elsewhere = { fleet: first.registration.digest, signer: first.owner.id, slot, generation, digest };

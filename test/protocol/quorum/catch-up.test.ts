@@ -30,21 +30,21 @@ const attemptOf = (member: BenchMember) => {
   return vote && decodeMessage('node/attempt-vote', vote.bytes).attempt;
 };
 
-it('a member learns the rest of a proof whose cancellation was signed by a former owner key', () => {
+it('a member accepts a catch-up proof but ignores its cancellation if a former owner key signed that', () => {
   const [heir, thief] = [bench.deal(2, false, { by: 'heir' }), bench.deal(3, false, { by: 'thief' })];
   bench.activateEverywhere(heir, bench.replacing(heir, deal));
   expect(refusalOf(() => c.learn({ cancels: [bench.cancelling(thief, deal)] }))).toBe('accepted');
   expect(c.records.get(slot)?.cancels).toBeUndefined();
 });
 
-describe('a member that learns of a certified attempt', () => {
-  it('counts it even if nobody asked it to vote', () => {
+describe('a member that learns of a guess with a quorum certificate', () => {
+  it('counts the guess even if nobody asked it to vote', () => {
     c.learn({ attempt: { votes: bench.votes(deal, 1, element(1), [a, b]) } });
     expect(c.counters.get(slot)).toMatchObject({ tried: 1 });
     expect(attemptOf(c)).toBe(1);
   });
 
-  it('learns what its voters counted, even if it cannot count the attempt itself', () => {
+  it("learns its voters' commit sequences, even if it cannot count the guess itself", () => {
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     c.records.clear();
     c.seen.clear();
@@ -52,7 +52,7 @@ describe('a member that learns of a certified attempt', () => {
     for (const member of [a, b]) expect(c.seen.get(member.key.id)).toBe(member.sequence);
   });
 
-  it('counts it but never answers it when a vote is from before a restart', () => {
+  it("counts the guess but never answers it if one of the votes is from before the voter's restart", () => {
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     c.seen.set(b.key.id, 2n * EPOCH);
     c.learn({ attempt: { votes } });
@@ -60,7 +60,7 @@ describe('a member that learns of a certified attempt', () => {
     expect(attemptOf(c)).toBeUndefined();
   });
 
-  it('does not overwrite a later attempt with it', () => {
+  it('does not overwrite a later guess with the earlier one', () => {
     const first = bench.guess(deal, 1, element(1), [a, b]);
     const second = bench.guess(deal, 2, element(2), [a, b]);
     c.learn({ attempt: { votes: second } });
@@ -72,7 +72,7 @@ describe('a member that learns of a certified attempt', () => {
     expect(c.counters.get(slot)).toMatchObject({ tried: 2 });
   });
 
-  it('counts it up to the last guess, and beyond that only with the success that allowed it', () => {
+  it('counts it up to the guess limit, and beyond that only with the correct guess that reset the count', () => {
     const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b]));
     for (const certified of votes) c.learn({ attempt: { votes: certified } });
     expect(c.counters.get(slot)).toMatchObject({ tried: 3 });
@@ -85,7 +85,7 @@ describe('a member that learns of a certified attempt', () => {
     expect(c.counters.get(slot)).toMatchObject({ tried: 4, cleared: 3 });
   });
 
-  it('refuses votes for several elements under one number', () => {
+  it('refuses votes for several OPRF elements under one attempt number', () => {
     const [one] = bench.votes(deal, 1, element(1), [a]) as [Signed];
     const [two] = bench.votes(deal, 1, element(2), [b]) as [Signed];
     expect(refusalOf(() => c.learn({ attempt: { votes: [one, two] } }))).toBe('not-certified');
@@ -94,7 +94,7 @@ describe('a member that learns of a certified attempt', () => {
   });
 });
 
-it('a member keeps the latest success for those that missed it, and records it once', () => {
+it('a member keeps the latest correct guess for members that missed it, and records the event once', () => {
   for (const attempt of [1, 2]) {
     const votes = bench.guess(deal, attempt, element(attempt), [a, b]);
     accepted(c.handle(bench.confirm(deal, attempt, votes)));
@@ -116,7 +116,7 @@ it('a status reports a vote for a later generation separately from the active ge
   });
 });
 
-it('a member learns from an activation what its voters counted', () => {
+it("a member learns the voters' commit sequences from an activation", () => {
   const next = bench.deal(2);
   const activeRegistration = bench.certify(next, bench.replacing(next, deal));
   c.seen.clear();

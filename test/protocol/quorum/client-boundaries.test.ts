@@ -54,7 +54,7 @@ function lockUp() {
 }
 
 describe('a status', () => {
-  it('of format version 1 is locked only if a quorum says so of this registration', () => {
+  it('in format version 1 shows a lock only if a quorum reports one for this registration', () => {
     const [locked, ofAnother] = [{ locked: true }, { locked: true, digest: NO_ID }];
     const isLocked = (...changes: Changes) => status(changes, { version1: deal.registration }).locked;
     expect([isLocked(), isLocked(locked), isLocked(locked, ofAnother)]).toEqual([false, false, false]);
@@ -62,19 +62,19 @@ describe('a status', () => {
     expect(status([locked, locked, locked]).locked).toBe(false);
   });
 
-  it('stays locked if one node tells of a later success, and not if two do', () => {
+  it('stays locked if one node reports a later correct guess, but not if two do', () => {
     lockUp();
     const later = { cleared: 3 };
     expect([status([later]).locked, status([later, later]).locked]).toEqual([true, false]);
   });
 
-  it('is lost only if no node holds the registration that is shown', () => {
+  it('reports a lost record only if no node holds the registration that is shown', () => {
     const [lacks, other] = [{ digest: NO_ID }, { digest: bench.deal(1).registration.digest }];
     expect([status([lacks, lacks]).lost, status([lacks, lacks, other]).lost]).toEqual([undefined, true]);
   });
 });
 
-describe('a deposit that is based on a generation', () => {
+describe('a deposit that expects a given generation to be active', () => {
   const swap = () => phone.run(deposit(phone.client, { owner: deal.owner, basedOn: 1 })).kind;
   const since = (op: 'register' | 'activate') => () => phone.sent(op).length > 0;
 
@@ -96,7 +96,7 @@ describe('a deposit that is based on a generation', () => {
 });
 
 it.each(['generation', 'digest'] as const)(
-  'a guess at a registration of another %s is not continued',
+  'an interrupted guess at a registration of another %s is not continued',
   (what) => {
     const { generation, digest } = {
       ...deal.registration,
@@ -110,13 +110,13 @@ it.each(['generation', 'digest'] as const)(
   },
 );
 
-it('a confirmation that came too late for a lock is dropped', () => {
+it('the confirmation of a correct guess is dropped if the passcode was locked before it arrived', () => {
   const request = bench.confirm(deal, 3, lockUp());
   phone.pending = { confirmation: request.op === 'confirm' ? request.confirmed : expect.unreachable() };
   expect([phone.run(pushConfirmation(phone.client)), phone.pending.confirmation]).toEqual([false, undefined]);
 });
 
-it('the key of another account or tenant signs no cancellation', () => {
+it('the key of another account or tenant cannot sign a cancellation', () => {
   for (const place of [{ account: accountId('bench', 'issuer', 'bob') }, { tenant: 'other' }]) {
     const objector = bench.deal(1, false, { place });
     expect(() => phone.run(cancel(phone.client, bench.deal(2).registration, objector))).toThrow(

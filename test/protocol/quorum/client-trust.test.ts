@@ -49,7 +49,7 @@ function lock(): void {
   for (const member of bench.members) member.learn({ lock: votes });
 }
 
-it('one member cannot raise a number, wherever its report stands', () => {
+it("credibleMax ignores one member's inflated number, at any position in the list", () => {
   expect(
     [
       [1, 9, 2],
@@ -59,7 +59,7 @@ it('one member cannot raise a number, wherever its report stands', () => {
   ).toEqual([2, 2, 2]);
 });
 
-it('only an error of the fleet is taken for silence', () => {
+it('ifAnswered treats only a fleet error as no answer, and rethrows bugs', () => {
   const failing = (thrown: () => never) =>
     phone.run(
       ifAnswered(
@@ -87,12 +87,12 @@ describe('a record counts as lost', () => {
     expect(phone.sent('attempt')).toEqual([]);
   });
 
-  it('if all stores are empty, and then the slot is never taken for free', () => {
+  it('if all stores are empty, and the slot is then never treated as unused', () => {
     for (const member of bench.members) member.records.clear();
     expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('record-lost'));
   });
 
-  it('not if one member has it, nor if a coordinator merely hides it', () => {
+  it('never if one member still has it, or if a coordinator merely hides it', () => {
     rollBack(b, c);
     expect(status().lost).toBeUndefined();
     b.records = a.records;
@@ -124,7 +124,7 @@ describe('a recovery', () => {
     expect([...phone.sent('attempt'), ...empty.sent('attempt')]).toEqual([]);
   });
 
-  it('with a prepared status needs one request, and concludes nothing from it if it is outdated', () => {
+  it('with a prefetched status needs one request, and still succeeds if that status is outdated', () => {
     const prepared = status();
     expect(phone.run(recover(phone.client, { prepared, confirmLater: true }))).toMatchObject({
       kind: 'opened',
@@ -139,7 +139,7 @@ describe('a recovery', () => {
       });
   });
 
-  it('confirms its last guess at once, because the nodes would lock', () => {
+  it('confirms its last allowed guess at once, because the nodes would otherwise lock the passcode', () => {
     useUp([1, 2]);
     expect(phone.run(recover(phone.client, { confirmLater: true }))).toMatchObject({
       kind: 'opened',
@@ -147,7 +147,7 @@ describe('a recovery', () => {
     });
   });
 
-  it('continues no guess at a registration that was replaced', () => {
+  it('does not continue a guess at a registration that was replaced', () => {
     silence('attempt');
     phone.run(recover(phone.client));
     const { blind } = phone.pending.attempt!;
@@ -157,7 +157,7 @@ describe('a recovery', () => {
     expect(phone.pending.attempt?.blind).not.toEqual(blind);
   });
 
-  it('takes neither its number nor the guesses left from another generation', () => {
+  it('takes neither its attempt number nor the remaining guesses from another generation', () => {
     useUp([1, 2]);
     const next = bench.deal(2);
     const before = status().reports;
@@ -183,14 +183,14 @@ describe('a recovery', () => {
   });
 });
 
-describe('a saved confirmation', () => {
+describe('the saved confirmation of a correct guess', () => {
   const push = () => [phone.run(pushConfirmation(phone.client)), phone.pending.confirmation !== undefined];
   beforeEach(() => {
     silence('confirm');
     phone.run(recover(phone.client));
   });
 
-  it('stays until a quorum has it, also if one member claims a later generation', () => {
+  it('is kept until a quorum has it, even if one member claims a later generation', () => {
     c.counters.set(deal.registration.slot, { ...c.counters.get(deal.registration.slot)!, active: 9 });
     expect(push()).toEqual([false, true]);
     phone.instead = () => undefined;
@@ -198,7 +198,7 @@ describe('a saved confirmation', () => {
     expect([push(), push(), phone.calls]).toEqual([[true, false], [true, false], []]);
   });
 
-  it('goes when its registration is replaced', () => {
+  it('is dropped when its registration is replaced', () => {
     replace();
     expect(push()).toEqual([false, false]);
   });
@@ -215,7 +215,7 @@ describe('a deposit', () => {
     expect(phone.run(pushActivation(phone.client))).toBe(true);
   });
 
-  it('that has its votes is finished, and not begun again', () => {
+  it('that already has its votes is finished instead of being started again', () => {
     silence('activate');
     expect(run().kind).toBe('unfinished');
     phone.instead = () => undefined;
@@ -223,7 +223,7 @@ describe('a deposit', () => {
     expect(phone.sent('register')).toEqual([]);
   });
 
-  it('takes a new number if others have used its own', () => {
+  it('takes a new generation number if others have used its own', () => {
     silence('register');
     phone.run(deposit(phone.client));
     const rival = bench.deal(2);
@@ -233,7 +233,7 @@ describe('a deposit', () => {
   });
 });
 
-it('owners are shown to another fleet only as enough members agree on them', () => {
+it('fetchOwners returns only the ownership statements on which enough members agree', () => {
   a.counters.clear();
   a.records.clear();
   const signers = phone
@@ -286,7 +286,7 @@ describe('the history', () => {
     expect(() => read(all, [a, b])).toThrow(refused('no-quorum'));
   });
 
-  it('takes no count and no time from one member, marks what only one reports, and has the newest first', () => {
+  it("trusts no single member's count or time, marks events that only one reports, and lists the newest first", () => {
     const invented = event({ kind: 'locked', time: 7 });
     const { events } = read([
       [event({ count: 3 })],
@@ -301,7 +301,7 @@ describe('the history', () => {
   });
 });
 
-it('a passkey opens with the answers of a threshold, and is called refused only if the nodes agree', () => {
+it('a passkey recovers the key with a threshold of answers, and is reported as refused only if the nodes agree', () => {
   const passkey = bench.deal(1, false, { method: PASSKEYS[0]!, credential: CREDENTIAL });
   bench.activateEverywhere(passkey, bench.replacing(passkey, deal));
   const device = new Phone(bench, () => passkey);

@@ -33,8 +33,8 @@ beforeEach(() => {
   deal = phone.dealt(1);
 });
 
-describe('a client that deposits', () => {
-  it('saves the deposit before it activates, and finishes when a quorum opened its shares', () => {
+describe('a client that deposits a key', () => {
+  it('saves the deposit before it activates it, and finishes when a quorum has decrypted its shares', () => {
     let saved: boolean | undefined;
     phone.instead = (call) => {
       if (call.op === 'activate') saved = phone.pending.deposit?.votes !== undefined;
@@ -51,7 +51,7 @@ describe('a client that deposits', () => {
     expect(phone.pending.deposit?.votes).toBeDefined();
   });
 
-  it('is unfinished while too few members that acknowledged it opened their shares', () => {
+  it('treats the deposit as unfinished while too few acknowledging members have decrypted their shares', () => {
     phone.instead = (call) => {
       if (call.op !== 'activate') return undefined;
       const { said: all, ...rest } = phone.relay(call);
@@ -99,7 +99,7 @@ describe('a client that deposits', () => {
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
   });
 
-  it('says how many guesses somebody else has made meanwhile', () => {
+  it('reports how many guesses somebody else has made meanwhile', () => {
     bench.activateEverywhere(deal);
     bench.guess(deal, 1, new Uint8Array(33).fill(1), bench.members);
     phone.instead = (call) => {
@@ -113,7 +113,7 @@ describe('a client that deposits', () => {
     });
   });
 
-  it('waits for the longest of the times that members state, and keeps the announced registration', () => {
+  it('waits for the longest waiting time that members state, and keeps the announced registration', () => {
     const stale = { refused: 'stale-generation', message: 'taken' } as const;
     const waits = (secondsLeft: number) =>
       ({ refused: 'cooling-off', message: 'announced', evidence: { secondsLeft } }) as const;
@@ -130,7 +130,7 @@ describe('a client that deposits', () => {
     expect(phone.pending.deposit).toBeDefined();
   });
 
-  describe('after it has opened the key', () => {
+  describe('after it has recovered the key', () => {
     const sent = (call: { registration: Uint8Array } | undefined) => call && toHex(call.registration);
     let authority: Authority;
     beforeEach(() => {
@@ -159,7 +159,7 @@ describe('a client that deposits', () => {
       expect(phone.sent('register')).toEqual([]);
     });
 
-    it('finishes such an activation with the recovery code too, whose generations are separate', () => {
+    it('also finishes a possibly seen activation with the recovery code, whose generations are separate', () => {
       phone.receiveOnlyFrom('activate', []);
       phone.run(deposit(phone.client));
       phone.instead = () => undefined;
@@ -171,7 +171,7 @@ describe('a client that deposits', () => {
     });
   });
 
-  it('keeps its generation until a member says that it is taken, whatever the coordinator says', () => {
+  it('keeps its generation number until a member says that it is taken, whatever the coordinator says', () => {
     const stale = { refused: 'stale-generation', message: 'taken' } as const;
     phone.instead = (call) =>
       call.op === 'register'
@@ -199,7 +199,7 @@ describe('a client that deposits', () => {
     expect(phone.pending.deposit).toBeUndefined();
   });
 
-  it('is abandoned when another registration has become active under its generation', () => {
+  it('abandons the deposit when another registration has become active under its generation', () => {
     phone.instead = (call) => (call.op === 'activate' ? { said: [], refused: [] } : undefined);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
     phone.instead = () => undefined;
@@ -242,7 +242,7 @@ describe('a client that deposits', () => {
       expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited' });
     });
 
-    describe('because the owner may object,', () => {
+    describe('that waits so that the owner can cancel it,', () => {
       beforeEach(() => {
         bench.activateEverywhere(deal);
         terms = { waits: 60, by: 'anew' };
@@ -272,7 +272,7 @@ describe('a client that deposits', () => {
     });
   });
 
-  it('does not abandon the deposit on the word of so few members that all could be lying', () => {
+  it('does not abandon the deposit on reports from so few members that all could be lying', () => {
     const cancelled = { refused: 'cancelled', message: 'cancelled' } as const;
     const saying = (members: readonly BenchMember[]) => (call: Call) =>
       call.op === 'register'
@@ -323,7 +323,7 @@ describe('a client that asks for the status of an account', () => {
     }
   });
 
-  it('says why the nodes refuse if enough agree that one must be honest, and how far off its own clock is', () => {
+  it('reports why the nodes refuse if so many agree that one must be honest, and how far off its own clock is', () => {
     const refusing = (members: readonly BenchMember[], refusal: Refusal) =>
       altered((now) => ({
         ...now,
@@ -344,7 +344,7 @@ describe('a client that asks for the status of an account', () => {
     expect(ask).toThrow(refused('no-quorum'));
   });
 
-  it('names the cause that earlier coordinators reported, although the last one reaches nobody', () => {
+  it('reports the cause that earlier coordinators gave, even if the last coordinator reaches no member', () => {
     const busy = bench.fleet.nodes
       .slice(1)
       .map(({ id }) => ({ node: id, refusal: refuse('overloaded', 'busy') }));
@@ -369,7 +369,7 @@ describe('a client that asks for the status of an account', () => {
     expect(phone.run(fetchStatus(phone.client)).registration?.digest).toBe(deal.registration.digest);
   });
 
-  it('refuses the registration of another way in', () => {
+  it('refuses the registration of another recovery method', () => {
     const code = bench.deal(2, false, { method: RECOVERY_CODE });
     const activeRegistration = bench.certify(code, bench.replacing(code, deal));
     altered((now) => ({ ...now, activeRegistration }));
@@ -416,7 +416,7 @@ describe('a client that asks for the status of an account', () => {
   });
 });
 
-describe('a client that objects', () => {
+describe('a client that cancels an announced change', () => {
   it('succeeds when a quorum of members confirms the cancellation', () => {
     bench.activateEverywhere(deal);
     const announced = bench.deal(2);

@@ -31,7 +31,7 @@ it('a late confirmation does not clear the wrong guesses that followed its attem
   expect(a.handle(bench.attempt('attempt-vote', deal, 5, element(5)))).toMatchObject({ refused: 'locked' });
 });
 
-it('nor does it clear them at a member whose lock statement it ends', () => {
+it('a late confirmation does not clear later wrong guesses at a member whose lock statement it voids', () => {
   const votes = guess(1);
   for (const attempt of [2, 3]) guess(attempt);
   accepted(c.handle({ op: 'lock', place: deal.registration.core.place }, 2));
@@ -51,7 +51,7 @@ const storedAt = (member: BenchMember) => {
   return { ...decodeMessage('unlock/confirm', confirm.bytes), acks };
 };
 
-it('a member stores a success once, and its acknowledgements once', () => {
+it('a member stores a correct guess once, and its acknowledgements once', () => {
   const votes = guess(1);
   const acks = [a, b].map((member) => confirmed(member, 1, votes));
   confirmed(a, 1, votes);
@@ -63,7 +63,7 @@ it('a member stores a success once, and its acknowledgements once', () => {
   expect(a.events.filter((kind) => kind === 'success')).toHaveLength(1);
 });
 
-it('a member keeps the latest success, in whichever order they arrive', () => {
+it('a member keeps the latest confirmed correct guess, in whichever order confirmations arrive', () => {
   const [first, second] = [guess(1), guess(2)];
   const acks = [a, b].map((member) => confirmed(member, 1, first));
   confirmed(a, 2, second);
@@ -71,7 +71,7 @@ it('a member keeps the latest success, in whichever order they arrive', () => {
   expect(storedAt(a)).toMatchObject({ attempt: 2, acks: undefined });
 });
 
-it('a member refuses the success of a registration that was replaced', () => {
+it('a member refuses to confirm a correct guess at a registration that was replaced', () => {
   const votes = guess(1);
   const next = bench.deal(2);
   bench.activateEverywhere(next, bench.replacing(next, deal));
@@ -79,7 +79,7 @@ it('a member refuses the success of a registration that was replaced', () => {
   expect(countersOf(a)).toMatchObject({ active: 2, cleared: 0 });
 });
 
-it('a success that ends a lock leaves the active registration', () => {
+it('a correct guess that lifts a lock keeps the active registration', () => {
   const votes = guess(1);
   for (const attempt of [2, 3]) guess(attempt);
   const { place } = deal.registration.core;

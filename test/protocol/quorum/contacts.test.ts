@@ -29,7 +29,7 @@ function withContacts(waits = 60) {
 }
 
 describe('a recovery by contacts', () => {
-  it('is announced, and waits for each element by both clocks', () => {
+  it('is announced, and each OPRF element must wait by both the wall clock and the monotonic clock', () => {
     const { bench, vote } = withContacts();
     const [a] = bench.members;
     expect([vote(a), a.events.at(-1)]).toEqual(['cooling-off', 'announced']);
@@ -39,12 +39,12 @@ describe('a recovery by contacts', () => {
     expect([vote(a, OTHER), vote(a)]).toEqual(['cooling-off', 'accepted']);
   });
 
-  it('is announced also if it need not wait', () => {
+  it('is announced even if it has no waiting time', () => {
     const { bench, vote } = withContacts(0);
     expect([vote(bench.members[0]), vote(bench.members[0])]).toEqual(['cooling-off', 'accepted']);
   });
 
-  it('gets no answer for its votes from a member that has not waited, or has a cancellation', () => {
+  it("gets no answer from a member that has not waited or knows a cancellation, even with a quorum's votes", () => {
     const { bench, contacts, vote, object } = withContacts();
     const [a, b] = bench.members;
     for (const member of [a, b]) vote(member);
@@ -70,14 +70,14 @@ describe('a recovery by contacts', () => {
   });
 });
 
-describe('an announcement of contacts', () => {
-  it('counts only for its own element', () => {
+describe('the announcement of a recovery by contacts', () => {
+  it('counts only for its own OPRF element', () => {
     const { bench, vote } = withContacts(0);
     const [a] = bench.members;
     expect([vote(a), vote(a, OTHER), vote(a, OTHER)]).toEqual(['cooling-off', 'cooling-off', 'accepted']);
   });
 
-  it('is not made for an element without a proof', () => {
+  it('is not made for an OPRF element without a valid proof', () => {
     const { bench, vote } = withContacts();
     const [a] = bench.members;
     expect(() => vote(a, new Uint8Array(162).fill(BAD))).toThrow(/proof|proven/);

@@ -81,13 +81,13 @@ it('with unchanged clocks, a power-off costs a member only the waiting time sinc
   );
 });
 
-it('a clock that is set back and corrected does not stop what the monotonic clock measures', () => {
+it('setting the wall clock back and correcting it loses no waiting time that the monotonic clock measured', () => {
   const waited = startWaiting(START);
   expect(passedMs(waited, { ...START, wallMs: START.wallMs - 1e10, steadyMs: 5000 })).toBe(0);
   expect(passedMs(waited, { ...START, wallMs: START.wallMs + 6000, steadyMs: 6000 })).toBe(6000);
 });
 
-it("a member saves the elapsed waiting time of a tenant's act like any other", () => {
+it("a member saves the elapsed waiting time of a tenant's signed order, as for any other wait", () => {
   const digest = 'f'.repeat(64) as Id;
   const now = { ...START, wallMs: START.wallMs + SAVE_PROGRESS_MS, steadyMs: SAVE_PROGRESS_MS };
   const record = withProgress(

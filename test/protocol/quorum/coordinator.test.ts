@@ -130,7 +130,7 @@ describe('a coordinator that relays a guess', () => {
     expect(voters(votes)).toEqual([b.key.id, c.key.id]);
   });
 
-  describe('as a first try', () => {
+  describe("on the guess's first try", () => {
     const evaluators = (around: Around, isFirstTry = true) => {
       const asked: BenchMember[] = [];
       const instead: Around['instead'] = (ask, member) => {
@@ -143,14 +143,14 @@ describe('a coordinator that relays a guess', () => {
     };
     const ids = (...members: BenchMember[]) => members.map(({ key }) => key.id);
 
-    it('asks only the members that voted first, although all have counted', () => {
+    it('asks only the first voters for an answer, although all members have counted the guess', () => {
       expect(evaluators({})).toEqual({ asked: ids(c, a), said: ids(c, a) });
       expect(bench.members.map(({ counters }) => counters.get(deal.registration.slot)?.tried)).toEqual([
         1, 1, 1,
       ]);
     });
 
-    it('does not take a late vote for an answer', () => {
+    it('does not mistake a late vote for an answer', () => {
       const asked = bench.attempt('attempt-vote', deal, 1, element(1)) as Parameters<
         typeof coordinateAttempt
       >[2];
@@ -159,18 +159,18 @@ describe('a coordinator that relays a guess', () => {
       expect(said.map(({ node }) => node)).toEqual(ids(a, b));
     });
 
-    it('asks all members otherwise', () => {
+    it('would ask all members if this were not the first try', () => {
       expect(evaluators({}, false).asked).toEqual(ids(a, b, c));
     });
 
-    it('asks the others if one is late', () => {
+    it('asks the other members if one is late', () => {
       expect(evaluators({ hangs: c }).said).toEqual(ids(a, b));
     });
 
     it.each([
       ['refuses', { refused: 'share-refused', message: 'no' } as const],
       ['sends nonsense', { bytes: new Uint8Array([1]), signature: new Uint8Array(64) }],
-    ])('asks the others if one %s', (_, reply) => {
+    ])('asks the other members if one %s', (_, reply) => {
       const { said } = evaluators({ instead: (_, member) => (member === c ? reply : undefined) });
       expect(said).toEqual(expect.arrayContaining(ids(a, b)));
     });
@@ -183,7 +183,7 @@ describe('a coordinator that relays a guess', () => {
     expect(requested).toEqual(['attempt-vote']);
   });
 
-  it('continues with a member that has not counted the previous number', () => {
+  it('continues with a member that has not counted the previous attempt number', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     expect(voters(attempt(2, { reached: [b, c] }).votes)).toEqual([b.key.id, c.key.id]);
   });
@@ -204,7 +204,7 @@ it('a coordinator asks for the status again after it updated a member that was b
   expect(tried.every((count) => count === 1)).toBe(true);
 });
 
-it('a coordinator sends its proof to no member that is level, ahead, or in another generation', () => {
+it('a coordinator sends no catch-up proof to a member that is up to date, ahead, or in another generation', () => {
   bench.guess(deal, 1, element(1), [a, b, c]);
   const record = a.records.get(deal.registration.slot);
   const authorised = bench.request('status', deal.registration, 0, deal.registration.digest);
@@ -223,7 +223,7 @@ it('a coordinator sends its proof to no member that is level, ahead, or in anoth
   expect(asked()).toBe(3);
 });
 
-it('a coordinator brings a success that a quorum accepted to a member that stated a lock alone', () => {
+it('a coordinator forwards a correct guess that a quorum accepted to a member that alone signed a lock statement', () => {
   for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
   const votes = bench.guess(deal, 3, element(3), [a, b]);
   accepted(a.handle({ op: 'lock', place: deal.registration.core.place }, 2));
@@ -232,11 +232,11 @@ it('a coordinator brings a success that a quorum accepted to a member that state
   expect(a.counters.get(deal.registration.slot)).toMatchObject({ cleared: 3, locked: false });
 });
 
-describe('a coordinator that seeks a lock', () => {
+describe('a coordinator that collects a lock certificate', () => {
   const lock = (around: Around = {}) =>
     converse(coordinateLock(bench.fleet, bench.keys.verify, deal.registration.core.place, patience), around);
 
-  it('first asks for successes from enough other members that one must be honest', () => {
+  it('first asks so many other members for confirmed correct guesses that one must be honest', () => {
     for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, element(attempt), [a, b, c]);
     expect(lock({ tell: 1 })).toBeUndefined();
     expect(bench.members.every((member) => !member.counters.get(deal.registration.slot)?.locked)).toBe(true);
@@ -291,7 +291,7 @@ describe('a coordinator with a member that refuses', () => {
     return asks;
   };
 
-  it('sends its record once if the member lacks it, and passes the refusal on', () => {
+  it('sends its record once if the member lacks it, and then passes the refusal on to the client', () => {
     expect((['unknown-generation', 'not-found', 'locked'] as const).map(asksOf)).toEqual([2, 2, 1]);
   });
 });

@@ -59,20 +59,20 @@ function depositors(key = deal.unlock): Signed {
 const merged = (known: readonly Signed[] | undefined, ...received: Signed[]) =>
   mergeCopies(a.member, deal.registration, known, received);
 
-it("a member's copy is for its next incarnation, and is tried before the depositor's", () => {
+it("a member's share copy is for its next HSM token, and is tried before the depositor's copy", () => {
   expect(copiesIn([depositors(), copyBy(c, 1)])).toMatchObject([
     { node: c.key.id, recipient: 2, byMember: true },
     { node: b.key.id, recipient: 1, byMember: false },
   ]);
 });
 
-it("of each member the first copies of its two latest incarnations stay, and the depositor's", () => {
+it("selectCopies keeps the depositor's share copy, and the first from each member's two latest incarnations", () => {
   const [own, ofC, b0, b1, b2] = [depositors(), copyBy(c), copyBy(b, 0), copyBy(b, 1), copyBy(b, 2)];
   const again = copyBy(b, 2, { wrapped: new Uint8Array(40).fill(1) });
   expect(selectCopies([b0, own, b2, ofC, again, b1, depositors()])).toEqual([own, b2, ofC, b1]);
 });
 
-it('a member adds the copies that verify, and keeps its list if none is new', () => {
+it('a member adds the share copies that verify, and keeps its list unchanged if none is new', () => {
   const known = [copyBy(b)];
   expect(merged(known, depositors(), copyBy(c, 1), copyBy(a))).toEqual([
     ...known,
@@ -84,60 +84,63 @@ it('a member adds the copies that verify, and keeps its list if none is new', ()
   expect(merged(undefined)).toBeUndefined();
 });
 
-it('a member refuses a copy that is forged or of another registration, wherever it stands in the list', () => {
+it('a member refuses a share copy that is forged or of another registration, at any position in the list', () => {
   const forged = [{ ...copyBy(c), signature: copyBy(b).signature }, depositors(deal.owner)];
   for (const one of forged) expect(() => merged([], copyBy(b), one)).toThrow(refused('not-signed'));
   for (const changed of [{ slot: NO_ID }, { generation: 2 }, { digest: NO_ID }])
     expect(() => merged([], copyBy(b), copyBy(c, 0, changed))).toThrow(refused('malformed'));
 });
 
-it('a statement must name the incarnation that signed it', () => {
+it('a share copy is refused unless it names the incarnation that signed it', () => {
   for (const lie of [copyBy(b, 0, { incarnation: 1 }), copyBy(b, 1, { incarnation: 0 })])
     expect(() => verifyNodeStatement('node/copy', lie, bench.fleet, bench.keys.verify)).toThrow(
       refused('not-signed', 'incarnation'),
     );
 });
 
-it('copies by later tokens of the member itself displace nothing', () => {
+it("share copies by the member's own later tokens displace no stored copy", () => {
   const known = [copyBy(a)];
   expect(merged(known, copyBy(a, 1), copyBy(a, 2))).toBe(known);
 });
 
-it.for(['its own', "another's"])('a replaced token displaces no copy that %s successor needs', (whose) => {
-  const site = whose === 'its own' ? a : b;
-  const known = [copyBy(site)];
-  const recopy = says(site, 0, 'node/recopy', {
-    ...headOf(deal),
-    incarnation: 0,
-    ...wrapping(),
-    withdrawals: 1,
-  });
-  expect(merged(known, recopy)).toEqual([recopy]);
-  const member = site === a ? { ...a.member, chain: copyBy(a, 1).chain } : a.member;
-  verifyNodeStatement('node/copy', copyBy(b, 1), member.fleet, bench.keys.verify);
-  expect(mergeCopies(member, deal.registration, known, [recopy])).toBe(known);
-  const { to } = wrapping();
-  member.fleet.successors.noteWithdrawn(site.key.id, {
-    spareIncarnation: 1,
-    identityKey: to,
-    sealingKey: to,
-  });
-  expect(mergeCopies(member, deal.registration, known, [recopy])).toEqual([recopy]);
-});
+it.for(['its own', "another's"])(
+  'a replaced token displaces no share copy that %s successor needs',
+  (whose) => {
+    const site = whose === 'its own' ? a : b;
+    const known = [copyBy(site)];
+    const recopy = says(site, 0, 'node/recopy', {
+      ...headOf(deal),
+      incarnation: 0,
+      ...wrapping(),
+      withdrawals: 1,
+    });
+    expect(merged(known, recopy)).toEqual([recopy]);
+    const member = site === a ? { ...a.member, chain: copyBy(a, 1).chain } : a.member;
+    verifyNodeStatement('node/copy', copyBy(b, 1), member.fleet, bench.keys.verify);
+    expect(mergeCopies(member, deal.registration, known, [recopy])).toBe(known);
+    const { to } = wrapping();
+    member.fleet.successors.noteWithdrawn(site.key.id, {
+      spareIncarnation: 1,
+      identityKey: to,
+      sealingKey: to,
+    });
+    expect(mergeCopies(member, deal.registration, known, [recopy])).toEqual([recopy]);
+  },
+);
 
-it('a member saves nothing for an earlier spare than that of its stored copy', () => {
+it('a member does not replace its stored share copy with one for an earlier spare', () => {
   bench.activateEverywhere(deal);
   const keep = (withdrawals: number) =>
     a.run(keepOwnCopy(a.member, { ...headOf(deal), incarnation: 0, ...wrapping() }, withdrawals));
   expect([0, 2, 1, 0].map(keep)).toEqual([true, true, false, false]);
 });
 
-it('no copy is taken without the sealed shares', () => {
+it('a member accepts no share copy without the sealed shares', () => {
   for (const registration of [dropShares(deal.registration, bench.fleet), bench.deal(1, true).registration])
     expect(mergeCopies(a.member, registration, undefined, [copyBy(b)])).toBeUndefined();
 });
 
-it('an activation stores its copies, and a repeated one adds to them under the same acknowledgement', () => {
+it('an activation stores its share copies, and a repeated one adds to them with the same acknowledgement', () => {
   const activeRegistration = bench.certify(deal);
   const activate = (...copies: Signed[]) =>
     accepted(a.handle({ op: 'activate', activeRegistration, copies }));
@@ -151,7 +154,7 @@ it('an activation stores its copies, and a repeated one adds to them under the s
   expect(a.records.get(deal.registration.slot)).not.toHaveProperty('copies');
 });
 
-it('a member whose share did not open tries again with each new copy, and a successor never relies on its vote', () => {
+it('a member that could not decrypt its share retries with each new copy, and a successor never relies on its vote', () => {
   const activeRegistration = bench.certify(deal);
   const opened = (member: BenchMember, ...copies: Signed[]) =>
     decodeMessage(
@@ -167,7 +170,7 @@ it('a member whose share did not open tries again with each new copy, and a succ
   expect(opened(a)).toBe(false);
 });
 
-it('a member signs its own copy only for the active registration, and while it has the share', () => {
+it('a member signs its own share copy only for the active registration, and only while it has the share', () => {
   const keep = (of: Deal) => a.run(keepOwnCopy(a.member, { ...headOf(of), incarnation: 0, ...wrapping() }));
   expect(keep(deal)).toBe(false);
   const activeRegistration = bench.activateEverywhere(deal);
@@ -180,7 +183,7 @@ it('a member signs its own copy only for the active registration, and while it h
   expect(keep(deal)).toBe(false);
 });
 
-it("of a member's spares the latest that verifies counts", () => {
+it("mergeSpares picks a member's latest spare whose statement verifies", () => {
   const spare = (incarnation: number) => {
     const { publicKey } = keyOf(b, incarnation + 1);
     const keys = { sealingKey: publicKey, spareIdentityKey: publicKey, spareSealingKey: publicKey };
@@ -192,13 +195,16 @@ it("of a member's spares the latest that verifies counts", () => {
   expect(latest(spare(0), { ...spare(1), signature: spare(0).signature })).toBe(0);
 });
 
-it.for(['another site', 'a later token'])('a copy by %s keeps out none that a successor needs', (by) => {
-  verifyNodeStatement('node/copy', copyBy(b, 1), a.member.fleet, bench.keys.verify);
-  const known = by === 'another site' ? copyBy(c) : copyBy(b, 1);
-  expect(merged([known], copyBy(b))).toEqual([known, copyBy(b)]);
-});
+it.for(['another site', 'a later token'])(
+  'a share copy by %s does not block any copy that a successor needs',
+  (by) => {
+    verifyNodeStatement('node/copy', copyBy(b, 1), a.member.fleet, bench.keys.verify);
+    const known = by === 'another site' ? copyBy(c) : copyBy(b, 1);
+    expect(merged([known], copyBy(b))).toEqual([known, copyBy(b)]);
+  },
+);
 
-it('an erased record takes no copy, and saves nothing', () => {
+it('a record whose shares were erased accepts no share copy, and saves nothing', () => {
   const activeRegistration = bench.activateEverywhere(deal);
   const { slot } = deal.registration;
   const registration = dropShares(deal.registration, bench.fleet).bytes;
@@ -212,7 +218,7 @@ it('an erased record takes no copy, and saves nothing', () => {
   expect([a.records.get(slot)?.copies, a.changed]).toEqual([undefined, false]);
 });
 
-it("a member that has its share takes a copy from a sender that lacks the member's", () => {
+it("a member that has its share accepts a share copy from a sender that lacks this member's share", () => {
   const activeRegistration = bench.activateEverywhere(deal);
   const registration = dropShares(deal.registration, bench.fleet, b.position).bytes;
   a.learn({ activeRegistration: { ...activeRegistration, registration }, copies: [copyBy(b)] });

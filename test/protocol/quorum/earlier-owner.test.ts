@@ -53,7 +53,7 @@ describe('between the votes for the owner’s first deposit and its activation',
     expect(outcome(other)).toBe('accepted');
   });
 
-  it('a thief’s announcement must wait again once the owner has registered and can object', () => {
+  it("a thief's announced change must wait again once the owner has registered and can cancel it", () => {
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_600_000);
@@ -74,7 +74,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
     bench.activateEverywhere(thiefs);
   });
 
-  it('must wait again for what they announced once the owner has registered, because the owner could not object before', () => {
+  it('must wait again for an announced change once the owner has registered, because the owner could not cancel it before', () => {
     const announced = [PASSCODE, RECOVERY_CODE].map((method) => thief(10, { method }));
     const outcomes = () => announced.map((deal) => outcome(deal));
     expect(outcomes()).toEqual(['cooling-off', 'cooling-off']);
@@ -128,7 +128,7 @@ it('a thief who registered first cannot use withheld votes for a recovery code o
   expect(outcome(own)).toBe('accepted');
 });
 
-describe('a holder of the old backup key cannot use withheld votes after its last way in is gone,', () => {
+describe("a holder of the old backup key cannot use withheld votes after that key's last recovery method is gone,", () => {
   let [first, second]: Deal[] = [];
   const withNewKey = (generation: number, method: RecoveryMethodId) =>
     bench.deal(generation, false, { by: 'ada with a new key', method });
@@ -145,15 +145,18 @@ describe('a holder of the old backup key cannot use withheld votes after its las
   it.each([
     ['replaced', () => withNewKey(2, RECOVERY_CODE)],
     ['deleted', () => bench.deal(2, true, { method: RECOVERY_CODE })],
-  ])('because that way in is %s only after the owner has replaced what the votes are for', (_, next) => {
-    const thiefs = bench.deal(3);
-    bench.certify(thiefs, bench.replacing(thiefs, first as Deal));
-    const last = next();
-    expect(outcome(last, bench.replacing(last, second as Deal))).toBe('not-allowed');
-    const third = withNewKey(4, PASSCODE);
-    bench.activateEverywhere(third, bench.replacing(third, second as Deal));
-    expect(outcome(last, bench.replacing(last, second as Deal))).toBe('accepted');
-  });
+  ])(
+    'because that method is %s only after the owner has replaced the registration that the votes are for',
+    (_, next) => {
+      const thiefs = bench.deal(3);
+      bench.certify(thiefs, bench.replacing(thiefs, first as Deal));
+      const last = next();
+      expect(outcome(last, bench.replacing(last, second as Deal))).toBe('not-allowed');
+      const third = withNewKey(4, PASSCODE);
+      bench.activateEverywhere(third, bench.replacing(third, second as Deal));
+      expect(outcome(last, bench.replacing(last, second as Deal))).toBe('accepted');
+    },
+  );
 });
 
 it('a holder of the old backup key cannot use withheld votes for a passkey after the owner removes another passkey of that key', () => {
@@ -182,7 +185,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     activeRegistration = bench.certify(next, bench.replacing(next, first));
   });
 
-  it('gets no votes for a deposit, another way in or a deletion, because they would still count after the activation', () => {
+  it('gets no votes for a deposit, another recovery method or a deletion, because they would outlast the activation', () => {
     expect(byOld(thief(3))).toBe('cooling-off');
     expect(byOld(bench.deal(3))).toBe('cooling-off');
     expect(byOld(thief(1, { method: RECOVERY_CODE }))).toBe('cooling-off');

@@ -61,17 +61,17 @@ const took = (bench: Bench, bring: (member: BenchMember) => unknown) => (): bool
 };
 
 describe.each(Object.entries(CASES))('%s', (_, prepare) => {
-  test('counts with all its signatures', () => {
+  test('is accepted if all its signatures are valid', () => {
     expect(prepare(new Bench(), (all) => [...all])()).toBe(true);
   });
 
-  test.each([0, 1])('does not count with a false signature at position %i', (at) => {
+  test.each([0, 1])('is refused with an invalid signature at position %i', (at) => {
     const forge = (all: readonly Signed[]) =>
       all.with(at, { ...all[at]!, signature: all[1 - at]!.signature });
     expect(prepare(new Bench(), forge)()).toBe(false);
   });
 
-  test.each([0, 1])('does not count with statement %i twice', (at) => {
+  test.each([0, 1])('is refused if it has statement %i twice', (at) => {
     expect(prepare(new Bench(), (all) => [all[at]!, all[at]!])()).toBe(false);
   });
 });

@@ -80,7 +80,7 @@ describe('a certificate', () => {
   });
 });
 
-it('no more statuses are verified than there are members', () => {
+it('a member verifies no more statuses than the fleet has members', () => {
   const [status] = bench.statuses(deal, [a]);
   expect(verifiedStatuses(a.member, Array(50).fill(status))).toHaveLength(3);
 });
@@ -95,7 +95,7 @@ describe('a vote for a registration', () => {
     }
   });
 
-  it("allows the tenant's longest waiting time, and no second more", () => {
+  it("allows the tenant's longest waiting time, and not a second more", () => {
     const codes = [86_401, 86_400].map((waits) => {
       const next = bench.deal(2, false, { waits });
       return codeOf(a.handle(bench.register(next, bench.replacing(next, deal))));
@@ -103,14 +103,14 @@ describe('a vote for a registration', () => {
     expect(codes).toEqual(['not-allowed', 'accepted']);
   });
 
-  it('ends its own announcement, and leaves the others', () => {
+  it('removes its own announced change, and keeps the others', () => {
     const [one, other] = [bench.deal(2), bench.deal(2)];
     for (const next of [one, other]) a.handle(bench.register(next));
     accepted(a.handle(bench.register(one, bench.replacing(one, deal))));
     expect(recordOf(a).announcements?.map(({ digest }) => digest)).toEqual([other.registration.digest]);
   });
 
-  it('is announced once, and drops announcements that can no longer become active', () => {
+  it('is announced once, and drops announced changes that can no longer become active', () => {
     const next = bench.deal(2);
     const waiting = { waited: startWaiting(bench.now), objectors: NO_ID };
     const announcements = [
@@ -123,7 +123,7 @@ describe('a vote for a registration', () => {
   });
 });
 
-it('a readmission raises each generation, whatever was raised in the one before', () => {
+it("a readmission raises the guess count of each generation, even if it already raised the previous one's", () => {
   const { registration } = bench.deal(2, false, { guesses: 10 });
   const record = { place: place(), raised: { entry: 1, generation: 1, tried: 7, skipped: 7 } };
   const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 7, cleared: 5 };
@@ -148,14 +148,14 @@ describe('a cancellation', () => {
   };
   const waiting = () => recordOf(a).announcements?.map(({ digest }) => digest);
 
-  it('removes its own announcement only, and is stored once', () => {
+  it('removes only the announced change that it names, and is stored once', () => {
     const [one, other] = [announce(), announce()];
     const object = () => a.run(cancel(a.member, place(), bench.cancelling(one, deal)));
     expect([object(), waiting()]).toEqual([true, [other.registration.digest]]);
     expect([object(), a.changed]).toEqual([true, false]);
   });
 
-  it('needs a way in of the same account and tenant, which is active and is the one that it names', () => {
+  it('must be signed for the active recovery method that it names, in the same account and tenant', () => {
     const next = announce();
     const cancellation = bench.cancelling(next, deal);
     const by = (changed: object) =>
@@ -167,7 +167,7 @@ describe('a cancellation', () => {
     expect(() => by({ method: RECOVERY_CODE })).toThrow(refused('malformed'));
   });
 
-  it('is refused if the token voted in that generation, and the store hides for what', () => {
+  it('is refused if the HSM token voted in that generation, and the store does not show for which registration', () => {
     const next = announce();
     a.counters.set(deal.registration.slot, { ...a.counters.get(deal.registration.slot)!, voted: 2 });
     expect(a.run(cancel(a.member, place(), bench.cancelling(next, deal)))).toMatchObject({
@@ -175,7 +175,7 @@ describe('a cancellation', () => {
     });
   });
 
-  it('arrives by catch-up. One by an earlier owner is skipped, and a foreign one refused', () => {
+  it('spreads by catch-up, which skips one by an earlier owner and refuses a foreign one', () => {
     const next = announce();
     a.learn({ cancels: [bench.cancelling(next, deal, next.owner)] });
     expect(waiting()).toHaveLength(1);
@@ -192,7 +192,7 @@ describe('a cancellation', () => {
 });
 
 describe('catch-up', () => {
-  it('dates nothing that it learns', () => {
+  it('records no time for events that it learns from other members', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     accepted(a.handle(bench.confirm(deal, 1, votes)));
     c.run(learn(c.member, { confirmation: recordOf(a).confirmation! }));
@@ -213,7 +213,7 @@ describe('catch-up', () => {
     expect(recordOf(c).attempt).toEqual(third);
   });
 
-  it('takes a registration without shares only with the lock of that very registration', () => {
+  it('accepts a registration without shares only with the lock certificate of that same registration', () => {
     const next = bench.deal(2);
     const activeRegistration = {
       ...bench.certify(next, bench.replacing(next, deal)),
@@ -228,7 +228,7 @@ describe('catch-up', () => {
 });
 
 describe('a lock', () => {
-  it('is learned once, for the active registration, and raises a token that stated a lower one', () => {
+  it('is learnt once, for the active registration, and raises the counters of a token that signed a lower one', () => {
     expect(c.run(learnLock(c.member, lockOf(bench.deal(1))))).toBe(false);
     const { slot } = deal.registration;
     c.counters.set(slot, { ...c.counters.get(slot)!, tried: 3, locked: true });
@@ -239,7 +239,7 @@ describe('a lock', () => {
     expect(a.counters.get(slot)).toMatchObject({ locked: true });
   });
 
-  it('has a time only at a member that saw the guesses', () => {
+  it('has a timestamp only at a member that saw the guesses', () => {
     const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
     c.learn({ attempt: { votes } });
     const { slot, generation, digest } = deal.registration;
@@ -251,7 +251,7 @@ describe('a lock', () => {
     expect([a.lateEvents, c.lateEvents]).toEqual([[], ['locked']]);
   });
 
-  it('is not stated, and no wait is signed, for an empty slot', () => {
+  it('is not signed for an empty slot, and neither is a delay statement', () => {
     expect(codeOf(a.handle({ op: 'lock', place: { ...place(), method: RECOVERY_CODE } }, 2))).toBe(
       'not-found',
     );
@@ -284,14 +284,14 @@ it('a deletion needs votes in its own slot', () => {
   );
 });
 
-it('a success is one event, however often it is confirmed', () => {
+it('a correct guess is recorded as one event, however often it is confirmed', () => {
   const votes = bench.guess(deal, 1, element(1), [a, b]);
   const acks = [a, b].map((member) => accepted(member.handle(bench.confirm(deal, 1, votes))));
   accepted(a.handle(bench.confirm(deal, 1, votes, acks)));
   expect(a.events.filter((kind) => kind === 'success')).toHaveLength(1);
 });
 
-it('numbers that a readmission skipped cause no delay', () => {
+it('attempt numbers that a readmission skipped cause no guess delay', () => {
   bench.guessDelaysMs = [0, 5000];
   const { slot } = deal.registration;
   const waitMs = () => {
@@ -310,7 +310,7 @@ it('numbers that a readmission skipped cause no delay', () => {
   expect(waitMs()).toBe(0);
 });
 
-it('a tenant with all its accounts begins no further one, and may add a way in to those that it has', () => {
+it('a tenant at its account limit cannot create another account, but can add recovery methods to existing ones', () => {
   bench.accountsMax = 1;
   const code = bench.deal(1, false, { method: RECOVERY_CODE });
   const other = bench.deal(1, false, { place: { account: accountId('bench', 'issuer', 'bob') } });
@@ -320,7 +320,7 @@ it('a tenant with all its accounts begins no further one, and may add a way in t
   expect(isRefusal(a.handle(bench.register(other)))).toBe(false);
 });
 
-it('the vote for a later registration, with its owner and its heirs, outlasts the activation of an earlier one', () => {
+it('the vote for a later registration, with its owner and heir keys, survives the activation of an earlier one', () => {
   const [second, third] = [bench.deal(2), bench.deal(3, false, { by: 'heir' })];
   const activeRegistration = bench.certify(second, bench.replacing(second, deal));
   const later = bench.certify(third, bench.replacing(third, deal));
@@ -333,7 +333,7 @@ it('the vote for a later registration, with its owner and its heirs, outlasts th
   expect(recordOf(a)).not.toHaveProperty('heirs');
 });
 
-describe('who decides about an account', () => {
+describe('authority over an account', () => {
   const account = (changed: Partial<Account>): Account => ({
     current: undefined,
     others: [],
@@ -342,7 +342,7 @@ describe('who decides about an account', () => {
     ...changed,
   });
 
-  it('does not depend on the order of its slots, and the longest waiting time holds for a new way in', () => {
+  it('does not depend on the order of its slots, and a new recovery method gets the longest waiting time', () => {
     const others = [10, 30, 20].map(
       (waits) => bench.deal(1, false, { by: `owner ${waits}`, waits }).registration,
     );
@@ -350,12 +350,12 @@ describe('who decides about an account', () => {
     expect(coolingOffSeconds(a.member, account({ others }))).toBe(30);
   });
 
-  it('changes with the first depositor, so that announcements begin again', () => {
+  it('changes with the first depositor, so that announced changes must wait again', () => {
     const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ method: place().method, owner }] }));
     expect(new Set([voted(a.key.publicKey), voted(b.key.publicKey), objectorsId(account({}))]).size).toBe(3);
   });
 
-  it('is nobody after the deletion of the last way in', () => {
+  it('belongs to nobody after the last recovery method is deleted', () => {
     const tombstone = bench.deal(2, true);
     const heirs = successorKeys(
       a.member,
@@ -366,7 +366,7 @@ describe('who decides about an account', () => {
     expect(heirs).toBeUndefined();
   });
 
-  it('may delete a passkey without the owner key only if that very slot has votes', () => {
+  it('allows deleting a passkey without the owner key only if that same slot has open votes', () => {
     const { registration } = bench.deal(2, true, { method: PASSKEYS[0]! });
     const needs = PASSKEYS.slice(0, 2).map((method) =>
       needsOwnerKey(registration, account({ open: [{ method, owner: undefined }] })),
@@ -383,19 +383,19 @@ describe('waiting times', () => {
     steadyMs: start.steadyMs + ms,
   });
 
-  it('have bounds that a clock which is set cannot move', () => {
+  it('have earliest and latest bounds that setting the wall clock cannot narrow', () => {
     const now = { ...later(1000), wallMs: 9_000_000 };
     expect(clockBoundsMs({ now, began: start })).toEqual({ earliest: 5_001_000, latest: 9_000_000 });
   });
 
-  it('pass by the slower of both clocks', () => {
+  it('advance by the slower of the wall clock and the monotonic clock', () => {
     const passed = (changed: object) => passedMs(startWaiting(start), { ...later(1000), ...changed });
     expect([passed({ wallMs: 9e9 }), passed({ steadyMs: 9e9 }), passed({ wallMs: 0 })]).toEqual([
       1000, 1000, 0,
     ]);
   });
 
-  it('are each noted now and then, and at once after a restart', () => {
+  it('each have their progress saved periodically, and at once after a restart', () => {
     const partsOf = (
       waited: ReturnType<typeof startWaiting>,
       fresh: typeof waited,

@@ -74,7 +74,7 @@ describe('a member that is asked to count a guess', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('answers a recovery code under a number that others used, and never uses its numbers up', () => {
+  it('answers a recovery code under an attempt number that others used, and never runs out of numbers', () => {
     const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: 100_000 });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     const { slot } = code.registration;
@@ -96,7 +96,7 @@ describe('a member that is asked to count a guess', () => {
     }
   });
 
-  it('does not shorten the delay when the client skips a number', () => {
+  it('does not shorten the delay when the client skips an attempt number', () => {
     c.learn({ attempt: { votes: guess(1) } });
     bench.guess(deal, 2, element(2), [b, c]);
     const ask = bench.attempt('attempt-vote', deal, 3, element(9), bench.statuses(deal, [b, c]));
@@ -115,7 +115,7 @@ describe('a member that is asked to count a guess', () => {
     accepted(a.handle(bench.attempt('answer', deal, 1, element(1), votes)));
   });
 
-  it('does not delay a guess after a success', () => {
+  it('does not delay the guess that follows a correct one', () => {
     guess(1);
     guess(2);
     for (const member of [a, b]) member.sinceCountedMs = 60_000;
@@ -136,7 +136,7 @@ describe('a member that is asked to count a guess', () => {
       ).bytes,
     );
 
-  it('says after the last guess how long it takes until the lock is settled', () => {
+  it('reports after the last guess how long it takes until the lock is final', () => {
     bench.guessDelaysMs = [];
     bench.lockDelayMs = 10_000;
     for (const attempt of [1, 2, 3]) guess(attempt);
@@ -161,7 +161,7 @@ describe('a member that is asked to count a guess', () => {
 });
 
 describe('a lock statement', () => {
-  it('waits until the confirmation of the last guess has had time, whoever asks', () => {
+  it('is signed only after the confirmation of the last guess has had time to arrive, whoever asks', () => {
     bench.lockDelayMs = 10_000;
     bench.guessDelaysMs = [];
     for (const attempt of [1, 2, 3]) guess(attempt);
@@ -173,7 +173,7 @@ describe('a lock statement', () => {
   });
 });
 
-describe('a client that must wait', () => {
+describe('a client whose guess is delayed', () => {
   it('refuses a statement that answered an earlier request', () => {
     const client = { fleet: bench.fleet, place: deal.registration.core.place, verify: bench.keys.verify };
     const requested = bench.request('wait', { ...deal.registration, generation: 0, digest: NO_ID }, 0, NO_ID);

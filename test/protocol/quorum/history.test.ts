@@ -35,8 +35,8 @@ const historyOf = (events: readonly NewEvent[], announced = waiting(), method: M
     [],
   );
 
-describe('the history of a slot', () => {
-  it('reports all guesses since the last success as one line, with their number and the first and last time', () => {
+describe('the event history of a slot', () => {
+  it('reports all guesses since the last correct one as one line, with their count and the first and last time', () => {
     const history = historyOf([
       guess(1),
       { ...event('success'), attempt: 1 },
@@ -53,7 +53,7 @@ describe('the history of a slot', () => {
     expect(historyOf([guess(1), guess(4)])).toMatchObject([{ count: 4 }]);
   });
 
-  it('leaves out the numbers that a readmission skipped, until the next success', () => {
+  it('leaves out the attempt numbers that a readmission skipped, until the next correct guess', () => {
     const record = { raised: { entry: 4, generation: 1, tried: 7, skipped: 6 } };
     const later = (attempt: number, cleared = 0) =>
       guessEvent(1, NO_ID, { ...NEW_COUNTERS, active: 1, cleared }, attempt, record);
@@ -72,13 +72,13 @@ describe('the history of a slot', () => {
     expect(history.filter(({ kind }) => kind === 'replaced')).toHaveLength(12);
   });
 
-  it('keeps an announcement for as long as it waits, however many follow it', () => {
+  it('keeps an announced change for as long as it is pending, however many follow it', () => {
     const announced = Array.from({ length: 30 }, (_, i) => event('announced', i + 1));
     expect(historyOf(announced, waiting(1))).toContainEqual(expect.objectContaining({ digest: digestOf(1) }));
     expect(historyOf(announced)).not.toContainEqual(expect.objectContaining({ digest: digestOf(1) }));
   });
 
-  it('fits into one answer for all ways into an account, whoever fills it', () => {
+  it("fits into one response for all of an account's recovery methods, whoever fills it", () => {
     const ofAll = ['registered', 'replaced', 'deleted', 'announced', 'cancelled'] as const;
     const ofGuessed = [...ofAll, 'guess', 'success', 'locked', 'erased'] as const;
     // Members count no guess at a passkey or at the secrets, and note the tenant's act only at the passcode.
@@ -114,7 +114,7 @@ describe('the history of a slot', () => {
   });
 });
 
-describe('times in a history', () => {
+describe('timestamps in an event history', () => {
   it('are those at which the member saw the event itself, or unknown', () => {
     fc.assert(
       fc.property(fc.array(fc.boolean(), { minLength: 1 }), (areLate) => {

@@ -49,7 +49,7 @@ const statement = (by: BenchMember, counts: { cleared: number; tried: number }):
 };
 const certificate = () => [a, b].map((member) => accepted(member.handle({ op: 'lock', place: place() }, 2)));
 const lockOf = (member: BenchMember) => member.records.get(deal.registration.slot)?.lock;
-describe('a member states a lock', () => {
+describe('a member signs a lock statement', () => {
   it('only when all guesses are used', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
     expect(requested(a)).toBe('attempt-out-of-range');
@@ -62,7 +62,7 @@ describe('a member states a lock', () => {
     expect(requested(a)).toBe('quarantined');
   });
 
-  it('only after the success of the last guess has had time to arrive', () => {
+  it('only after a confirmation of the last guess has had time to arrive', () => {
     useUp();
     bench.lockDelayMs = 1000;
     a.sinceCountedMs = 499;
@@ -71,7 +71,7 @@ describe('a member states a lock', () => {
     expect(requested(a)).toBe('stated');
   });
 
-  it('only after n-q+1 others have reported, because it may have forgotten a success that it acknowledged', () => {
+  it('only after n-q+1 others have reported, because it may have forgotten a correct guess that it acknowledged', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), bench.members);
     const votes = bench.guess(deal, 3, element(3), bench.members);
     const snapshot = { counters: new Map(a.counters), records: new Map(a.records) };
@@ -101,8 +101,8 @@ describe('a member states a lock', () => {
   });
 });
 
-describe('a member that is shown a lock', () => {
-  it('stores it after its own statement, and need not write to its token again', () => {
+describe('a member that receives a lock certificate', () => {
+  it('stores it after signing its own lock statement, and need not write to its token again', () => {
     useUp();
     a.learn({ lock: certificate() });
     expect(lockOf(a)).toBeDefined();
@@ -138,7 +138,7 @@ describe('a member that is shown a lock', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ locked: false });
   });
 
-  it('believes a lock that counts a success if it knows that success', () => {
+  it('accepts a lock whose counters include a correct guess if it knows of that guess', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     const acks = [a, b].map((member) => accepted(member.handle(bench.confirm(deal, 1, votes))));
     accepted(c.handle(bench.confirm(deal, 1, votes, acks)));
@@ -156,7 +156,7 @@ describe('a member that is shown a lock', () => {
     expect(c.did).not.toContain('save');
   });
 
-  it('learns it again when a power cut took it from the token, and keeps the grace time', () => {
+  it('records the lock again if a power cut erased it from the token, and keeps the grace time', () => {
     useUp();
     const lock = certificate();
     const { slot } = deal.registration;
@@ -234,7 +234,7 @@ describe('a member erases a share', () => {
     expect(erased(c), 'once').toBe(false);
   });
 
-  it('unless a quorum acknowledged the last guess as a success, even if one of them lied and also stated the lock', () => {
+  it('unless a quorum acknowledged the last guess as correct, even if one of them lied and also signed the lock', () => {
     const votes = bench.votes(deal, 3, element(3), [a, b]);
     expect(isRefusal(c.handle(bench.confirm(deal, 3, votes))), 'without the acknowledgements').toBe(true);
     accepted(c.handle(bench.confirm(deal, 3, votes, acknowledged())));
@@ -243,7 +243,7 @@ describe('a member erases a share', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ cleared: 3, locked: false });
   });
 
-  it('even if it learns late that an earlier success was acknowledged', () => {
+  it('even if it learns late that an earlier correct guess was acknowledged', () => {
     const { slot } = deal.registration;
     const votes = bench.votes(deal, 3, element(3), [a, b]);
     c.counters.set(slot, { ...countersOf(c), cleared: 3, tried: 6 });
@@ -256,7 +256,7 @@ describe('a member erases a share', () => {
     expect(erased(c)).toBe(true);
   });
 
-  it('but not because of the lock of a rival registration under the same generation', () => {
+  it('but not because of the lock of a conflicting registration under the same generation', () => {
     const record = recordOf(c);
     deal = bench.deal(1, false, { by: 'eve' });
     const lock = [a, b].map((member) => statement(member, { cleared: 0, tried: 3 }));

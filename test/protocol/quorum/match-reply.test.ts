@@ -80,7 +80,7 @@ it.each([
   for (const [name, value] of Object.entries(changes)) expect(counts({ [name]: value }), name).toBe(false);
 });
 
-it('a coordinator counts a history only as its member signed it, for this request', () => {
+it('a coordinator counts an event history only as its member signed it, for this request', () => {
   const bench = new Bench();
   const deal = bench.deal(1);
   const [a] = bench.members;

@@ -34,7 +34,7 @@ const ofBob = () =>
   bench.deal(1, false, { by: 'bob', place: { account: accountId('bench', 'issuer', 'bob') } });
 
 describe('a request', () => {
-  it("with the pass of one account gets no vote for another account's registration", () => {
+  it("with the access token of one account gets no vote for another account's registration", () => {
     const { registration } = ofBob();
     const { generation, digest } = registration;
     const signed = bench.request('register', { ...deal.registration, generation, digest }, 0, digest);
@@ -64,14 +64,14 @@ describe('a request', () => {
   });
 });
 
-it('no votes are no certificate', () => {
+it('an empty list of votes is not a certificate', () => {
   expect(() => verifyLock(a.member, [])).toThrow(refused('not-certified'));
   expect(() => verifyAttemptCertificate([], {}, bench.fleet, bench.keys.verify)).toThrow(
     refused('not-certified'),
   );
 });
 
-it('a registration that was read for one fleet is not valid for another', () => {
+it('a registration that was parsed for one fleet is not valid for another', () => {
   expect(registrationOf(activeRegistration, bench.fleet).digest).toBe(deal.registration.digest);
   expect(refusalOf(() => registrationOf(activeRegistration, { ...bench.fleet, id: NO_ID }))).not.toBe(
     'accepted',
@@ -85,14 +85,14 @@ it("nobody can guess at the slot of the app's secrets", () => {
   expect(a.changed).toBe(false);
 });
 
-it('a full tenant begins no account, and its people can still change their passcodes', () => {
+it('a tenant at its account limit cannot create an account, but its users can still change their passcodes', () => {
   bench.accountsMax = 0;
   expect(codeOf(a.handle(bench.register(ofBob())))).toBe('tenant-full');
   const next = bench.deal(2);
   expect(codeOf(a.handle(bench.register(next, bench.replacing(next, deal))))).toBe('accepted');
 });
 
-it('a replacement and a deletion are acknowledged as whole, and recorded as what they are', () => {
+it('a member acknowledges a replacement and a deletion as opened, and records each as its own kind of event', () => {
   let before = deal;
   for (const next of [bench.deal(2), bench.deal(3, true)]) {
     const ack = accepted(
@@ -105,7 +105,7 @@ it('a replacement and a deletion are acknowledged as whole, and recorded as what
   expect(c.events).toEqual(['registered', 'replaced', 'deleted']);
 });
 
-it("a lock's certificate outlasts a success that no quorum has acknowledged", () => {
+it('a lock certificate survives a correct guess that no quorum has acknowledged', () => {
   const votes = [1, 2, 3].map((n) => bench.guess(deal, n, element(n), bench.members))[2]!;
   const { place } = deal.registration.core;
   const lock = [a, b].map((member) => accepted(member.handle({ op: 'lock', place }, 2)));
@@ -115,14 +115,14 @@ it("a lock's certificate outlasts a success that no quorum has acknowledged", ()
   expect(recordOf(c).lock).toEqual(lock);
 });
 
-it('a member that may not vote says so also of an empty slot', () => {
+it('a member that may not vote reports that even for an empty slot', () => {
   const voting = () => decodeMessage('node/status', bench.statuses(ofBob(), [a])[0]!.bytes).voting;
   expect(voting()).toBe(true);
   a.membership = 'none';
   expect(voting()).toBe(false);
 });
 
-it('a member in quarantine votes only on the registration whose votes it can date', () => {
+it('a member in quarantine votes only on a registration whose votes it knows to be later than the quarantine', () => {
   const membership = { newSince: new Map(bench.members.map(({ key }) => [key.id, 0n])) };
   const may = (record: SlotRecord | undefined, { registration } = deal) =>
     mayVoteOn(
@@ -133,13 +133,13 @@ it('a member in quarantine votes only on the registration whose votes it can dat
   expect([may(recordOf(a)), may(recordOf(a), bench.deal(1)), may(undefined)]).toEqual([true, false, false]);
 });
 
-it('an error of the token ends catching up', () => {
+it('an HSM token error aborts catch-up', () => {
   const machine = learn(a.member, { activeRegistration });
   machine.next();
   expect(() => machine.throw(new Error('the token is gone'))).toThrow('the token is gone');
 });
 
-it('a record is behind its token only if the next guess needs a success that it lacks', () => {
+it('a record counts as behind its token only if the next guess depends on a correct guess that the record lacks', () => {
   const isBehind = (cleared: number, tried: number) =>
     isBehindToken({ ...NEW_COUNTERS, active: 1, cleared, tried }, {}, deal.registration);
   expect([isBehind(0, 3), isBehind(2, 2), isBehind(2, 3), isBehind(2, 5)]).toEqual([
@@ -151,7 +151,7 @@ it('a record is behind its token only if the next guess needs a success that it 
   expect([isGuessable(0xffff), isGuessable(0x10000)]).toEqual([true, false]);
 });
 
-it('an assertion is refused from inside another site, and if it is cut off, before any signature counts', () => {
+it('a passkey assertion that is cross-origin or truncated is refused before its signature is considered', () => {
   const credential = { origins: ['https://vault.example'], relyingParty: 'vault.example' } as unknown;
   const data = Buffer.from(`${hash(utf8('vault.example'))}0500000000`, 'hex');
   const fault = (authenticatorData: Uint8Array, more: object, isSigned: boolean) => {

@@ -34,7 +34,7 @@ function lie(member: BenchMember, tried: number): Signed {
   return { bytes, signature: member.key.sign(bytes) };
 }
 
-describe('a member that is asked to vote under a new number', () => {
+describe('a member that is asked to vote under a new attempt number', () => {
   it('refuses to skip ahead to the last number, so that one request cannot use up all guesses', () => {
     expect(counts(ask(a, 3))).toBe(false);
     expect(a.changed).toBe(false);
@@ -42,7 +42,7 @@ describe('a member that is asked to vote under a new number', () => {
     expect(counts(ask(a, 1))).toBe(true);
   });
 
-  it('continues after a number that a quorum certified, and after a success', () => {
+  it('continues after a number that a quorum certified, and after a correct guess', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     expect(counts(ask(a, 2))).toBe(true);
     accepted(c.handle(bench.confirm(deal, 1, votes)));
@@ -82,7 +82,7 @@ describe('a member that is asked to vote under a new number', () => {
     expect(counts(ask(c, 3, shown))).toBe(true);
   });
 
-  it('does not follow one liar, however often it is shown, nor statuses of another registration', () => {
+  it("trusts neither one liar's status, however often it is sent, nor statuses of another registration", () => {
     const one = lie(b, 2);
     expect(counts(ask(c, 3, [one, one, one]))).toBe(false);
     const forged = { bytes: lie(a, 2).bytes, signature: b.key.sign(lie(a, 2).bytes) };
@@ -110,7 +110,7 @@ describe('a member that is asked to vote under a new number', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('learns from another member that its last number is settled', () => {
+  it('continues once another member shows it a certificate for its last number', () => {
     accepted(ask(c, 1, [], 1));
     const votes = bench.guess(deal, 1, element(2), [a, b]);
     expect(counts(ask(c, 2))).toBe(false);
@@ -119,7 +119,7 @@ describe('a member that is asked to vote under a new number', () => {
   });
 });
 
-describe('a member that learns of a certified attempt', () => {
+describe('a member that learns of a guess with a quorum certificate', () => {
   it('first remembers the votes as used, even if its counters are ahead of its empty store', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     c.learn({ attempt: { votes } });
@@ -129,7 +129,7 @@ describe('a member that learns of a certified attempt', () => {
     expect(c.seen.get(a.key.id)).toBe(decodeMessage('node/attempt-vote', votes[0]!.bytes).sequence);
   });
 
-  it('counts the number, but does not keep the attempt to answer it if a vote is from before a restart', () => {
+  it('counts the attempt number, but does not keep the guess for answering if a vote is from before a restart', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     c.seen.set(a.key.id, 9n << 32n);
     c.learn({ attempt: { votes } });
@@ -142,12 +142,12 @@ describe('a member that learns of a certified attempt', () => {
 describe('a client', () => {
   const fleet = () => bench.fleet;
 
-  it('takes a number that so many members report that one must be honest', () => {
+  it('uses an attempt number that so many members report that one must be honest', () => {
     expect(nextNumber([10, 0, 0], fleet())).toBe(1);
     expect(nextNumber([3, 3, 0], fleet())).toBe(4);
   });
 
-  it('takes a number that enough members can follow, whatever one of them says', () => {
+  it('uses an attempt number that enough members can accept, whatever one of them says', () => {
     expect(nextWithin(64, [58, 0], fleet())).toBe(59);
     expect(nextWithin(64, [58, 0, 0], fleet())).toBe(59);
     expect(nextWithin(64, [196, 0, 0], fleet())).toBe(64);

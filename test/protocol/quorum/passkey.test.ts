@@ -50,7 +50,7 @@ describe('a passkey is registered', () => {
     expect(register(passkey, bench.replacing(passkey, first))).toBe('accepted');
   });
 
-  it('only if the account already has another way in', () => {
+  it('only if the account already has another recovery method', () => {
     expect(register(passkey, bench.replacing(passkey, passkey))).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
@@ -111,7 +111,7 @@ describe('for a passkey, a member', () => {
     expect(a.did).not.toContain('commit');
   });
 
-  it('records the use for the owner before it answers, once for each element', () => {
+  it('records the use for the owner before it answers, once for each OPRF element', () => {
     accepted(show());
     expect(a.did.indexOf('save')).toBeLessThan(a.did.indexOf('evaluate'));
     expect(a.events.at(-1)).toBe('success');
@@ -169,7 +169,7 @@ describe('for a passkey, a member', () => {
     expect(codeOf(show({ offered: [gone.registration.digest] }, gone))).toBe('not-found');
   });
 
-  it('answers only for the element that the client signed', () => {
+  it('answers only for the OPRF element that the client signed', () => {
     const authorised = bench.request('assert', passkey.registration, 0, hash(ELEMENT));
     const swapped = () =>
       a.handle({ op: 'assert', ...authorised, element: new Uint8Array(162).fill(4), assertion: assertion() });
@@ -206,7 +206,7 @@ describe('for a passkey, a member', () => {
     },
   );
 
-  it('spends its own nonce in the challenge, and counts uses and copies', () => {
+  it("consumes its own nonce in the challenge, and counts the passkey's uses and copies", () => {
     const nonces = bench.members
       .toReversed()
       .map(({ key, position }) => ({ node: key.id, nonce: new Uint8Array(32).fill(position) }));
@@ -236,7 +236,7 @@ describe('for a passkey, a member', () => {
   });
 });
 
-it('the challenge binds fleet, device, registrations and nonces', () => {
+it('a passkey challenge binds the fleet, device, registrations and nonces', () => {
   const [one, other] = [first.registration.digest, first.registration.slot];
   const nonce = new Uint8Array(32);
   const context = { fleet: one, clientKey: one, offered: [one], nonces: [{ node: one, nonce }] };

@@ -172,13 +172,13 @@ function forAllSituations(law: (first: Outcome, all: Outcome) => void): void {
   );
 }
 
-it('leaves out a report only if a quorum of voting members signs one state', () => {
+it("a quorum-first status omits a member's report only if a quorum of voting members signs the same state", () => {
   forAllSituations((first, all) => {
     if (!hasAgreement(first)) expect(signersOf(first)).toEqual(expect.arrayContaining([...signersOf(all)]));
   });
 });
 
-it('gives the counters that all reports would give, if a quorum agrees', () => {
+it('a quorum-first status has the same counters as one from all members, if a quorum agrees', () => {
   fc.assert(
     fc.property(anySituation, ({ members, coordinator }) => {
       const first = readStatus({ members, coordinator }, FROM_QUORUM);
@@ -198,37 +198,51 @@ it('gives the counters that all reports would give, if a quorum agrees', () => {
   );
 });
 
-it('asks no member twice, and takes at most twice the lingering time longer', () => {
+it('a quorum-first status asks no member twice, and takes at most twice lingerMs longer than asking all', () => {
   forAllSituations((first, all) => {
     expect(new Set(first.asked).size).toBe(first.asked.length);
     expect(first.tookMs).toBeLessThanOrEqual(all.tookMs + 2 * TIMEOUTS.lingerMs);
   });
 });
 
-it.for(SIZES)('asks only a quorum of %i healthy members, and each member equally often', (size) => {
-  const members = healthy(size);
-  const asked = members.flatMap((_, coordinator) => readStatus({ members, coordinator }, FROM_QUORUM).asked);
-  const timesAsked = [...Map.groupBy(asked, (id) => id).values()].map(({ length }) => length);
-  expect(timesAsked).toEqual(members.map(() => (size + 1) / 2));
-});
+it.for(SIZES)(
+  'a coordinator asks only a quorum of %i healthy members, and each member equally often',
+  (size) => {
+    const members = healthy(size);
+    const asked = members.flatMap(
+      (_, coordinator) => readStatus({ members, coordinator }, FROM_QUORUM).asked,
+    );
+    const timesAsked = [...Map.groupBy(asked, (id) => id).values()].map(({ length }) => length);
+    expect(timesAsked).toEqual(members.map(() => (size + 1) / 2));
+  },
+);
 
-it.for(SIZES)('asks all %i members unless the client allows fewer', (size) => {
+it.for(SIZES)('a coordinator asks all %i members unless the client allows fewer', (size) => {
   expect(readStatus({ members: healthy(size), coordinator: 0 }, 0).reports).toHaveLength(size);
 });
 
-it.for(SIZES)('takes no longer than asking all %i members while any one hangs', (size) => {
-  for (let hanging = 0; hanging < size; hanging += 1) {
-    const situation = { members: healthy(size).with(hanging, { ...HEALTHY, kind: 'hangs' }), coordinator: 0 };
-    expect(readStatus(situation, FROM_QUORUM).tookMs).toBeLessThanOrEqual(readStatus(situation, 0).tookMs);
-  }
-});
+it.for(SIZES)(
+  'a quorum-first status takes no longer than asking all %i members while any one hangs',
+  (size) => {
+    for (let hanging = 0; hanging < size; hanging += 1) {
+      const situation = {
+        members: healthy(size).with(hanging, { ...HEALTHY, kind: 'hangs' }),
+        coordinator: 0,
+      };
+      expect(readStatus(situation, FROM_QUORUM).tookMs).toBeLessThanOrEqual(readStatus(situation, 0).tookMs);
+    }
+  },
+);
 
-it.for(DEVIATIONS)('asks the others if a member of the quorum reports %o', (deviation) => {
-  const members = healthy(5).with(1, { ...HEALTHY, deviation });
-  expect(readStatus({ members, coordinator: 0 }, FROM_QUORUM).asked).toHaveLength(5);
-});
+it.for(DEVIATIONS)(
+  'a coordinator asks the other members if a member of the quorum reports %o',
+  (deviation) => {
+    const members = healthy(5).with(1, { ...HEALTHY, deviation });
+    expect(readStatus({ members, coordinator: 0 }, FROM_QUORUM).asked).toHaveLength(5);
+  },
+);
 
-it('does not count a successor towards the agreement', () => {
+it("a coordinator does not count a successor token towards the quorum's agreement", () => {
   const fleet = fleets.get(3) ?? expect.unreachable();
   const { members, isConclusive } = quorumFirst(fleet, fleet.nodes[0]?.id as Id, () => true, TIMEOUTS);
   const statements = members.map((id) => [id, statementOf(fleet, id, new Uint8Array(32), {})] as const);

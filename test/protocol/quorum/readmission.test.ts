@@ -47,22 +47,22 @@ describe('when a member first touches a slot after a readmission', () => {
     );
   });
 
-  it('it changes nothing where nobody can guess or nothing is active', () => {
+  it('it changes nothing in a slot that takes no guesses or has no active registration', () => {
     for (const one of [registration(1, 0x7fff_ffff), registration(1, 10, true), registration(2)])
       expect(raiseForReadmission(7, counters(0), BARE, one)).toBeUndefined();
     expect(raiseForReadmission(0, counters(0), BARE, FIRST)).toBeUndefined();
   });
 });
 
-describe("after a member has raised a slot's count for a readmission", () => {
+describe("after a member has raised a slot's guess count for a readmission", () => {
   const raised = raiseForReadmission(7, counters(2), BARE, FIRST)!;
 
-  it('it does not raise the count again for the same entry, even after a success', () => {
+  it('it does not raise the count again for the same fleet entry, even after a correct guess', () => {
     expect(raiseForReadmission(7, raised.counters, raised.record, FIRST)).toBeUndefined();
     expect(raiseForReadmission(7, counters(8, 8), raised.record, FIRST)).toBeUndefined();
   });
 
-  it('it raises the count again for the next entry', () => {
+  it('it raises the count again for the next fleet entry', () => {
     expect(raiseForReadmission(8, counters(8, 8), raised.record, FIRST)?.counters.tried).toBe(15);
   });
 
@@ -70,7 +70,7 @@ describe("after a member has raised a slot's count for a readmission", () => {
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.counters.tried).toBe(7);
   });
 
-  it('numbers that a rolled-back token skips again count once', () => {
+  it('attempt numbers that a rolled-back token skips again are counted only once', () => {
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.record.raised?.skipped).toBe(5);
   });
 
@@ -79,7 +79,7 @@ describe("after a member has raised a slot's count for a readmission", () => {
     expect(raiseForReadmission(7, counters(0), BARE, FIRST)?.counters.tried).toBe(7);
   });
 
-  it('skipped numbers do not count as wrong guesses, until the next success', () => {
+  it('skipped attempt numbers do not count as wrong guesses, until the next correct guess', () => {
     expect(skippedIn(raised.record, raised.counters)).toBe(5);
     expect(skippedIn(raised.record, counters(8, 8))).toBe(0);
     expect(skippedIn(raised.record, counters(0, 0, 2))).toBe(0);
@@ -91,7 +91,7 @@ describe('the era of a passcode', () => {
   const member = (recorded: number, announced = recorded) =>
     ({ readmission: { recorded, announced } }) as Member;
 
-  it('spares it exactly the readmissions that came before it', () => {
+  it('exempts the passcode from exactly those readmissions that came before it', () => {
     fc.assert(
       fc.property(entry, entry, serial, (era, readmitted, number) => {
         const generation = inEra(number, era);
@@ -122,7 +122,7 @@ describe('the era of a passcode', () => {
     [PASSCODE, [true, true, true, true, false]],
     [RECOVERY_CODE, [true, false, false, false, false]],
   ])(
-    'gets a vote only up to the era of the member, so that a later readmission raises it (%#)',
+    "gets a vote only if it is at most the member's era, so that a later readmission still applies (%#)",
     (method, votes) => {
       const getsVote = (era: number): boolean => {
         const bench = new Bench();
@@ -137,7 +137,7 @@ describe('the era of a passcode', () => {
     },
   );
 
-  it('leaves half of all generations, whatever number an entry has', () => {
+  it("leaves half of all generation numbers available, whatever the fleet entry's number", () => {
     expect([2047, 2048, 2 ** 32 - 1].map((era) => inEra(5, era))).toEqual([2047 * 2 ** 20 + 5, 5, 5]);
   });
 
@@ -149,7 +149,7 @@ describe('the era of a passcode', () => {
     ]);
   });
 
-  it('allows three guesses since a success until the member has announced its readmission', () => {
+  it('allows three guesses after a correct one until the member has announced its readmission', () => {
     const waits = (announced: number, attempt: number, guesses = 10) =>
       awaitsReadmission(member(2, announced), counters(5, 5), registration(inEra(1, 2), guesses), attempt);
     expect([waits(1, 8), waits(1, 9), waits(2, 9), waits(1, 9, 0x7fff_ffff)]).toEqual([

@@ -32,12 +32,12 @@ const lie = (signed: Signed, by: BenchMember, fields: object): Signed => {
   return { bytes, signature: by.key.sign(bytes) };
 };
 
-describe('a client that recovers', () => {
+describe('a client that recovers a key', () => {
   beforeEach(() => {
     bench.activateEverywhere(deal);
   });
 
-  it('opens the key, and has a quorum confirm it', () => {
+  it('decrypts the key, and has a quorum confirm the correct guess', () => {
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'opened', confirmed: true });
     expect(phone.pending).toEqual({});
   });
@@ -60,7 +60,7 @@ describe('a client that recovers', () => {
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'wrong', guessesLeft: 2 });
   });
 
-  it('counts the guesses left from the last success, also if another device replaces the passcode meanwhile', () => {
+  it('counts the remaining guesses from the last correct one, even if another device replaces the passcode meanwhile', () => {
     for (let i = 0; i < 3; i += 1) phone.run(recover(phone.client));
     phone.passcode = '000000';
     const next = bench.deal(2);
@@ -100,7 +100,7 @@ describe('a client that recovers', () => {
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'waiting', waitMs: 5_000 });
   });
 
-  it('keeps a guess that got too few right answers, and repeats it at no cost', () => {
+  it('saves a guess that got too few valid answers, and repeats it without using another guess', () => {
     phone.instead = (call) => {
       if (call.op !== 'attempt') return undefined;
       const { said: all, ...rest } = phone.relay(call);
@@ -130,7 +130,7 @@ describe('a client that recovers', () => {
     expect(phone.run(recover(phone.client)).kind).toBe('nothing');
   });
 
-  it('refuses acknowledgements of an earlier success as confirmation', () => {
+  it('does not accept acknowledgements of an earlier correct guess as confirmation', () => {
     const votes = bench.guess(deal, 1, new Uint8Array(33).fill(1), [a, b, c]);
     const earlier = collectReplies(bench.members, (member) => member.handle(bench.confirm(deal, 1, votes)));
     phone.instead = (call) => (call.op === 'confirm' ? earlier : undefined);
@@ -138,7 +138,7 @@ describe('a client that recovers', () => {
     expect(phone.pending.confirmation).toBeDefined();
   });
 
-  it('keeps its success while only one member has acknowledged it, even if others claim a lock without a certificate', () => {
+  it('keeps its confirmation while only one member has acknowledged it, even if others claim an uncertified lock', () => {
     phone.receiveOnlyFrom('confirm', [a]);
     const one = phone.instead;
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'opened', confirmed: false });
@@ -159,7 +159,7 @@ describe('a client that recovers', () => {
     expect(phone.pending.confirmation).toBeUndefined();
   });
 
-  it('unlocks a member that stated a lock alone, even through a node that hides the acknowledgements', () => {
+  it('unlocks a member that alone signed a lock statement, even through a node that hides the acknowledgements', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, new Uint8Array(33).fill(attempt), [a, b]);
     phone.instead = (call) => {
       if (call.op === 'confirm' && phone.sent('confirm').length === 1)
@@ -240,7 +240,7 @@ describe('a client that recovers', () => {
     };
   };
 
-  it("spends at most two more numbers because of one member's statements", () => {
+  it("spends at most two more attempt numbers because of one member's statements", () => {
     refusing((attempt) => ({ tried: attempt, cleared: attempt }));
     expect(phone.run(recover(phone.client)).kind).toBe('unfinished');
     expect(phone.sent('attempt')).toHaveLength(3);
@@ -251,7 +251,7 @@ describe('a client that recovers', () => {
     expect(phone.run(recover(phone.client)).kind).toBe('unfinished');
   });
 
-  it('gives a number up only when a member refuses exactly that number', () => {
+  it('abandons an attempt number only when a member refuses exactly that number', () => {
     refusing((attempt) => ({ tried: attempt, cleared: 0 }), { attempt: 9 });
     expect(phone.run(recover(phone.client)).kind).toBe('unfinished');
     expect(new Set(phone.sent('attempt').map(elementOf)).size).toBe(1);
@@ -267,7 +267,7 @@ describe('a client that recovers', () => {
     expect(new Set(guesses).size).toBe(1);
   });
 
-  it('shows the members proof of who counted the previous number', () => {
+  it('shows the members proof of who counted the previous attempt number', () => {
     bench.votes(deal, 1, new Uint8Array(33).fill(1), [a]);
     bench.votes(deal, 1, new Uint8Array(33).fill(2), [b]);
     expect(phone.run(recover(phone.client)).kind).toBe('opened');
@@ -276,7 +276,7 @@ describe('a client that recovers', () => {
   });
 });
 
-it("a client opens a recovery code in one run, even if one member's count is far ahead and another is down", () => {
+it("a client recovers with a recovery code in one run, even if one member's count is far ahead and another is down", () => {
   bench.activateEverywhere(deal);
   const plenty = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(plenty, bench.replacing(plenty, deal));

@@ -34,7 +34,7 @@ const twice = (code: Code, [one, other]: readonly [number, number] = [0, 2]) => 
   [other, code] as const,
 ];
 
-test('the error has whatever code the nodes agree on, unless it needs proof or is meant for the client', () => {
+test("the client's error has the code that the nodes agree on, unless that code needs proof or is the client's own", () => {
   for (const code of Object.keys(codes) as Code[])
     expect(toldAfter(twice(code))).toMatch(
       new RegExp(
@@ -43,13 +43,13 @@ test('the error has whatever code the nodes agree on, unless it needs proof or i
     );
 });
 
-test('an expired request tells the person how wrong the clock is', () => {
+test("the error for an expired request says how far off the device's clock is", () => {
   expect(toldAfter(twice('request-expired'))).toBe(
     'request-expired: the clock of this device is 190 s fast; it is saved',
   );
 });
 
-test('the error takes numbers from the refusals, and no words', () => {
+test("the client's error includes numbers from the nodes' refusals, but none of their text", () => {
   const refusal = refuse('tenant-full', 'give up', { most: 3, next: 'give up', 'give up': 1 });
   const refusals = fleet.nodes.map(({ id }) => ({ node: id, refusal }));
   expect(explainRefusals({ fleet }, refusals).agreed).toEqual({
@@ -72,7 +72,7 @@ test('nodes that are starting are not reported as quarantined', () => {
   expect(errorOf(2, refuseVote({ newSince: new Map() })).code).toBe('quarantined');
 });
 
-test('the name of an unknown code is shown only if it looks like one', () => {
+test('an unknown error code is shown only if it looks like an error code', () => {
   const named = (code: string) => [{ node: fleet.id, refusal: refuse('unrecognised', 'why', { code }) }];
   const evidenceFor = (code: string) =>
     failure(() => failWithCause({ refusals: named(code) }, 'it is saved')).evidence['refused'];
@@ -86,6 +86,6 @@ test.each([
   ['nodes that give different reasons', [...twice('overloaded').slice(1), [1, 'pass-refused']]],
   ['one node that is quoted twice', twice('overloaded', [0, 0])],
   ['one node and a stranger', twice('overloaded', [0, 9])],
-] as const)('%s do not agree', (_, said) => {
+] as const)('%s do not count as agreeing, so the error is no-quorum', (_, said) => {
   expect(toldAfter(said)).toBe('no-quorum: it is saved');
 });

@@ -102,7 +102,7 @@ function useVote(): bigint {
 }
 
 describe('a member that starts', () => {
-  it('votes again when enough others know of nothing later than its token does', () => {
+  it('votes again when enough other members know of no vote that its token has forgotten', () => {
     const sequence = useVote();
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('rejoined');
   });
@@ -144,7 +144,7 @@ describe('a member that starts', () => {
     });
   });
 
-  it('is shown that vote after any number of starts, because its token keeps the point last vouched for', () => {
+  it('is shown a forgotten vote after any number of restarts, because its token keeps the last vouched sequence', () => {
     const sequence = useVote();
     const [, , c] = bench.members;
     c.memory.clear();
@@ -152,7 +152,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence - 1n, started: 3n * EPOCH }).kind).toBe('rolled-back');
   });
 
-  it('may ask again: its own statements about itself count neither for nor against it', () => {
+  it('may repeat its hello, because its statements about itself count neither for nor against it', () => {
     const sequence = useVote();
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [] }).kind).toBe('undecided');
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [bench.members[1]] }).kind).toBe(
@@ -242,7 +242,7 @@ describe("what others say of a member's past", () => {
     expect(a.seen.get(a.key.id) ?? 0n).toBeLessThan(far);
   });
 
-  it('counts only in the answer to this very hello', () => {
+  it('counts only in the answer to this same hello', () => {
     const sequence = useVote();
     const old: HelloReply[] = [];
     const keep = (reply: HelloReply) => {
@@ -275,7 +275,7 @@ describe('what members remember of each other', () => {
     expect(start({ found: sequence - 1n, started: 2n * EPOCH, reached: [c] }).kind).toBe('rolled-back');
   });
 
-  it('keeps the first of two starts with one epoch, which proves that the token was rolled back in between', () => {
+  it('keeps the first of two starts with the same epoch, which proves that the token was rolled back in between', () => {
     const [a, b] = bench.members;
     const sendHello = (started: bigint) =>
       b.handle({ op: 'hello', hello: helloOf(a, 0n, started), memory: [] });
@@ -299,7 +299,7 @@ describe('what members remember of each other', () => {
   });
 });
 
-it('a member whose token lost starts must begin above the latest, and keeps their latest readmission', () => {
+it('a member whose token forgot earlier starts must start above the latest one, and keeps their latest readmission', () => {
   const [a, b, c] = bench.members;
   for (const [peer, epoch, readmitted] of [
     [b, 5n, 7],

@@ -43,7 +43,7 @@ const cut = <T extends { readonly votes: readonly Signed[] }>(proof: T) => ({
   votes: proof.votes.slice(1),
 });
 
-it("a stored record restores the token's generation, success and guesses", () => {
+it("a stored record restores the token's generation, last correct guess and guess count", () => {
   guess(1, 2, 3);
   succeed(2);
   expect(restored()).toMatchObject({ voted: 2, active: 2, cleared: 2, tried: 3, locked: false });
@@ -58,7 +58,7 @@ it('a stored record changes nothing if the token already has its counters, or a 
   }
 });
 
-it('a stored record restores no guess and no success without the votes of a quorum', () => {
+it('a stored record restores no guess, wrong or correct, without the votes of a quorum', () => {
   guess(1, 2);
   succeed(1);
   const { attempt, confirmation } = record();
@@ -67,7 +67,7 @@ it('a stored record restores no guess and no success without the votes of a quor
   ).toMatchObject({ cleared: 0, tried: 0 });
 });
 
-it('a stored record refills no guesses for a success that the unlock key did not sign', () => {
+it('a stored record does not reset the guess count for a confirmation that the unlock key did not sign', () => {
   guess(1);
   const { unlock } = bench.deal(2, false, { by: 'thief' });
   const forged = bench.confirm({ ...deal, unlock }, 1, votes[1]!);
@@ -78,13 +78,13 @@ it('a stored record refills no guesses for a success that the unlock key did not
   });
 });
 
-it('a stored record refills no guesses at a member that stated a lock', () => {
+it('a stored record does not reset the guess count at a member that signed a lock statement', () => {
   guess(1, 2, 3);
   succeed(2);
   expect(restored({ active: 2, tried: 3, locked: true })).toMatchObject({ cleared: 0, locked: true });
 });
 
-it('a stored record restores a lock that a quorum stated, for this registration only', () => {
+it('a stored record restores a lock that a quorum signed, for this registration only', () => {
   guess(1, 2, 3);
   const certificate = lock();
   expect(restored()).toMatchObject({ tried: 3, locked: true });

@@ -41,7 +41,7 @@ const set = (changed: object) =>
   c.counters.set(deal.registration.slot, { ...NEW_COUNTERS, voted: 1, active: 1, ...changed });
 const record = () => c.records.get(deal.registration.slot);
 
-it('a readmission supports the count to which it raises, and only for the active registration', () => {
+it('in a resync, a readmission justifies the guess count that it raises to, only for the active registration', () => {
   set({ tried: 2, cleared: 2 });
   const supported = (wanted: Target, readmitted: number) =>
     c.run(withSupport(c.member, wanted, [], readmitted)).supported.tried;
@@ -51,7 +51,7 @@ it('a readmission supports the count to which it raises, and only for the active
   expect(supported(target({ tried: 3 }, { tried: 3 }), 1)).toBe(3);
 });
 
-it('statuses support the number after theirs, and no later one', () => {
+it('in a resync, signed statuses justify the attempt number after theirs, and no later one', () => {
   bench.votes(deal, 1, element, [a, b]);
   const shown = [bench.statuses(deal, [a, b])];
   expect(
@@ -59,7 +59,7 @@ it('statuses support the number after theirs, and no later one', () => {
   ).toEqual([1, 0]);
 });
 
-it('at a recovery code a count without support is left out', () => {
+it('a resync ignores an unjustified guess count for a recovery code', () => {
   const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const tried = (supported: object) =>
@@ -68,7 +68,7 @@ it('at a recovery code a count without support is left out', () => {
   expect([tried({ tried: 4 }), tried({ active: 0, tried: 4 })]).toEqual([4, 0]);
 });
 
-it("the token's own count supports one more, unless it had no support itself", () => {
+it("in a resync, the token's own guess count justifies one more, unless that count was unproven itself", () => {
   const raises = [0n, UNPROVEN].map((guess) => {
     set({ tried: 4, guess });
     return c.run(raiseSlot(target({ tried: 5 }), 0));
@@ -76,7 +76,7 @@ it("the token's own count supports one more, unless it had no support itself", (
   expect(raises).toEqual([true, false]);
 });
 
-it('a raise is noted in the record only for a readmission, and only in its own generation', () => {
+it('a raised guess count is saved in the record only for a readmission, and only in its own generation', () => {
   expect([c.run(raiseSlot(target({}), 0)), c.changed]).toEqual([true, false]);
   set({ voted: 2, active: 2 });
   c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 4));
@@ -94,26 +94,26 @@ it.each([
   [8, 7, 8, 0n],
   [7, 7, 6, UNPROVEN],
 ])(
-  'the token notes whether %i numbers were all skipped (%i skipped, %i supported)',
+  'the token records whether %i attempt numbers were all skipped (%i skipped, %i supported)',
   (tried, skipped, supported, guess) => {
     c.run(raiseSlot(target({ tried, skipped }, { tried: supported }), 4));
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried, guess });
   },
 );
 
-it('no number counts as skipped without a readmission', () => {
+it('no attempt number counts as skipped without a readmission', () => {
   c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 0));
   expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 7, guess: 0n });
 });
 
-it('a vote is followed one step beyond the active generation, and a new generation begins without doubt', () => {
+it('a resync accepts a vote at most one step beyond the active generation, and a new generation is not unproven', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({
     voted: 40 + GENERATION_STEP,
     guess: 0n,
   });
 });
 
-it('a count is in doubt until a certificate shows that very number', () => {
+it('a resynchronised guess count stays unproven until a certificate shows that same number', () => {
   c.learn({ attempt: { votes: bench.votes(deal, 1, element, [a, b]) } });
   const doubted = (tried: number, guess: bigint) =>
     isUnproven({ counters: { ...NEW_COUNTERS, active: 1, tried, guess }, record: record() } as Parameters<
@@ -122,7 +122,7 @@ it('a count is in doubt until a certificate shows that very number', () => {
   expect([doubted(1, UNPROVEN), doubted(2, UNPROVEN), doubted(2, 0n)]).toEqual([false, true, false]);
 });
 
-it('a fence has the support of its own member, and of no other single one', () => {
+it('a resync accepts a fence that the fenced member reports, but not one that only one other member reports', () => {
   const heads = (ofA: number[], ofB: number[]) =>
     [ofA, ofB].map((fences, i) => ({
       signer: bench.members[i]!.key.id,
@@ -135,7 +135,7 @@ it('a fence has the support of its own member, and of no other single one', () =
   expect(c.run(unsupportedFences(c.member, heads([0, 5, 0], [0, 0, 0])))).toEqual([a.key.id]);
 });
 
-it('only reports that reach the target are blamed for it, and a list may be twice as long as the others', () => {
+it('a resync blames only reports that reach the disputed count, and allows a list twice as long as the others', () => {
   const wanted = target({ tried: 5 });
   expect([undefined, target({ tried: 4 }), wanted].map((entry) => reaches(entry, wanted))).toEqual([
     false,
@@ -147,7 +147,7 @@ it('only reports that reach the target are blamed for it, and a list may be twic
   expect([9, 10].map((pages) => plausible(bench.fleet, lists(pages)).length)).toEqual([3, 2]);
 });
 
-it('a fence has the support of a start that this member has seen, up to that epoch', () => {
+it('a resync accepts a fence up to the epoch of a start that this member has seen', () => {
   const heads = [a, c].map(({ key }, i) => ({
     ...{ signer: key.id, pages: 1, floor: 0, readmitted: 0 },
     fences: [0, i === 0 ? 5 : 0, 0],

@@ -49,8 +49,8 @@ function limit(member: BenchMember, limits: Partial<Limits> = {}): void {
   Object.defineProperty(member, 'member', { value });
 }
 
-describe('merging reports', () => {
-  it('takes what two of four others know, and not what one alone says', () => {
+describe("merging the members' reports in a resync", () => {
+  it('accepts what two of four other members report, but not what only one reports', () => {
     expect(merged({ tried: 4 }, { tried: 3 }, { tried: 4 }, { tried: 0 })).toMatchObject({
       tried: 4,
       supported: { tried: 3 },
@@ -71,7 +71,7 @@ describe('merging reports', () => {
     });
   });
 
-  it('counts a slot that is not listed with the floor of its list', () => {
+  it("uses a list's floor for a slot that the list omits", () => {
     const listed = { floor: 0, entry: entry({ voted: 5, active: 0 }) };
     const unlisted = (floor: number) => ({ floor, entry: undefined });
     expect(mergeSlot(FIVE, NO_ID, [listed, unlisted(5), unlisted(0), unlisted(0)]).voted).toBe(5);
@@ -92,7 +92,7 @@ describe('merging reports', () => {
     ).toHaveLength(3);
   });
 
-  it('never lowers a counter, and keeps the mark of a guess that it has counted', () => {
+  it('never lowers a counter, and keeps the fingerprint of a guess that the token has already counted', () => {
     const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 5, cleared: 4, guess: 77n };
     const target = (fields: Partial<Entry>) => ({ ...entry(fields), supported: entry(fields) });
     expect(afterResync(counters, target({ tried: 9 }))).toBe(counters);
@@ -142,7 +142,7 @@ describe('pages', () => {
     expect(verifyPage(c.member, asked, page(1, [3]), undefined)).toBeUndefined();
   });
 
-  it('may be empty if there is only one, and hold whole entries', () => {
+  it('may be empty if there is only one page, and contain only complete entries', () => {
     const only = (signed: ReturnType<typeof page>) => verifyPage(c.member, asked, signed, undefined)?.entries;
     expect(only(page(0, [], { pages: 1 }))).toEqual([]);
     const entries = page(0, [1]).entries.subarray(1);
@@ -178,7 +178,7 @@ describe('pages', () => {
 });
 
 describe('a token that took part', () => {
-  it('casts no register vote up to its floor, and says so in its status', () => {
+  it('votes for no registration at or below its floor, and reports that in its status', () => {
     const bench = new Bench();
     const [a] = bench.members;
     limit(a, { floor: 2 });
@@ -188,7 +188,7 @@ describe('a token that took part', () => {
     accepted(a.handle(bench.register(bench.deal(3))));
   });
 
-  it('refuses a vote from behind a fence, although its store remembers no start', () => {
+  it('refuses a vote that was cast before a fence, even if its store remembers no start', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
@@ -200,7 +200,7 @@ describe('a token that took part', () => {
     expect(c.handle(answer)).toMatchObject({ refused: 'not-certified' });
   });
 
-  it('states no lock on the word of one member, until a certificate proves the number', () => {
+  it('signs no lock for a guess count that only one member reported, until a certificate proves that count', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
@@ -216,7 +216,7 @@ describe('a token that took part', () => {
 });
 
 describe('any token', () => {
-  it('lets no success of another registration under the same generation refill the guesses', () => {
+  it('does not reset the guess count for a correct guess at another registration of the same generation', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const [owners, thiefs] = [bench.deal(1), bench.deal(1, false, { by: 'thief' })];
@@ -242,7 +242,7 @@ describe('any token', () => {
   });
 });
 
-describe('a wrong report', () => {
+describe('a false resync report', () => {
   const U32_MAX = 2 ** 32 - 1;
   const number = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: U32_MAX }));
 
@@ -294,7 +294,7 @@ describe('a wrong report', () => {
     );
   });
 
-  it('gains nothing by rising one number at each try', () => {
+  it('gains nothing by raising its count by one at each try', () => {
     const bench = new Bench();
     const [a] = bench.members;
     const deal = bench.deal(1);
@@ -304,7 +304,7 @@ describe('a wrong report', () => {
     expect([raise(1), raise(2)]).toEqual([true, false]);
   });
 
-  it('is told from an honest count without any certificate, by the statuses that led to it', () => {
+  it('is distinguished from an honest count by the signed statuses behind that count, without any certificate', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);

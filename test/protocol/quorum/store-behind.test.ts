@@ -56,8 +56,8 @@ function succeed(attempt: number, of = deal): void {
   for (const member of [a, b]) accepted(member.handle(bench.confirm(of, attempt, votes)));
 }
 
-describe('numbers that only a success makes valid', () => {
-  it('are refused unless the record shows a success that covers them', () => {
+describe('attempt numbers that are valid only after a correct guess', () => {
+  it('are refused unless the record shows a correct guess that covers them', () => {
     const { slot } = deal.registration;
     const without = recordOf(a);
     succeed(1);
@@ -77,7 +77,7 @@ describe('numbers that only a success makes valid', () => {
     expect([vote(4), vote(5)]).toEqual(['accepted', 'unknown-generation']);
   });
 
-  it('are refused with the success of another registration', () => {
+  it('are refused if the correct guess was at another registration', () => {
     succeed(1);
     for (const attempt of [2, 3]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const whole = recordOf(a);
@@ -93,7 +93,7 @@ describe('numbers that only a success makes valid', () => {
   });
 });
 
-it('a request names the active registration, or is told whether it is early or late', () => {
+it('a request for a registration that is not the active one is refused, and told whether it is early or late', () => {
   const code = (
     counters: Counters,
     record: SlotRecord | undefined,
@@ -124,7 +124,7 @@ it('a request names the active registration, or is told whether it is early or l
   expect(code(counted({}), undefined, 1)).toMatch(/^unknown-generation: the store has no record/);
 });
 
-it('a record is lost if the token has a later registration, or a success without which no guess is left', () => {
+it('a record counts as lost if the token has a later registration, or a correct guess without which no guess is left', () => {
   succeed(1);
   const { registration } = deal;
   const lost = (counters: Partial<Counters>, proof = {}, of = registration) =>
@@ -145,7 +145,7 @@ it('a record is lost if the token has a later registration, or a success without
   ]);
 });
 
-it('the history adds what the token counts, for the active registration only', () => {
+it('the event history includes guesses that only the token has counted, for the active registration only', () => {
   const lines = (counters: Partial<Counters>) =>
     countedEvents(recordOf(a), counted(counters), false).map(
       ({ kind, attempt, count }) => `${kind} ${attempt} x${count}`,
@@ -155,11 +155,11 @@ it('the history adds what the token counts, for the active registration only', (
   expect(lines({ active: 2, tried: 2 })).toEqual([]);
 });
 
-it('a stored vote raises the token, and never lowers it', () => {
+it("a stored vote raises the token's counters, and never lowers them", () => {
   expect([0, 5].map((voted) => withVote(counted({ voted }), recordOf(a)).voted)).toEqual([1, 5]);
 });
 
-it('nothing is answered beyond the budget, and a number is counted once', () => {
+it('a member answers no guess beyond the limit, and counts each attempt number once', () => {
   expect([4, 5].map((attempt) => mayAnswer(counted({ tried: 4, cleared: 1 }), attempt, 3))).toEqual([
     true,
     false,
@@ -172,7 +172,7 @@ it('nothing is answered beyond the budget, and a number is counted once', () => 
   expect(mustCount(counted({ tried: far, cleared: far }), far + 1, UNLIMITED)).toBe(true);
 });
 
-it('a member without its share counts no guess for an answer, and says so if all are used up', () => {
+it('a member without its share does not count a guess that it is asked to answer, and reports if none is left', () => {
   const { slot } = deal.registration;
   const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
   for (const member of [a, c]) {
@@ -191,7 +191,7 @@ it('a member without its share counts no guess for an answer, and says so if all
   expect(c.changed).toBe(false);
 });
 
-it('at a recovery code, an older certificate is answered and does not replace the latest', () => {
+it('for a recovery code, a member answers an older certificate but keeps the latest one', () => {
   const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const [first, second] = [1, 2].map((attempt) => bench.guess(code, attempt, element(attempt), [a, b]));
@@ -199,7 +199,7 @@ it('at a recovery code, an older certificate is answered and does not replace th
   expect(recordOf(a, code).attempt).toEqual({ votes: second });
 });
 
-it('a member that votes because of statuses stores them before it counts', () => {
+it('a member that votes on the basis of signed statuses stores them before it counts the guess', () => {
   bench.votes(deal, 1, element(1), [a, b]);
   const shown = bench.statuses(deal, [a, b]);
   accepted(c.handle(bench.attempt('attempt-vote', deal, 2, element(2), shown)));
@@ -207,7 +207,7 @@ it('a member that votes because of statuses stores them before it counts', () =>
   expect(recordOf(c).shown).toEqual(shown);
 });
 
-it('an activation without shares is taken only for the active generation, or in quarantine', () => {
+it('a member accepts an activation without shares only for the active generation, or in quarantine', () => {
   const next = bench.deal(2);
   const whole = bench.certify(next, bench.replacing(next, deal));
   const activeRegistration = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
@@ -239,7 +239,7 @@ it('a member that resynchronises first asks for proofs that it may lack', () => 
   expect([lacks({}), lacks({ active: 0 })]).toEqual([true, false]);
 });
 
-it('a resynchronisation passes over a slot only if it would neither fetch, commit nor save anything', () => {
+it('a resynchronisation skips a slot only if there is nothing to fetch, commit or save for it', () => {
   const { slot } = deal.registration;
   const whole = recordOf(a);
   const [generation, number] = [fc.constantFrom(1, 1, 1, 0, 2), fc.constantFrom(0, 0, 1, 3)];
@@ -278,7 +278,7 @@ it('a resynchronisation passes over a slot only if it would neither fetch, commi
 });
 
 it.each([false, true])(
-  'a record without the shares of others takes them later, unless it is erased: %s',
+  "a record that lacks other members' shares accepts them later, unless its shares were erased: %s",
   (erased) => {
     const { slot, bytes } = deal.registration;
     const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
@@ -315,7 +315,7 @@ it('an activation that was interrupted before its acknowledgement loses no share
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
-it('an erased record without an acknowledgement takes no share', () => {
+it('a record whose shares were erased accepts no share, even without an acknowledgement', () => {
   const { activationAck: _, ...record } = recordOf(a);
   const { activeRegistration = expect.fail('nothing is active') } = record;
   const registration = dropShares(deal.registration, bench.fleet).bytes;
@@ -363,7 +363,7 @@ it('a record ends with exactly the shares that any sender had, in any order and 
   );
 });
 
-it('a record that takes shares keeps the certificate that it has', () => {
+it('a record keeps its certificate when shares are added to it', () => {
   const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
   const registration = dropShares(deal.registration, bench.fleet, 0).bytes;
   a.records.set(deal.registration.slot, {

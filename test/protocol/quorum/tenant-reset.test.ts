@@ -56,8 +56,8 @@ const outcome = (...requested: Parameters<typeof ask>): string => {
   return codeOf(a.handle(ask(...requested)));
 };
 
-describe('an act of two people of the tenant', () => {
-  it('needs both to sign for this account and the same key, and ends with the earlier of their times', () => {
+describe("a reset order signed by two of the tenant's staff", () => {
+  it('needs both to sign for this account and the same key, and expires at the earlier of their expiry times', () => {
     const [ann, bob] = people;
     const next = bench.deal(2);
     const ofAnother = sign([bob], 3600, bench.deal(1, false, { method: RECOVERY_CODE }).registration);
@@ -68,7 +68,7 @@ describe('an act of two people of the tenant', () => {
     expect(() => outcome(next, [...sign([bob]), ...forOwner])).toThrow(refused('not-allowed'));
   });
 
-  it('waits as long as the tenant allows, whatever the thief chose, and then lets the owner register', () => {
+  it("has the tenant's waiting time, whatever the thief chose, and then lets the owner register", () => {
     expect(a.handle(ask(bench.deal(2), act))).toMatchObject({
       refused: 'cooling-off',
       evidence: { secondsLeft: 86_400 },
@@ -79,7 +79,7 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(bench.deal(2), act)).toBe('accepted');
   });
 
-  it.each([0, 1])('needs both signatures, and not only the other than number %i', (at) => {
+  it.each([0, 1])('is refused if signature number %i is forged', (at) => {
     const forged = act.with(at, { ...act[at]!, signature: act[1 - at]!.signature });
     expect(() => a.handle(ask(bench.deal(2), forged))).toThrow(
       expect.objectContaining({ code: 'not-signed' }),
@@ -109,7 +109,7 @@ describe('an act of two people of the tenant', () => {
       expect(outcome(deal, undefined, bench.replacing(deal, thiefs))).toBe('not-allowed');
   });
 
-  it('counts once: whoever registered with it is an ordinary owner', () => {
+  it('works only once: whoever registered with it is then an ordinary owner', () => {
     for (const member of bench.members) member.handle(ask(bench.deal(2), act));
     bench.pass(DAY_MS);
     const own = bench.deal(2);
@@ -183,7 +183,7 @@ describe('an act of two people of the tenant', () => {
       ],
       ['when the thief holds the votes back', () => undefined],
     ])(
-      "requires the owner to delete that way in first, after which the thief's owner key has no authority: %s",
+      "requires the owner to delete that recovery method first, after which the thief's owner key has no authority: %s",
       (_, before) => {
         before();
         for (const member of bench.members) member.handle(ask(bench.deal(2), act));
@@ -213,7 +213,7 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(bench.deal(3), act)).toBe('accepted');
   });
 
-  it('is the same act in any order of its signatures, and keeps its waiting time when shown again', () => {
+  it('is the same order whichever signature comes first, and keeps its elapsed waiting time when it is sent again', () => {
     const [one, other] = act as [Signed, Signed];
     outcome(bench.deal(2), act);
     bench.pass(DAY_MS);
@@ -234,12 +234,12 @@ describe('an act of two people of the tenant', () => {
       'about another account',
       () => sign(people, 3600, bench.deal(1, false, { method: RECOVERY_CODE }).registration),
     ],
-  ])('does not count when it is %s', (_, signed) => {
+  ])('is not accepted when it is %s', (_, signed) => {
     expect(() => outcome(bench.deal(2), signed())).toThrow(refused('not-allowed'));
     expect(a.changed).toBe(false);
   });
 
-  it('does not count when others signed it, or in a fleet whose tenant frees no accounts', () => {
+  it('is not accepted if others signed it, or in a fleet whose tenant allows no reset orders', () => {
     const strangers = [0, 1].map((i) => bench.keys.make(`stranger ${i}`));
     expect(() => outcome(bench.deal(2), sign(strangers))).toThrow(refused('not-signed'));
     bench.tenantKeys = [];
@@ -261,7 +261,7 @@ describe('an act of two people of the tenant', () => {
   );
 });
 
-it('the client saves an act with the change that it announced, and any later command continues with both', () => {
+it('the client saves a signed order with the change that it announced, and any later command continues with both', () => {
   const phone = new Phone(bench, (generation) => bench.deal(generation));
   expect(phone.run(deposit(phone.client, { resetOrder: sign(people, -1), owner: device }))).toMatchObject({
     kind: 'refused',
@@ -280,11 +280,11 @@ describe('an act', () => {
     [1, 'cooling-off'],
     [86_400, 'cooling-off'],
     [86_401, 'request-expired'],
-  ])('that ends in %i seconds is answered with %s', (seconds, code) => {
+  ])('that expires in %i seconds is answered with %s', (seconds, code) => {
     expect(outcome(bench.deal(2), sign(people, seconds))).toBe(code);
   });
 
-  it('frees no account while the token knows of a way in whose record is missing', () => {
+  it('resets no account while the HSM token knows of a recovery method whose record is missing', () => {
     const code = bench.deal(1, false, { by: 'thief', method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, thiefs));
     outcome(bench.deal(2), act);

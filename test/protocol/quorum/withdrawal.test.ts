@@ -68,7 +68,7 @@ const spares = files.map(({ incarnations }) => incarnations[1]!);
 const followed = (fleet: Fleet): number[] =>
   spares.flatMap(({ chain }, i) => (tryVerify(() => followChain(fleet, site, chain, verify)) ? i : []));
 
-test('whatever their order, the latest certificate binds, and no earlier pin undoes it', () =>
+test('the latest withdrawal certificate wins in any order of arrival, and pinning an earlier spare does not undo it', () =>
   fc.assert(
     fc.property(fc.array(fc.nat(2), { minLength: 1, maxLength: 6 }), (order) => {
       const fleet = withoutSuccessors(made);
@@ -84,29 +84,32 @@ test('whatever their order, the latest certificate binds, and no earlier pin und
     { numRuns: 30 },
   ));
 
-test.for(['signed', 'pinned'])('nothing withdraws a successor that is active, as %s', async (how) => {
-  const fleet = withoutSuccessors(made);
-  if (how === 'pinned') fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
-  else
-    verifyNodeStatement(
-      'node/fleet-entry',
-      await tokens[1]!.says('node/fleet-entry', { entry: NO_ID }),
-      fleet,
-      verify,
-    );
-  expect(mergeWithdrawals(fleet, verify, certificates)).toEqual([]);
-  expect(() => acceptWithdrawal(fleet, verify, request, [])).toThrow(/begun to take over/);
-  expect(followed(fleet)).toEqual([0]);
-});
+test.for(['signed', 'pinned'])(
+  'a successor token cannot be withdrawn once it is known to be active, as %s',
+  async (how) => {
+    const fleet = withoutSuccessors(made);
+    if (how === 'pinned') fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
+    else
+      verifyNodeStatement(
+        'node/fleet-entry',
+        await tokens[1]!.says('node/fleet-entry', { entry: NO_ID }),
+        fleet,
+        verify,
+      );
+    expect(mergeWithdrawals(fleet, verify, certificates)).toEqual([]);
+    expect(() => acceptWithdrawal(fleet, verify, request, [])).toThrow(/begun to take over/);
+    expect(followed(fleet)).toEqual([0]);
+  },
+);
 
-test("a spare's public link does not keep it from being withdrawn", () => {
+test("a spare's publicly known chain link does not prevent its withdrawal", () => {
   const fleet = withoutSuccessors(made);
   const forged = { ...request, chain: spares[0]!.chain! };
   expect(() => verifyNodeStatement('node/withdrawal', forged, fleet, verify)).toThrow(/does not verify/);
   expect(mergeWithdrawals(fleet, verify, certificates)).toHaveLength(3);
 });
 
-test('the vote of a replacement counts before the verifier has heard of that replacement', async () => {
+test("a successor token's vote for a withdrawal counts even before the verifier has heard of that successor", async () => {
   const voter = (await successorsOf(made, nodes[1]!, 1)).tokens[1]!;
   const fields = { ...readWithdrawal([request]), signer: nodes[1]!.id };
   const votes = [request, await voter.says('node/withdrawal', fields)];
@@ -115,7 +118,7 @@ test('the vote of a replacement counts before the verifier has heard of that rep
   expect(mergeWithdrawals(fleet, verify, [votes])).toEqual([votes]);
 });
 
-test('a certificate needs the site and a quorum for the same withdrawal, within the cap', async () => {
+test('a withdrawal certificate needs the site and a quorum to sign the same withdrawal, within the limit', async () => {
   const byBoth = (changes: object) => Promise.all([0, 1].map((node) => voteOf(node, request, changes)));
   const invalid = [
     [],
@@ -131,7 +134,7 @@ test('a certificate needs the site and a quorum for the same withdrawal, within 
   await expect(certifySpare(succession, own, newSpare(), certificates[0])).rejects.toThrow(/another spare/);
 });
 
-test('a member votes for one replacement, and only a pin of the spare as active releases it', async () => {
+test('a member votes for only one replacement of a spare, unless that spare is later pinned as active', async () => {
   const fleet = withoutSuccessors(made);
   const known = acceptWithdrawal(fleet, verify, request, []);
   expect(acceptWithdrawal(fleet, verify, request, known)).toBe(known);
@@ -142,7 +145,7 @@ test('a member votes for one replacement, and only a pin of the spare as active 
   expect(followed(fleet)).toEqual([0]);
 });
 
-test('a device follows withdrawals across restarts, and reports no fork', async () => {
+test('a device follows withdrawals of spares across restarts, and reports no fork', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => {
     const fleet = withoutSuccessors(made);
@@ -172,7 +175,7 @@ test('a succession file verifies only with its withdrawals in order', () => {
     expect(() => read(order)).toThrow(/another spare/);
 });
 
-test('members keep the copy for the latest spare, in whatever order copies come', async () => {
+test('members keep the share copy for the latest spare, in whatever order copies arrive', async () => {
   const key = site.sealingKey;
   const copy = {
     slot: NO_ID,
@@ -195,7 +198,7 @@ test('members keep the copy for the latest spare, in whatever order copies come'
   );
 });
 
-test('no withdrawn spare is followed, however certificates and pins alternate', () =>
+test('a withdrawn spare is never trusted, however withdrawal certificates and pins alternate', () =>
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { maxLength: 4 }), (steps) => {
       const fleet = withoutSuccessors(made);
@@ -218,7 +221,7 @@ test('a device that has restarted still knows which token has taken over', async
   expect(followed(fleet)).toEqual([0]);
 });
 
-test('a session erases no certificate that another has stored', async () => {
+test('a client session does not erase a withdrawal certificate that another session has stored', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [early, last] = [start(), start()];
@@ -234,16 +237,20 @@ test.for([
   [{ replacement: spares[0]!.identityKey }, /cannot be the replacement/],
   [{ replacement: spares[1]!.identityKey }, /cannot be the replacement/],
   [{ identityKey: spares[3]!.identityKey }, /another spare/],
-] as const)('a member refuses request %#, which contradicts the first withdrawal', async ([changes, why]) => {
-  const fleet = withoutSuccessors(made);
-  const known = mergeWithdrawals(fleet, verify, certificates.slice(0, 1));
-  const second = certificates[1]![0]!;
-  const changed = await voteOf(0, second, changes);
-  expect(() => acceptWithdrawal(fleet, verify, changed, [], known)).toThrow(why);
-  for (const one of [request, second]) expect(acceptWithdrawal(fleet, verify, one, [], known)).toEqual([one]);
-});
+] as const)(
+  'a member refuses withdrawal request %#, which contradicts the first withdrawal',
+  async ([changes, why]) => {
+    const fleet = withoutSuccessors(made);
+    const known = mergeWithdrawals(fleet, verify, certificates.slice(0, 1));
+    const second = certificates[1]![0]!;
+    const changed = await voteOf(0, second, changes);
+    expect(() => acceptWithdrawal(fleet, verify, changed, [], known)).toThrow(why);
+    for (const one of [request, second])
+      expect(acceptWithdrawal(fleet, verify, one, [], known)).toEqual([one]);
+  },
+);
 
-test('a fence, vote or start of the spare each keep a member from voting, and so does being the site', () => {
+test("a member does not vote to withdraw its own site's spare, or one whose fence, vote or start it has seen", () => {
   const { sequence } = tokens[1]!;
   const check = (changes: object, remembered?: string) => () => {
     const member = { self: nodes[1]!.id, fleet: withoutSuccessors(made), verify, ...changes } as Member;
@@ -257,7 +264,7 @@ test('a fence, vote or start of the spare each keep a member from voting, and so
   expect(check({ self: site.id })).toThrow(/only a ceremony/);
 });
 
-test('a running core takes up only later succession files, and a withdrawn spare does not start', () => {
+test('a running core loads only later succession files, and a withdrawn spare does not start', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-withdrawal-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const config = { self: 'site', entryFile: join(folder, 'entry.json') };
@@ -281,7 +288,7 @@ function memoryFile(first?: string) {
   };
 }
 
-test('a core holds a request against the certificates that it has stored', async () => {
+test('a core checks a withdrawal request against the certificates that it has stored', async () => {
   const file = memoryFile();
   new KnownWithdrawals(withoutSuccessors(made), verify, file).learn(certificates.slice(0, 1));
   const again = await voteOf(0, certificates[1]![0]!, { ordinal: 1 });
@@ -290,13 +297,13 @@ test('a core holds a request against the certificates that it has stored', async
   );
 });
 
-test('a core does not take a whole file that it cannot parse for an empty one', () => {
+test('a core throws on a withdrawals file that it cannot parse, instead of treating it as empty', () => {
   expect(() => new KnownWithdrawals(withoutSuccessors(made), verify, memoryFile('{"later":1}'))).toThrow(
     /withdrawals/,
   );
 });
 
-test('each site counts its own withdrawals', async () => {
+test('withdrawals of spares are counted separately for each site', async () => {
   const other = await successorsOf(made, nodes[1]!, 1);
   const asked = await requestWithdrawal(other.succession, other.tokens[0]!.sign, newPair().publicKey);
   expect(acceptWithdrawal(withoutSuccessors(made), verify, asked, [], certificates)).toEqual([asked]);
@@ -304,7 +311,7 @@ test('each site counts its own withdrawals', async () => {
   expect(mergeWithdrawals(withoutSuccessors(made), verify, [votes], certificates)).toContain(votes);
 });
 
-test('a session erases no statement that shows a takeover', async () => {
+test('a client session does not erase a stored statement that shows a takeover', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
@@ -317,7 +324,7 @@ test('a session erases no statement that shows a takeover', async () => {
   expect(followed(last.fleet)).toEqual([0]);
 });
 
-test('a session stores a certificate again that another has overwritten', async () => {
+test('a client session stores a withdrawal certificate again if another session has overwritten it', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [one, two, last] = [start(), start(), start()];
@@ -331,7 +338,7 @@ test('a session stores a certificate again that another has overwritten', async 
   expect(followed(last.fleet)).toEqual([3]);
 });
 
-test('a stored vote survives a start with an earlier pin', () => {
+test('a stored withdrawal vote survives a restart with an earlier pinned succession', () => {
   const file = memoryFile();
   const start = (pinned: number) => {
     const fleet = withoutSuccessors(made);
@@ -345,7 +352,7 @@ test('a stored vote survives a start with an earlier pin', () => {
   expect(followed(fleet)).not.toContain(1);
 });
 
-test('a stored vote yields to a pin that names the spare as active', () => {
+test('a stored withdrawal vote is overridden by a pin that names the spare as active', () => {
   const file = memoryFile();
   new KnownWithdrawals(withoutSuccessors(made), verify, file).accept(request);
   const fleet = withoutSuccessors(made);

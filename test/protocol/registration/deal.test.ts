@@ -21,7 +21,7 @@ test.for([
   [3, 5],
   [4, 7],
 ] as const)(
-  '%i of %i nodes that opened their shares give the output that the dealer computed alone',
+  'the shares of %i of %i nodes give the same OPRF output that the dealer computed alone',
   ([t, n]) => {
     const { ecdh, sealingKeys } = nodes(n);
     const dealt = deal(t, sealingKeys, systemRandom);
@@ -57,7 +57,7 @@ test.for([
   },
 );
 
-test('each registration has a key of its own', () => {
+test('each registration has its own OPRF key', () => {
   const { sealingKeys } = nodes(3);
   expect(bytesToHex(deal(2, sealingKeys, systemRandom).key.reveal())).not.toBe(
     bytesToHex(deal(2, sealingKeys, systemRandom).key.reveal()),

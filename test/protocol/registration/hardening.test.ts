@@ -21,7 +21,7 @@ const NONE: KdfParameters = { kind: 'none' };
 const argon2idOfNode: Argon2id = (message, nonce, { memoryKiB, passes, parallelism }) =>
   argon2Sync('argon2id', { message, nonce, parallelism, tagLength: 32, memory: memoryKiB, passes });
 
-test('the keys are HKDF of Argon2id of the OPRF output, each with a label of its own', async () => {
+test('the derived keys are HKDF of Argon2id of the OPRF output, each with its own label', async () => {
   const keys = await harden(output, salt, KDF_MIN);
   const hardened = argon2Sync('argon2id', {
     message: output.reveal(),
@@ -56,7 +56,7 @@ test('without Argon2id the keys are HKDF of the OPRF output', async () => {
   );
 });
 
-test('another output, salt or parameter changes all keys', async () => {
+test('changing the OPRF output, the salt or a parameter changes all derived keys', async () => {
   const all = async (...parameters: Parameters<typeof harden>) => {
     const { encryptionKey, commitment, unlock } = await harden(...parameters);
     return [encryptionKey.reveal(), commitment, unlock.scalar.reveal(), unlock.publicKey].map(hex);
@@ -73,7 +73,7 @@ test('another output, salt or parameter changes all keys', async () => {
   expect(new Set(variants.flat()).size).toBe(variants.flat().length);
 });
 
-test('parameters below the minimum, above the maximum or not integers are refused before any work is done', async () => {
+test('Argon2id parameters that are out of range or not integers are refused before any work is done', async () => {
   for (const bound of [KDF_MIN, KDF_MAX, DEFAULT_KDF, NONE]) checkKdfParameters(bound);
   const names = fc.constantFrom('memoryKiB' as const, 'passes' as const, 'parallelism' as const);
   fc.assert(

@@ -18,26 +18,26 @@ const registration: KeptFor = {
 const keys = { oprfKey: new Secret(random(32)), unlock: new Secret(random(32)) };
 const kept = sealKept(backupKey, registration, keys, random);
 
-test('the keys that a registration keeps open with the backup key: the OPRF key and the unlock key', () => {
+test('the backup key decrypts the OPRF key and the unlock key that are stored in a registration', () => {
   const opened = openKept(backupKey, registration, kept);
   expect(kept).toHaveLength(KEPT_BYTES);
   expect(opened?.oprfKey.reveal()).toEqual(keys.oprfKey.reveal());
   expect(opened?.unlock.reveal()).toEqual(keys.unlock.reveal());
 });
 
-test('the kept keys do not open with another backup key', () => {
+test("a registration's stored keys do not decrypt with another backup key", () => {
   expect(openKept(new Secret(random(32)), registration, kept)).toBeUndefined();
 });
 
 test.each(['slot', 'unlockKey', 'salt', 'secret'] as const)(
-  'the kept keys do not open in a registration with another %s',
+  "a registration's stored keys do not decrypt in a registration with another %s",
   (part) => {
     const other = part === 'slot' ? (toHex(random(32)) as Id) : random(registration[part].length);
     expect(openKept(backupKey, { ...registration, [part]: other }, kept)).toBeUndefined();
   },
 );
 
-test('the kept keys do not open with a byte changed, lost or added', () => {
+test("a registration's stored keys do not decrypt with a byte changed, removed or added", () => {
   fc.assert(
     fc.property(fc.nat(KEPT_BYTES - 1), fc.integer({ min: 1, max: 255 }), (at, difference) => {
       const changed = kept.map((byte, i) => (i === at ? byte ^ difference : byte));
@@ -48,6 +48,6 @@ test('the kept keys do not open with a byte changed, lost or added', () => {
   expect(openKept(backupKey, registration, Uint8Array.of(...kept, 0))).toBeUndefined();
 });
 
-test('the kept keys encrypt to different bytes each time', () => {
+test("a registration's stored keys encrypt to different bytes each time", () => {
   expect(sealKept(backupKey, registration, keys, random)).not.toEqual(kept);
 });

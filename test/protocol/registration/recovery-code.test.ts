@@ -62,7 +62,7 @@ describe('a recovery code', () => {
   });
 });
 
-describe('a check of a recovery code, offline,', () => {
+describe('the offline check of a recovery code', () => {
   it('notices every single wrong character, and names its group', () => {
     fc.assert(
       fc.property(code, (text) => {

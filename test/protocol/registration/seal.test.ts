@@ -79,7 +79,7 @@ test.for([
   expect(bytesToHex(aeskwp(kek).encrypt(hexToBytes(keyData)))).toBe(wrapped);
 });
 
-test('OpenSSL opens a sealed share with the sealing key and the context, to the PKCS#8 of the share', () => {
+test('OpenSSL decrypts a sealed share to its PKCS#8 form, given the sealing key and the context', () => {
   fc.assert(
     fc.property(share, context, suite, (scalar, boundTo, by) => {
       const { ecdh, sealingKey } = sealingKeyPair();

@@ -10,7 +10,7 @@ const thirtyTwo = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const keys = fc.record({ encryptionKey: thirtyTwo.map((key) => new Secret(key)), commitment: thirtyTwo });
 const hex = (data: Uint8Array | undefined) => data && Buffer.from(data).toString('hex');
 
-test('a sealed secret opens with the same keys, and with OpenSSL', () => {
+test('a secret box decrypts with the same keys, in our code and with OpenSSL', () => {
   fc.assert(
     fc.property(keys, thirtyTwo, (own, secret) => {
       const box = sealSecret(own, new Secret(secret));
@@ -25,7 +25,7 @@ test('a sealed secret opens with the same keys, and with OpenSSL', () => {
   );
 });
 
-test('another commitment means a wrong passcode and is not an error, whatever the ciphertext is', () => {
+test('a secret box with a mismatched commitment means a wrong passcode, not an error, whatever the ciphertext is', () => {
   fc.assert(
     fc.property(keys, keys, thirtyTwo, (own, other, secret) => {
       fc.pre(hex(own.commitment) !== hex(other.commitment));
@@ -39,7 +39,7 @@ test('another commitment means a wrong passcode and is not an error, whatever th
   );
 });
 
-test('a changed byte after a matching commitment raises an alarm', () => {
+test('a secret box with a matching commitment but a changed byte raises an alarm', () => {
   fc.assert(
     fc.property(
       keys,
@@ -55,7 +55,7 @@ test('a changed byte after a matching commitment raises an alarm', () => {
   );
 });
 
-test('a box of another length is refused', () => {
+test('a secret box of the wrong length is refused', () => {
   const own = { encryptionKey: new Secret(new Uint8Array(32)), commitment: new Uint8Array(32) };
   for (const length of [0, BOX_BYTES - 1, BOX_BYTES + 1]) {
     expect(() => openSecret(own, new Uint8Array(length))).toThrow(refused('malformed'));

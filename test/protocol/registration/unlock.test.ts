@@ -25,7 +25,7 @@ const rfc6979 = {
 };
 
 test.for(['sample', 'test'] as const)(
-  'a signature is that of RFC 6979, Appendix A.2.5: message %s',
+  "an unlock key's signature matches RFC 6979, Appendix A.2.5: message %s",
   (message) => {
     const signature = signWithUnlock(rfc6979.x, utf8(message));
     expect(bytesToHex(signature)).toBe(rfc6979[message]);

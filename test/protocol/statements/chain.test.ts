@@ -47,8 +47,8 @@ const [byA0, byA2, byB0, byB1, byC0] = (await Promise.all(
 const read = (signed: Signed) =>
   refusalOf(() => verifyNodeStatement('node/register-vote', signed, fleet, verify));
 
-describe('a statement of a successor', () => {
-  test('counts as its member’s, once', () => {
+describe('a statement signed by a successor token', () => {
+  test('counts as its member’s statement, and only once', () => {
     const certify = (...votes: Signed[]) =>
       verifyCertificate('node/register-vote', votes, subject, fleet, verify);
     expect(certify(byA2, byB1).map(({ signer }) => signer)).toEqual([nodes[0]!.id, nodes[1]!.id]);
@@ -75,7 +75,7 @@ describe('a statement of a successor', () => {
     expect(read({ bytes, signature: await b1.sign(bytes), chain: b1.chain! })).toBe('not-signed');
   });
 
-  test('must have the sequence of its incarnation, so an old token cannot overtake its successor', async () => {
+  test('must have a commit sequence of its own incarnation, so an old token cannot overtake its successor', async () => {
     expect(read(await voteOf(a0, a1.sequence))).toBe('not-signed');
     expect(read(await voteOf(a1, a2.sequence))).toBe('not-signed');
     expect(read(await voteOf(a2, a1.sequence))).toBe('not-signed');
@@ -87,7 +87,7 @@ describe('a statement of a successor', () => {
     expect([await hello(a0), await hello(a1)]).toEqual(['not-signed', 'accepted']);
   });
 
-  test('survives the envelope, the answer to a hello, and a row', () => {
+  test('survives encoding in an envelope, in the answer to a hello, and in a database row', () => {
     const sent = { said: [{ node: nodes[0]!.id, signed: byA2 }], refused: [], votes: [byA2, byB0] };
     expect(decodeText(envelope, encodeText(envelope, sent), 'it')).toEqual(sent);
     const reply = { ...byA2, memory: [byB1] };
@@ -102,7 +102,7 @@ describe('a statement of a successor', () => {
   });
 });
 
-test('a statement of any other key is refused with a chain', () => {
+test('a statement that any other kind of key signed is refused if it carries a successor chain', () => {
   const check = (signed: Signed) =>
     verifySigned('node/register-vote', signed, fleet.id, () => a0.identityKey, verify);
   expect(check(byA0).generation).toBe(1);
@@ -134,7 +134,7 @@ describe('a succession', () => {
       );
   });
 
-  test('grows only by its last token, and only by new keys', async () => {
+  test('can be extended only by its last token, and only with keys that it has not used before', async () => {
     const spare = { identityKey: newPair().publicKey, sealingKey: newPair().publicKey, token: SPARE_TOKEN };
     const certify = ({ sign }: Token, keys = {}) =>
       certifySpare(succession, { sign, sealing: 'x963' }, { ...spare, ...keys });
@@ -143,7 +143,7 @@ describe('a succession', () => {
     expect((await certify(a2)).incarnations).toHaveLength(4);
   });
 
-  test('ends at the highest incarnation that a chain holds', async () => {
+  test('cannot grow beyond the highest incarnation that fits into a chain', async () => {
     const full = { ...succession, incarnations: [{ ...a2, incarnation: INCARNATION_MAX }] };
     await expect(certifySpare(full, { sign: a2.sign, sealing: 'x963' }, {} as never)).rejects.toEqual(
       refused('not-allowed', 'new fleet'),
@@ -151,7 +151,7 @@ describe('a succession', () => {
   });
 });
 
-describe('of the statements about spares', () => {
+describe('among the signed statements about spares', () => {
   const [ofA0, ofA1, ofB0] = [a0.spare!.signed, a1.spare!.signed, b0.spare!.signed];
 
   test('the highest incarnation wins, and a token cannot claim a higher one', async () => {
@@ -216,18 +216,18 @@ describe('for clients that cannot verify successors', () => {
     return count;
   }
 
-  test('a coordinator waits for a quorum of first tokens', () => {
+  test("a coordinator waits for a quorum of the nodes' original tokens", () => {
     expect(taken({}, byA2, byB0, byC0)).toBe(2);
     expect(taken({ originals: 'only' }, byA0, byB0, byC0)).toBe(2);
     expect(taken({ originals: 'only' }, byA2, byB0, byC0)).toBe(3);
     expect(taken({ originals: 'preferred' }, byA2, byB0, byC0)).toBe(3);
   });
 
-  test('the votes for another client’s registration are not delayed if there is no such quorum', () => {
+  test('the votes for another client’s registration are not delayed if original tokens cannot form a quorum', () => {
     expect(taken({ originals: 'preferred' }, byA2, byB1, byC0)).toBe(2);
   });
 
-  test('nor for longer than three seconds if a first token hangs', () => {
+  test('the votes for another client’s registration wait at most three seconds for an original token that hangs', () => {
     const timeouts = { startMs: 0, lingerMs: 0, limitMs: 15_000, originals: 'preferred' } as const;
     const machine = gather(ids, {} as never, timeouts, { enough: 2, counts: () => true });
     for (const _ of [...ids, 'next']) machine.next();
@@ -236,7 +236,7 @@ describe('for clients that cannot verify successors', () => {
     expect(value).toEqual({ kind: 'next', untilMs: 3100 });
   });
 
-  test("a replacement's vote is left out only if others make a quorum, for which the coordinator waits", () => {
+  test("a successor's vote is left out only if the others form a quorum, for which the coordinator waits", () => {
     const isByReplacement = (signed: Signed) => signed === byA2;
     expect(taken({ isByReplacement }, byA2, byB1, byC0)).toBe(3);
     expect(taken({ isByReplacement }, byB1, byC0, byA2)).toBe(2);
@@ -246,7 +246,7 @@ describe('for clients that cannot verify successors', () => {
     expect(left(byA2, byB1)).toEqual([byA2, byB1]);
   });
 
-  test('a response has no chain, and keeps a certificate that has a quorum without them', () => {
+  test("a response omits successors' statements, and keeps a certificate that has a quorum without them", () => {
     const refusal = { refused: 'locked', message: '', statement: byB1 } as const;
     const activeRegistration = {
       registration: new Uint8Array(),

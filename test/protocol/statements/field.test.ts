@@ -61,7 +61,7 @@ describe('each value has one encoding:', () => {
     }
   });
 
-  test('any bytes that can be read are written again as they were', () => {
+  test('any bytes that decode are encoded again unchanged', () => {
     const all = struct({
       a: u8,
       b: flag,
@@ -87,12 +87,12 @@ describe('each value has one encoding:', () => {
 });
 
 describe('a field', () => {
-  test('of a flag is 0 or 1', () => {
+  test('that holds a flag is 0 or 1', () => {
     for (let byte = 2; byte < 256; byte += 1)
       expect(() => decode(flag, Uint8Array.of(byte))).toThrow(refused('malformed'));
   });
 
-  test('of a choice is one of its words', () => {
+  test('that holds an enum value accepts only the listed values', () => {
     const two = choice('a', 'b');
     expect([0, 1].map((byte) => decode(two, Uint8Array.of(byte)))).toEqual(['a', 'b']);
     for (const byte of [2, 255]) expect(() => decode(two, Uint8Array.of(byte))).toThrow(refused('malformed'));
@@ -106,19 +106,19 @@ describe('a field', () => {
       expect(() => point.write(new Uint8Array(length))).toThrow(refused('malformed'));
   });
 
-  test('of bytes or text keeps its maximum when written and when read', () => {
+  test('that holds bytes or text enforces its maximum length on writing and on reading', () => {
     expect(decode(bytes(3), bytes(3).write(Uint8Array.of(1, 2, 3)))).toEqual(Uint8Array.of(1, 2, 3));
     expect(() => bytes(3).write(new Uint8Array(4))).toThrow(refused('too-large'));
     expect(() => decode(bytes(3), Uint8Array.of(0, 4, 1, 2, 3, 4))).toThrow(refused('too-large'));
     expect(() => text(3).write('\u00e9\u00e9')).toThrow(refused('too-large'));
   });
 
-  test('of a list has at most 255 items', () => {
+  test('that holds a list has at most 255 items', () => {
     expect(() => list(u8).write(Array(256).fill(0))).toThrow(refused('malformed'));
     expect(() => decode(list(id), Uint8Array.of(255, 1, 2, 3))).toThrow(refused('malformed'));
   });
 
-  test('of a number is read at the right place of a Buffer', () => {
+  test('that holds a number is read at the right offset of a Buffer', () => {
     const shared = Buffer.from('ffffffffffffffff0000000000000001', 'hex').subarray(8);
     expect(decode(u64, shared)).toBe(1n);
   });

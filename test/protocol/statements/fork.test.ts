@@ -44,7 +44,7 @@ async function forkAt(incarnation: number, links: number): Promise<Uint8Array> {
   return chain;
 }
 
-test('a chain that leaves the pinned or seen keys is refused and reported, and the real one still counts', () =>
+test('a successor chain that forks from the pinned or seen keys is refused and reported, and the real one still counts', () =>
   fc.assert(
     fc.asyncProperty(
       fc.nat(2),
@@ -74,7 +74,7 @@ test('a chain that leaves the pinned or seen keys is refused and reported, and t
     { numRuns: 12 },
   ));
 
-test('a chain whose links do not verify accuses nobody, and pins nothing', () => {
+test('a successor chain whose links do not verify is not reported as a fork, and pins no key', () => {
   const fleet = withoutSuccessors(made);
   fleet.successors.onFork(() => expect.unreachable());
   const forged = Uint8Array.from(stray[1]!.chain!).fill(1, 40);
@@ -84,7 +84,7 @@ test('a chain whose links do not verify accuses nobody, and pins nothing', () =>
   }
 });
 
-test('pinned keys take the place of a false chain that came first', () => {
+test('pinned keys replace a false successor chain that arrived first', () => {
   const fleet = withoutSuccessors(made);
   followChain(fleet, member, stray[3]!.chain, verify);
   fleet.successors.pin(member.id, [real[1]!.identityKey]);
@@ -92,7 +92,7 @@ test('pinned keys take the place of a false chain that came first', () => {
   expect(followChain(fleet, member, real[2]!.chain, verify)).toEqual(real[2]!.identityKey);
 });
 
-test('a false chain no longer says which token is active once pinned keys replace it', () => {
+test('a false successor chain no longer decides which token is active once pinned keys replace it', () => {
   const fleet = withoutSuccessors(made);
   followChain(fleet, member, stray[3]!.chain, verify);
   expect(fleet.successors.inForce(member.id)).toBe(2);
@@ -100,7 +100,7 @@ test('a false chain no longer says which token is active once pinned keys replac
   expect(fleet.successors.inForce(member.id)).toBe(0);
 });
 
-test("a spare's key counts from the statement that names it, before the spare has signed anything", () => {
+test("a spare's key is trusted from the statement that names it, before the spare has signed anything", () => {
   const fleet = withoutSuccessors(made);
   const known = mergeSpares(fleet, verify, [real[0]!.spare!.signed]);
   expect(
@@ -113,7 +113,7 @@ test("a spare's key counts from the statement that names it, before the spare ha
   ).toBe(known);
 });
 
-test('a device keeps the chain that it has seen, and copies for no other after a restart', async () => {
+test('after a restart, a device keeps the successor chain that it has seen, and makes share copies for no other', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [seen, later] = [real[1]!.spare!.signed, real[2]!.spare!.signed];
@@ -137,7 +137,7 @@ function entryWith(members: object = {}): FleetEntry {
 test.each([
   ['as parsed', (entry: FleetEntry) => entry],
   ['cloned', (entry: FleetEntry) => structuredClone(entry)],
-])('an app hears of a fork once, with its proof: entry %s', async (_, pass) => {
+])('an app is notified of a forked successor chain once, with the proof: entry %s', async (_, pass) => {
   const forks: Fork[] = [];
   const { session } = openSession({
     entry: pass(entryWith()),
@@ -171,11 +171,11 @@ test('an audit of a cloned entry knows the successors that the entry names', asy
   expect(finding).toMatchObject({ result: 'bad', message: expect.stringContaining('second successor') });
 });
 
-test('the successors are frozen, so that Vue wraps them in no proxy', () => {
+test('the successors object is frozen, so that Vue does not wrap it in a proxy', () => {
   expect(Object.isFrozen(made.successors)).toBe(true);
 });
 
-test('a pin takes effect where a compiler turns private fields into properties, as React Native does', () => {
+test('pinning successors works even if a compiler turns private fields into properties, as React Native does', () => {
   const { outputFiles } = buildSync({
     entryPoints: [join(import.meta.dirname, '../../../src/protocol/statements/successor-keys.ts')],
     bundle: true,

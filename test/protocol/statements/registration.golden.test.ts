@@ -158,7 +158,7 @@ describe('the golden file has the ids', () => {
     ]);
   });
 
-  test('of an account, whose parts cannot be confused', () => {
+  test('of an account, in which the boundaries between its parts are unambiguous', () => {
     expect(accountId('a', 'bc', 'd')).not.toBe(accountId('ab', 'c', 'd'));
     expect(accountId('a', 'b', 'cd')).not.toBe(accountId('a', 'bc', 'd'));
   });

@@ -62,7 +62,7 @@ describe('the digest of', () => {
     expect(parsed).toBeGreaterThan(30);
   });
 
-  test('a registration that is truncated at any length, or extended, does not exist: it is refused', () => {
+  test('a truncated or extended registration cannot be computed, because the registration is refused', () => {
     for (let length = 0; length < REGISTRATION.length; length += 1)
       expect(digestOf(REGISTRATION.slice(0, length))).toBeUndefined();
     expect(digestOf(Uint8Array.of(...REGISTRATION, 0))).toBeUndefined();

@@ -44,7 +44,7 @@ const proof = async () => ({
   checkpoint: await signed(),
 });
 
-test('a proof is the golden file, to the byte', async () => {
+test('a log inclusion proof matches the golden file byte for byte', async () => {
   const file = join(import.meta.dirname, 'golden/leaf.tlog-proof');
   if (process.env['HOLDFAST_GOLDEN'] === 'write') writeFileSync(file, formatProof(await proof()));
   const golden = readFileSync(file, 'utf8');
@@ -109,7 +109,7 @@ describe('cosignatures', () => {
     );
   });
 
-  test('say who signed and when, and the latest of each counts', async () => {
+  test("identify who signed and when, and each cosigner's latest one counts", async () => {
     const note = parseNote(await signed());
     expect(cosignatureTime(note, witness.vkey)).toBe(TIME);
     expect(cosignatureTime(note, operator.vkey)).toBe(TIME + 60);
@@ -149,7 +149,7 @@ describe('cosignatures', () => {
     expect(refusalOf(() => cosignatureTime(note, log.vkey))).toBe('malformed');
   });
 
-  test('by ML-DSA-44 that OpenSSL made count for their name, time and tree, whatever extension lines say', () => {
+  test('made by OpenSSL with ML-DSA-44 verify for their name, time and tree, whatever the extension lines say', () => {
     const { publicKey, privateKey } = generateKeyPairSync('ml-dsa-44');
     const key = new Uint8Array(publicKey.export({ format: 'der', type: 'spki' }).subarray(-1312));
     const vkey = makeVkey('third.example/w1', ML_DSA_COSIGNATURE_KEY, key);

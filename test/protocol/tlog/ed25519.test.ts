@@ -83,7 +83,7 @@ describe.each([
 ])('Ed25519 in %s', (_, use) => {
   beforeAll(use);
 
-  test('accepts only what the strictest reading allows', () => {
+  test('accepts only what the strictest interpretation of the standard allows', () => {
     expect(Object.fromEntries(CASES.map(([name, , [k, m, s]]) => [name, verifyEd25519(k, m, s)]))).toEqual(
       expected,
     );
@@ -103,7 +103,7 @@ describe.each([
   });
 });
 
-test('a point is strong if the curve decodes it strictly, and it does not have small order', () => {
+test('an Ed25519 point counts as strong if it decodes strictly and does not have small order', () => {
   const byCurve = (bytes: Uint8Array) =>
     ed25519.utils.isValidPublicKey(bytes, false) && !Point.fromBytes(bytes).isSmallOrder();
   const around = (y: bigint) => Array.from({ length: 38 }, (_, i) => numberToBytesLE(y + BigInt(i), 32));

@@ -167,12 +167,12 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('notes', () => {
-  test('that we sign open in Go, which finds the signatures of log and cosigner', () => {
+  test('that we sign verify in Go, which finds the signatures of the log and the cosigner', () => {
     expect(go.Text).toBe(parseNote(note).text);
     expect(go.Signers.sort()).toEqual([log.vkey.name, witness.vkey.name].sort());
   });
 
-  test('that Go signs open in our code, with the vkey that Go made', () => {
+  test('that Go signs verify in our code, with the vkey that Go made', () => {
     const vkey = parseVkey(go.Vkey);
     const read = parseNote(go.Note);
     expect(isSignedBy(read, vkey)).toBe(true);

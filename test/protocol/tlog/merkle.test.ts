@@ -164,7 +164,7 @@ describe('a consistency proof', () => {
   });
 });
 
-describe('sizes that a double would round', () => {
+describe('tree sizes that a floating-point number would round', () => {
   // Math.log2(2 ** 49 + 1) is 49.
   test('are not mistaken for powers of two', () => {
     const size = 2 ** 49 + 1;

@@ -157,7 +157,7 @@ describe('notes', () => {
     expect(refusalOf(() => parseNote(note))).toBe('malformed');
   });
 
-  test('are bounded, and read up to that bound', () => {
+  test('have a size limit, and are parsed up to that limit', () => {
     const signed = (count: number): string => `text\n\n${line.repeat(count)}`;
     expect(parseNote(signed(SIGNATURES_MAX)).signatures).toHaveLength(SIGNATURES_MAX);
     expect(refusalOf(() => parseNote(signed(SIGNATURES_MAX + 1)))).toBe('too-large');

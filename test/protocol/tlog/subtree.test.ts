@@ -76,7 +76,7 @@ describe('the proof of a subtree', () => {
     expect(small.flatMap((claim, i) => damaged(claim, i % 256)).filter(verifySubtree)).toEqual([]);
   });
 
-  test('is valid in large trees, and only undamaged', async () => {
+  test('is valid in large trees, unless it is damaged', async () => {
     const places = fc.tuple(fc.integer({ min: 1, max: LARGE }), fc.nat(), fc.nat(11), fc.nat(255));
     await fc.assert(
       fc.asyncProperty(places, async ([size, leaf, level, bit]) => {

@@ -30,7 +30,7 @@ const { entry: first } = await world.publish();
 const seenAt = (sequence: number, digest: Id, rest = {}) =>
   ({ sequence, digest, origin: 'log', size: sequence, root: digest, roots: '', ...rest }) as Seen;
 
-test('a bundle is newer by its entry, then by the first mark that differs; a rival entry is never newer', () => {
+test('bundles are ordered by entry, then by the first differing rank field, and a conflicting entry is never newer', () => {
   const small = fc.nat(2);
   const rank = fc.record({ sequence: small, entry: small.map(id), marks: fc.tuple(small, small, small) });
   const order = ({ sequence, marks }: Rank) => [sequence, ...marks].join('');
@@ -43,7 +43,7 @@ test('a bundle is newer by its entry, then by the first mark that differs; a riv
   );
 });
 
-test('a split is found between any two views, wherever they stand', () => {
+test('findSplit detects two conflicting views of the log, at any positions in the list', () => {
   const views = [seenAt(1, id(1)), seenAt(2, id(2)), seenAt(3, id(3)), seenAt(3, id(3))].map((view, i) => ({
     from: `node-${i}`,
     view,
@@ -54,7 +54,7 @@ test('a split is found between any two views, wherever they stand', () => {
     expect(new Set(findSplit(views.toSpliced(at, 0, rival)))).toEqual(new Set([rival, views[1]]));
 });
 
-test('an entry must be the one that was seen, follow it, or be further on', () => {
+test('a fleet entry must be the one seen before, its direct successor, or a later one', () => {
   const entry = { ...first, sequence: 5, digest: id(5), previous: id(4) };
   for (const seen of [undefined, seenAt(5, id(5)), seenAt(4, id(4)), seenAt(3, id(9))])
     expect(checkNotOlder(entry, seen).value).toBe(true);
@@ -70,7 +70,7 @@ test('an entry is valid from its first millisecond until before its last', () =>
   expect(() => checkValidNow(first, first.validUntil)).toThrow(/any more/);
 });
 
-test.each(['retiring', 'retired'] as const)('a %s fleet gives keys back and takes none', (state) => {
+test.each(['retiring', 'retired'] as const)('a %s fleet allows recoveries, but no registrations', (state) => {
   const entry = world.entry({ fleets: [{ ...goodFleet(), state }, goodFleet(3, 21)] });
   const fleet = entry.fleets[0]!.fleet.id;
   expect(checkFleet(entry, { kind: 'recover', fleet }, undefined, false).value.state).toBe(state);
@@ -101,7 +101,7 @@ test('only an active fleet needs a quorum of signing nodes', async () => {
   expect(() => checkNodeSignatures(short, verify)).toThrow(/fewer nodes/);
 });
 
-test('an absent node is described as before, and signed an entry of this log', () => {
+test('an absent node must be described as before, and must have signed an entry of this log', () => {
   const absent = (fleet: ReturnType<typeof goodFleet>, signed: Id) =>
     world.entry({ fleets: [without(fleet, signed, 1)] });
   const moved = goodFleet();
@@ -113,14 +113,14 @@ test('an absent node is described as before, and signed an entry of this log', (
     expect(checkAbsent(absent(goodFleet(), unknown), [first])?.message).toMatch(/not in the log/);
 });
 
-test('a chain of roots has no gap, even among versions that the client has left behind', () => {
+test("a chain of roots may have no gap, even among versions older than the client's", () => {
   const rotating = new World();
   const [second, third, fourth] = [2, 3, 4].map(() => rotating.rotate({})) as [string, string, string];
   expect(openRoots({ pinned: fourth, chain: [second, third, fourth] }).version).toBe(4);
   expect(() => openRoots({ pinned: fourth, chain: [second, fourth] })).toThrow(/gap/);
 });
 
-test('a recovery with an older bundle does not set back what the device has seen', async () => {
+test("a recovery with an older bundle does not roll back the device's trust state", async () => {
   const later = new World();
   const { entry } = await later.publish();
   const old = await later.bundle();
@@ -136,7 +136,7 @@ test('a recovery with an older bundle does not set back what the device has seen
   expect(verifyBundle(old.line, later.options({ verify, seen })).trusted).toBe(false);
 });
 
-test('a needed check that failed or was skipped ends trust, and a bug is no verdict', () => {
+test('a required check that fails or is skipped makes a bundle untrusted, and a bug is thrown instead', () => {
   for (const isNeeded of [true, false]) {
     const [failing, skipping] = [new Checklist(() => isNeeded), new Checklist(() => isNeeded)];
     failing.check('roots', [], () => failCheck('no', {}));

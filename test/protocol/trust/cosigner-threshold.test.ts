@@ -73,7 +73,7 @@ const atNode = (world: World, bundle: string) =>
     NOW_MS,
   );
 
-test('a registration needs a fresh majority, a recovery one cosigner, and nodes know when registrations end', async () => {
+test('a registration needs a majority of fresh cosignatures, a recovery needs one, and nodes know when freshness ends', async () => {
   const ages = fc.array(fc.option(fc.integer({ min: 0, max: 20 }), { freq: 3 }), {
     minLength: 1,
     maxLength: 6,
@@ -99,7 +99,7 @@ test('a registration needs a fresh majority, a recovery one cosigner, and nodes 
   );
 });
 
-test('two honest cosigners that were shown different logs let no device register', async () => {
+test('no device can register if two honest cosigners were shown different logs', async () => {
   /** Entry 1 is common. Entry 2 names the fleet whose keys begin at `from`. */
   async function registersWith(from: number, cosigner: number, hasThreshold: boolean) {
     const world = worldOf(2, hasThreshold);
@@ -147,7 +147,7 @@ test("a policy can demand more than the root's threshold, but not fewer", async 
   ]);
 });
 
-test('a bundle with old cosignatures of the majority does not keep the fresh one from a node', async () => {
+test('a bundle whose cosigner majority is fresh ranks as newer than one whose majority is old', async () => {
   const world = worldOf(3);
   await world.publish();
   const [mixed, fresh] = [await bundleOf(world, [0, 20, 20]), await bundleOf(world, [0, 0, 20])];
@@ -167,7 +167,7 @@ async function servingMajority(world: World, clock = () => NOW_MS) {
 }
 
 test.each([[[0]], [[0, 13, 13]]])(
-  "nobody shortens registrations by offering a node the log's newest cosignatures with cosigners of the ages %j",
+  'a node refuses a bundle that would end registrations sooner, with cosignatures of the ages %j',
   async (ages) => {
     const world = worldOf(3);
     const node = await servingMajority(world);
@@ -176,7 +176,7 @@ test.each([[[0]], [[0, 13, 13]]])(
   },
 );
 
-test('one cosigner suffices for a node once registrations have ended, and for a next root or entry', async () => {
+test('a node accepts a bundle with one cosigner once its own is stale, or if the bundle has a newer root or entry', async () => {
   const lapsed = worldOf(3);
   const laterMs = NOW_MS + FRESHNESS_MS;
   const late = await servingMajority(lapsed, () => laterMs);
@@ -198,7 +198,7 @@ test.each([0, 1, 2, 5, '3', 2.5])(
   },
 );
 
-test('the threshold is outside the member that released clients read strictly', () => {
+test('the cosigner threshold is outside the JSON member that released clients parse strictly', () => {
   const signedOf = (hasThreshold: boolean) => JSON.parse(worldOf(3, hasThreshold).roots[0]!).signed;
   const { holdfast_cosigner_threshold: threshold, ...rest } = signedOf(true);
   expect([threshold, canonicalize(rest)]).toEqual([2, canonicalize(signedOf(false))]);

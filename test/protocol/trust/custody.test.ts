@@ -61,7 +61,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
   };
 }
 
-describe('a root that demands the custody', () => {
+describe('a root that requires TPM custody', () => {
   test('admits a fleet with no residual access', async () => {
     expect(await judge({ policy: { custody: 'tpm' } })).toEqual({
       ...{ register: [], recover: [] },
@@ -77,7 +77,7 @@ describe('a root that demands the custody', () => {
     ['an image after only', { waitSeconds: WAIT_SECONDS - 1 }],
   ] as const;
   test.for(OPEN)(
-    'stops registrations, and no recovery, if any one token opens by %s',
+    'blocks registrations, but not recoveries, if any one token can be opened by %s',
     async ([message, one]) => {
       for (const at of [0, 1, 2])
         expect(
@@ -98,7 +98,7 @@ describe('a root that demands the custody', () => {
   });
 });
 
-test("a profile's demand outlasts a root without one", async () => {
+test('a profile that requires TPM custody blocks registrations even if the root does not require it', async () => {
   expect(await judge({ isNamed: false })).toMatchObject({
     register: [],
     audit: expect.stringMatching(/^noted.*does not demand/),
@@ -109,7 +109,7 @@ test("a profile's demand outlasts a root without one", async () => {
   });
 });
 
-test('verify names a token whose next image would wait in another log', async () => {
+test('verify reports a token whose next image would be announced in another log', async () => {
   expect((await judge({ held: [{ witness: NO_ID }] })).audit).toMatch(
     /^noted.*node-1 by an image in another/,
   );
@@ -129,7 +129,7 @@ describe('a fleet without an HSM', () => {
     ['a TPM is simulated', { ...allowed, held: [softwareTpm] }],
     ['a software token is outside the appliance', { ...allowed, held: [{}, {}, { storage: 'hsm' }] }],
     ['custodians have a token', { ...allowed, held: [{}, null] }],
-  ])('is simulated if %s', async ([, one]) => {
+  ])('counts as simulated if %s', async ([, one]) => {
     expect((await judge(one)).recover).toEqual(['simulated']);
   });
 });

@@ -41,7 +41,7 @@ const seenAt = async (size: number): Promise<Seen> => ({
 const [log, two, three] = [await included(), await seenAt(2), await seenAt(3)];
 const proof = await consistencyProof(2, 3, world.tree.read);
 
-test('a proof says how many entries came after its own', async () => {
+test('an inclusion proof tells how many log entries came after its own', async () => {
   expect([log.newer, (await included({ index: 1 })).newer]).toEqual([0, 1]);
 });
 
@@ -60,7 +60,7 @@ test('a log may only grow, and must contain the tree that was seen', () => {
   expect(check(two, [])).toThrow(/does not contain/);
 });
 
-test('two views are compared in either order', () => {
+test('two views of the log can be compared in either order', () => {
   const both = (one: Seen, other: Seen, given?: readonly Uint8Array[]) => [
     ...new Set([compareViews(one, other, given), compareViews(other, one, given)]),
   ];
@@ -82,7 +82,7 @@ describe('cosigners', async () => {
   const [past, future] = [(NOW_MS - DAY_MS) / 1000, (NOW_MS + DAY_MS) / 1000];
   const times = (nowMs: number) => checkCosigners(cosigned, roots, 2, nowMs, ALGORITHMS).value;
 
-  test('count with the freshest first, and one that is more than an hour ahead last', () => {
+  test('are ordered freshest first, except that one more than an hour in the future comes last', () => {
     expect(times(NOW_MS + DAY_MS - 3_600_000)).toEqual([future, past]);
     expect(times(NOW_MS + DAY_MS - 3_600_001)).toEqual([past, future]);
   });
@@ -95,7 +95,7 @@ describe('cosigners', async () => {
   });
 });
 
-test('a bundle of one entry is newer with a later cosignature, or with one more cosigner', async () => {
+test('of two bundles with the same entry, the one with a later cosignature or one more cosigner is newer', async () => {
   const rank = async (faults: BundleFaults) =>
     rankOf({ bundle: await world.bundle(faults), entry, roots }, ALGORITHMS);
   const usual = await rank({});
@@ -143,7 +143,7 @@ describe('an entry with two fleets', () => {
   });
 });
 
-test('another spelling is no other region or organisation', () => {
+test('different spellings of a name count as the same region or organisation', () => {
   const sites = (what: string, ...names: string[]) =>
     names.map((name, i) => ({ region: `r${i}`, operator: `o${i}`, [what]: name }));
   expect(spreadViolation(sites('region', 'Zürich', 'zurich ', 'Bern'), 2, 'regions')?.evidence).toMatchObject(
@@ -160,7 +160,7 @@ test('another spelling is no other region or organisation', () => {
   ]);
 });
 
-test('an absent node has its own last signature, and a root demands the wider spread unless it says otherwise', () => {
+test("lastSignedBy gives only an absent node's entry, and a root requires spread over regions and operators by default", () => {
   const [one, other] = entry.fleets[0]!.nodes;
   const fleet = { ...entry.fleets[0]!, absent: [{ node: one!.id, signed: id(1) }] };
   expect([lastSignedBy(fleet, one!), lastSignedBy(fleet, other!)]).toEqual([id(1), undefined]);
@@ -170,7 +170,7 @@ test('an absent node has its own last signature, and a root demands the wider sp
   ).toBe('regions');
 });
 
-test('an entry needs every node, and the log its witness', async () => {
+test("an entry is refused without every node's signature, and a checkpoint without the witness's cosignature", async () => {
   const signed = await world.sign(entry, { nodes: () => undefined });
   expect(() => checkNodeSignatures(signed, () => true)).toThrow(/did not sign/);
   const bare = await included({ cosigners: [] });

@@ -25,7 +25,7 @@ test.each([
   ['freshness', 15],
   ['validity', 201],
   ['roots', 900],
-])('a lapse of %s, after %i days, is told as one', async (check, days) => {
+])('an expiry of %s after %i days is reported as an out-of-date service', async (check, days) => {
   expect(await refusalOf({}, { nowMs: NOW_MS + days * DAY_MS })).toContain(
     `untrusted-bundle: The backup service is out of date. Try again later. the service is out of date (${check})`,
   );
@@ -35,7 +35,7 @@ test.each<[string, BundleFaults]>([
   ['no cosigner', { cosigners: [world.witness, world.operator] }],
   ['no witness', { cosigners: [world.operator, ...world.cosigners] }],
   ['an older entry', { index: 0 }],
-])('%s is no lapse, whatever has expired besides', async (_, faults) => {
+])('%s is not reported as an out-of-date service, whatever else has expired', async (_, faults) => {
   for (const days of [0, 15, 201])
     expect(await refusalOf(faults, { nowMs: NOW_MS + days * DAY_MS })).toMatch(
       /cannot be verified.*not to be trusted/,

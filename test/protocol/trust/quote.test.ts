@@ -12,7 +12,7 @@ import { publicKey } from '../fleet/entries.ts';
 const quote = parseQuote(readFileSync(new URL('golden/quote.golden.json', import.meta.url), 'utf8'));
 const KEY = fromBase64url('A9S2XLGA1yJo4TkAcEnJt831U87axdDE_KDp5XNWPw4w');
 
-test('it names the image that the build predicted, and the firmware', () => {
+test('verifyQuote returns the image digest that the build predicted, and the firmware digest', () => {
   expect(verifyQuote(quote, KEY, NO_ID, verifyP256)).toMatchObject({
     image: 'bd3075808a84fc19f0182c1865d2ac32f53b593fb7e9d7a5c6deec6165bee3bb',
     firmware: '23c36e8334bb4f746747022cfc2a9722359eed81acffc32d8c1085fbf1df7b5e',
@@ -22,7 +22,7 @@ test('it names the image that the build predicted, and the firmware', () => {
 });
 
 test.each(['statement', 'pcrs', 'attest', 'signature'] as const)(
-  'a changed bit in %s is refused',
+  'a TPM quote with a changed bit in %s is refused',
   (member) => {
     fc.assert(
       fc.property(fc.nat(), fc.nat(6), (at, bit) => {
@@ -38,7 +38,7 @@ test.each(['statement', 'pcrs', 'attest', 'signature'] as const)(
   },
 );
 
-test("a node's host is known by its own key, and a relayed quote names where it came from", () => {
+test("verifyHost identifies a node's host by its attestation key, and names the source of a relayed quote", () => {
   const node = (name: string, attestationKey?: Uint8Array) =>
     ({ id: name, name, ...(attestationKey && { host: { attestationKey } }) }) as unknown as EntryNode;
   const [plain, other, own] = [node('plain'), node('other', publicKey(1)), node('own', KEY)];
@@ -52,7 +52,7 @@ test("a node's host is known by its own key, and a relayed quote names where it 
   expect(refusalOf(check(plain))).toBe('not-found');
 });
 
-test('what the same key signs of another kind, or of other PCRs, is refused', () => {
+test('verifyQuote refuses another kind of TPM attestation, or one of other PCRs, even from the same key', () => {
   const attest = fromBase64url(quote.attest);
   // The magic number, the type, the bank, and the selection.
   for (const at of [0, 5, 106, 108, 109]) {

@@ -42,7 +42,7 @@ test('a cosigner may have a key with ML-DSA-44, and no other party may', () => {
   expect(refusalText(() => openRoot(signedBy({ witness: text }, signers)))).toContain('malformed');
 });
 
-test('the first root is the golden file, to the byte', () => {
+test('the first root matches the golden file byte for byte', () => {
   const file = join(import.meta.dirname, 'golden/root.golden.json');
   if (process.env['HOLDFAST_GOLDEN'] === 'write') writeFileSync(file, `${pinned}\n`);
   const golden = readFileSync(file, 'utf8');
@@ -360,7 +360,7 @@ describe('another TUF client (@tufjs/models)', () => {
     expect(Object.keys(root.signed.keys)).toHaveLength(7);
   });
 
-  test('verifies it by itself, and the next one by both', () => {
+  test('verifies our root by its own keys, and the next root by both the old and the new keys', () => {
     expect(() => read(pinned).verifyDelegate('root', read(pinned))).not.toThrow();
     expect(() => read(pinned).verifyDelegate('root', read(second))).not.toThrow();
     expect(() => read(second).verifyDelegate('root', read(second))).not.toThrow();

@@ -23,7 +23,7 @@ async function twoViews(): Promise<{ mine: World; theirs: World }> {
   return { mine, theirs };
 }
 
-test('what a client saw is kept as text and read back, and other text is refused', async () => {
+test("a client's trust state round-trips through text, and invalid text is refused", async () => {
   const world = new World();
   await world.publish();
   const seen = await seenIn(world);
@@ -38,7 +38,7 @@ test('what a client saw is kept as text and read back, and other text is refused
     expect(() => parseSeen(text)).toThrow(refused('malformed'));
 });
 
-describe('two clients that compare what they saw', () => {
+describe('two clients that compare their views of the log', () => {
   test('agree on the same view, and on an earlier and a later one with a proof between them', async () => {
     const world = new World();
     await world.publish();

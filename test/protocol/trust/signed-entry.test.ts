@@ -157,7 +157,7 @@ describe('the checks of a bundle', () => {
   });
 });
 
-test('a digest covers the bytes as they are', async () => {
+test("a bundle's digest is the SHA-256 of its exact bytes", async () => {
   const { line, digest } = await world.bundle();
   expect(digest).toBe(createHash('sha256').update(utf8(line)).digest('hex'));
 });

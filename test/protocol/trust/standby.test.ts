@@ -11,7 +11,7 @@ import { COSIGNERS, ROOT_KEYS, STANDBY, signedBy, standbyRoot } from './standby-
 const root = await standbyRoot();
 const { operator, witness, standby } = ROOT_KEYS;
 
-test('a takeover needs the advance signature, the operator and the standby', () => {
+test("a standby witness's takeover needs the signature made in advance, the operator's and the standby's", () => {
   expect(verifyNextRoot(root, signedBy(takeoverOf(root), operator, standby)).log.text).toBe(STANDBY.log);
   for (const next of [
     signedBy(takeoverOf(root), operator),
@@ -29,11 +29,11 @@ test.for([
   [{ rootKey: toBase64url(operator.publicKey) }, 'on a side already'],
   [{ rootKey: toBase64url(witness.publicKey) }, 'on a side already'],
   [{ witness: COSIGNERS[0]!.vkey.text }, 'listed twice'],
-] as const)('no root names a standby with %j', async ([changes, message]) => {
+] as const)('a root is refused if it names a standby witness with %j', async ([changes, message]) => {
   await expect(standbyRoot({ standby: { ...STANDBY, ...changes } })).rejects.toThrow(message);
 });
 
-test('what is signed stays as it is', async () => {
+test('the signed heartbeat, silence and takeover texts match the golden file', async () => {
   const texts = [
     heartbeatText(NO_ID, root),
     silenceText('replaced', silenceFor(root)),

@@ -134,7 +134,7 @@ describe('tuf-js and we both refuse', () => {
     expect(asWeFollow(pinned, chain)).toMatch(/^(not-signed|malformed)$/);
   });
 
-  test('the same version again, and stay where we are', async () => {
+  test('the same root version again, and keep the current root', async () => {
     expect((await asTufFollows(pinned, [pinned])).version).toBe(1);
     expect(asWeFollow(pinned, [pinned])).toBe('1');
   });

@@ -90,7 +90,7 @@ describe('the roots in a bundle', () => {
     expectRefused(check(world, (await world.bundle({ roots: world.roots.slice(2) })).line), 'roots');
   });
 
-  test('do not go back: a bundle that leaves out a rotation is judged by the newer roots', async () => {
+  test('cannot be rolled back: a bundle that omits a rotation is checked against the newer roots', async () => {
     const world = await published();
     const stolen = (await world.bundle()).line;
     const second = cosignatureKey('witness.example', 'second');

@@ -24,7 +24,7 @@ describe('an entry', () => {
     expectRefused(check(world, line, recover(world)), 'namespace');
   });
 
-  test('with too few release signatures is refused', async () => {
+  test('with too few signatures by entry-signing keys is refused', async () => {
     const world = new World();
     await world.publish({}, { release: world.release.slice(0, 1) });
     expectRefused(check(world, (await world.bundle()).line), 'release');
@@ -127,7 +127,7 @@ describe('an entry', () => {
 });
 
 describe('a fleet', () => {
-  test('that a backup names and the bundle drops is reported missing, and one without new registrations is still found', async () => {
+  test('that a backup names but the bundle omits is reported missing, and one closed to registrations is still found', async () => {
     const world = await published({ fleets: [{ ...goodFleet(), state: 'retiring' }] });
     const named = recover(world);
     expect(requireTrusted(check(world, (await world.bundle()).line, named)).fleet.state).toBe('retiring');
