@@ -36,7 +36,7 @@ async function verdictOn(forged: Forged, changed: Partial<PasskeyCredential> = {
 }
 
 it.each(['ES256', 'EdDSA', 'RS256'] as const)(
-  'an assertion by a key of %s verifies, and gives its counter',
+  'a passkey assertion by a key of %s verifies, and returns its signature counter',
   async (algorithm) => {
     const { authenticator, credential } = await registered(algorithm);
     authenticator.signCount = 7;
@@ -63,7 +63,7 @@ it.each<[string, Forged]>([
   ['without user presence', { flags: 4 }],
   ['without user verification', { flags: 1 }],
   ['by another key', { key: generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey }],
-])('an assertion %s is refused, and the answer says why', async (_, forged) => {
+])('a passkey assertion %s is refused, and the result says why', async (_, forged) => {
   expect(await verdictOn(forged)).toEqual({ why: expect.stringMatching(/./) });
 });
 

@@ -56,7 +56,7 @@ it('a node takes the bundle of one peer when another cannot be reached', async (
   expect(traces).toContain('bundle-taken');
 });
 
-it('a node judges a refused bundle once, reports it once, and ignores an older one', async () => {
+it('a node verifies a refused bundle only once, reports it once, and ignores an older one', async () => {
   const { weighed, traces, turns } = asking({ [a]: 'forged', [b]: 'old' }, (text) =>
     text === 'old' ? 'superseded' : 'not-signed',
   );
@@ -65,7 +65,7 @@ it('a node judges a refused bundle once, reports it once, and ignores an older o
   expect(traces).toEqual(['proof-refused']);
 });
 
-it('a node asks again for a bundle that came while it was busy', async () => {
+it('a node fetches a bundle again if it arrived while the node was busy', async () => {
   let busy = 2;
   const { traces, turns } = asking({ [a]: 'new', [b]: 'new' }, () => (busy-- > 0 ? 'overloaded' : undefined));
   await turns(1);

@@ -29,7 +29,7 @@ async function authorityOf(person: Person, passcode: string) {
   return { registration: got.registration, opened: got.opened };
 }
 
-test('an announcement shows in the feed with its digest, and never becomes active after the owner cancels it', async () => {
+test('an announced change appears in the feed with its digest, and never becomes active after the owner cancels it', async () => {
   const [owner, thief] = [await Person.of(fleet, 'owner'), await Person.of(fleet, 'owner')];
   await owner.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -51,7 +51,7 @@ test('an announcement shows in the feed with its digest, and never becomes activ
   expect(await owner.recover('135790')).toMatchObject({ kind: 'opened' });
 });
 
-test('somebody who sets the clocks of all nodes does not activate a replacement earlier', async () => {
+test('setting the clocks of all nodes forward does not activate a replacement earlier', async () => {
   const [owner, thief] = [await Person.of(fleet, 'clocks'), await Person.of(fleet, 'clocks')];
   await owner.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -101,7 +101,7 @@ test('every event names the registration that it is about', async () => {
   expect(told.toSorted()).toEqual(['deleted 2 false', 'guess 1 true', 'registered 1 true', 'success 1 true']);
 });
 
-test('a cancellation of what is active comes too late', async () => {
+test('cancelling a registration that is already active is refused as too late', async () => {
   const person = await Person.of(fleet, 'late');
   await person.deposit('135790', secret);
   const authority = await authorityOf(person, '135790');
@@ -121,7 +121,7 @@ test('a cancellation is not reported as accepted when fewer than a quorum can be
   fleet.join(2);
 });
 
-test('the history of a deleted account is served for as long as anybody may object, and then forgotten', async () => {
+test("a deleted account's event history is served for as long as anybody may cancel a change, and then removed", async () => {
   const person = await Person.of(fleet, 'gone');
   await person.deposit('135790', secret);
   await person.remove(await authorityOf(person, '135790'));

@@ -4,7 +4,7 @@ import type { Loop } from '../../src/node/core/tasks/loop.ts';
 import type { Turn } from '../../src/node/core/tasks/tasks.ts';
 import { PeerCatchUp } from '../../src/node/server/replication/catch-up-now.ts';
 
-test('a caller who arrives during a turn waits for the next one', async () => {
+test('a catch-up request made during a running round waits for the next round', async () => {
   const { signal } = new AbortController();
   let runTurn!: Turn;
   const start = (turn: Turn) => {

@@ -156,7 +156,7 @@ describe('the feed of a lying node', () => {
   });
 });
 
-test('a page counts as read only after the node has learnt it, because healing relies on that', async () => {
+test('a feed page counts as read only after the node has applied it, because healing relies on that', async () => {
   const seen: (number | undefined)[] = [];
   const feed = (after: number) => ({ changes: changesFrom(after, after === 0 ? 3 : 0), next: 3, head: 3 });
   const { turn, behind } = reading(feed, () => void seen.push(behind()));
@@ -165,7 +165,7 @@ test('a page counts as read only after the node has learnt it, because healing r
   expect(behind()).toBe(0);
 });
 
-test('a node reads a long, good feed page by page up to its head', async () => {
+test('a node reads a long, valid feed page by page up to its head', async () => {
   const total = 250;
   const feed = (after: number) => {
     const changes = changesFrom(after, Math.min(100, total - after));
@@ -180,7 +180,7 @@ test('a node reads a long, good feed page by page up to its head', async () => {
 });
 
 describe('a node that meets a busy slot in a feed', () => {
-  test('sets it aside, continues reading, keeps its cursor before that slot, and learns the slot when it is free', async () => {
+  test('defers that slot, continues reading, keeps its cursor before the slot, and applies it when it is free', async () => {
     let busy = true;
     const feed = (after: number) => {
       const changes = changesFrom(after, Math.max(0, Math.min(100, 150 - after)));
@@ -215,7 +215,7 @@ describe('a node that meets a busy slot in a feed', () => {
   });
 });
 
-test('a node reads a quiet feed less often, and at the usual pace again after a change or a failure', async () => {
+test('a node polls an idle feed less often, and at the usual rate again after a change or a failure', async () => {
   let peerIs: 'quiet' | 'busy' | 'away' = 'quiet';
   const feed = (after: number): ChangePage => {
     if (peerIs === 'away') throw new Error('nothing listens');
@@ -244,7 +244,7 @@ describe('a node that heals', () => {
     expect(await reading(short, () => 'known', { isUrgent: () => true }).turn()).toBeLessThan(50);
   });
 
-  test('begins the feed of an empty store above the cursors that its peers have kept', async () => {
+  test('starts the feed of its empty store above the cursors that its peers have saved', async () => {
     for (const first of [5000, 9000]) {
       const { slot, record } = anyRecord();
       store.beginFeedAt(first);
@@ -253,7 +253,7 @@ describe('a node that heals', () => {
     expect((await store.changesAfter(2, 10)).changes.map(({ cursor }) => cursor)).toEqual([5001, 5002]);
   });
 
-  test('goes on after a restart with the page that it had not finished', async () => {
+  test('resumes after a restart with the page that it had not finished', async () => {
     const first = reading(long, (slot) =>
       slot === slotOf(150) ? Promise.reject(new Error('killed')) : undefined,
     );
@@ -264,7 +264,7 @@ describe('a node that heals', () => {
     expect(second.taught).toEqual(long(100).changes.map(({ slot }) => slot));
   });
 
-  test('learns many slots at once, but a cancellation after all before it, and before all after it', async () => {
+  test('applies many slots in parallel, but a cancellation only after all earlier changes and before all later ones', async () => {
     const cancellation = { cursor: 50, slot: slotOf(50), proof: { cancels: [{}] } as unknown as Proof };
     const feed = () => ({ ...long(0), changes: long(0).changes.with(49, cancellation) });
     const running = new Set<Id>();
@@ -281,7 +281,7 @@ describe('a node that heals', () => {
   });
 });
 
-test('a page that another feed has brought is not fetched again, however long the token takes for it', async () => {
+test("a page that another peer's feed has delivered is not fetched again, however long the token takes to apply it", async () => {
   const [backlog, token] = [{} as CatchUpOptions['backlog'], Promise.withResolvers<undefined>()];
   const summary = { attempt: 0, confirmed: 0, acks: false, rest: new Uint8Array(16) };
   const page = { changes: changesFrom(0, 100), next: 100, head: 1000 };
@@ -309,12 +309,15 @@ test.each([
   'store-unavailable',
   'rate-limited',
   'alarm',
-] as const)("a change does not count as read after the node's own failure: %s", async (code) => {
-  const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
-  const { turn, behind } = reading(feed, () => code);
-  await turn();
-  expect([await store.cursor(peer), behind()]).toEqual([0, 3]);
-});
+] as const)(
+  'a feed change does not count as read if the node itself failed to apply it: %s',
+  async (code) => {
+    const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
+    const { turn, behind } = reading(feed, () => code);
+    await turn();
+    expect([await store.cursor(peer), behind()]).toEqual([0, 3]);
+  },
+);
 
 // A token without room for a slot has never voted on it, and waiting would keep the node out for good.
 test.each([
@@ -322,7 +325,7 @@ test.each([
   ['token-unsuitable', false, 1],
   ['token-full', true, 0],
 ] as const)(
-  'after %s for one change, while healing: %s, %i changes are left',
+  'after the error %s for one feed change (healing: %s), %i changes remain unread',
   async (code, isHealing, left) => {
     const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
     const { turn, behind } = reading(feed, (slot) => (slot === slotOf(2) ? code : undefined), {
@@ -334,7 +337,7 @@ test.each([
 );
 
 test.each(['token-full', 'timeout'] as const)(
-  'a record that found no room is read again at the next start, after %s',
+  'a record for which there was no space is read again at the next start, after %s',
   async (first) => {
     const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
     const answers: Code[] = [first];
@@ -349,13 +352,13 @@ test.each(['token-full', 'timeout'] as const)(
   },
 );
 
-test('a token that is still full reads on without backing off', async () => {
+test('a node whose token is still full keeps reading the feed without backing off', async () => {
   const long = (after: number) => ({ changes: changesFrom(after, 3), next: after + 3, head: 300 });
   const { turn } = reading(long, () => 'token-full');
   for (const _ of [1, 2, 3]) expect(await turn()).toBeLessThanOrEqual(INTERVAL_MS);
 });
 
-test('a node sets aside only so many slots, and then repeats the page', async () => {
+test('a node defers only a limited number of busy slots, and then reads the page again', async () => {
   const endless = (after: number) => ({ changes: changesFrom(after, 100), next: after + 100, head: 1e9 });
   const { turn } = reading(endless, () => 'alarm');
   await turn();
@@ -364,7 +367,7 @@ test('a node sets aside only so many slots, and then repeats the page', async ()
   expect(await store.cursor(peer)).toBe(0);
 });
 
-test('healing does not end without a record that damaged counters refused before it began', async () => {
+test("healing does not finish without a record that was refused earlier because the token's counters were damaged", async () => {
   const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
   const teach = (slot: Id) => (slot === slotOf(2) ? 'token-unsuitable' : undefined);
   await reading(feed, teach).turn();

@@ -40,8 +40,8 @@ function floorOf(answers: Record<Id, (ask: StatementRequest, signal: AbortSignal
 const expecting = (enough: number, slot?: Id) => ({ enough, counts: () => true, slot });
 const patience = (limitMs: number, lingerMs = 0) => ({ startMs: Date.now(), limitMs, lingerMs });
 
-describe('a conversation with the members', () => {
-  test('takes the answers that come, and gives up on a hanging member after the limit', async () => {
+describe("a coordinator's round of requests to the members", () => {
+  test('uses the answers that arrive, and gives up on a hanging member at the time limit', async () => {
     const signals: AbortSignal[] = [];
     const { floor, unreachable } = floorOf({
       [a]: async () => says('a'),
@@ -98,7 +98,7 @@ describe('a conversation with the members', () => {
     expect(said.map(({ node }) => node)).toEqual([a, b, c]);
   });
 
-  test('passes on the answers beyond enough, and spends no time on checking them', async () => {
+  test('passes on surplus answers without spending time on checking them', async () => {
     const { floor } = floorOf({
       [a]: async () => says('a'),
       [b]: () => later(10, says('b')),
@@ -140,7 +140,7 @@ describe('a conversation with the members', () => {
     expect([refused.length, asked]).toEqual([1, 2]);
   });
 
-  test('never takes a late answer to the first question as one to the second', async () => {
+  test('never mistakes a late answer to the first request for an answer to the second', async () => {
     let asked = 0;
     const { floor } = floorOf({
       [a]: async () => says('quick'),

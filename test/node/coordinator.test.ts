@@ -28,7 +28,7 @@ const request = (operation: 'status' | 'events', generation = 0) => {
 };
 
 describe('a client that asks for the status of an account', () => {
-  it('gets the registration that the carrying node missed', async () => {
+  it('gets the registration even if the coordinating node had missed it', async () => {
     const next = node.bench.deal(2);
     node.bench.activateEverywhere(next, node.bench.replacing(next, deal));
     const { activeRegistration: shown, said: statements } = await node.clients.status(request('status'));
@@ -36,7 +36,7 @@ describe('a client that asks for the status of an account', () => {
     expect(shown && registrationOf(shown, node.bench.fleet).generation).toBe(2);
   });
 
-  it('hears only a quorum if it allows that, until a member knows a later registration', async () => {
+  it('gets reports from only a quorum if it allows that, unless a member knows a later registration', async () => {
     expect((await node.clients.status(request('status', FROM_QUORUM))).said).toHaveLength(2);
     const next = node.bench.deal(2);
     node.bench.activateEverywhere(next, node.bench.replacing(next, deal));

@@ -42,12 +42,12 @@ async function depositWithoutExporter(name: string): Promise<void> {
 const exported = (file: string): Promise<number> =>
   exportCopies({ dataDir: folder, metrics: listener.address }, 'node-0', join(folder, file));
 
-test('a node that has missed a deposit catches up before it exports', async () => {
+test('a node that has missed a deposit catches up before it exports share copies', async () => {
   await depositWithoutExporter('ada');
   expect(await Promise.all([exported('first'), exported('at-once')])).toEqual([1, 1]);
 });
 
-test('an export catches up from the other nodes while the site itself is down', async () => {
+test('an export of share copies catches up from the other nodes while the site itself is down', async () => {
   await depositWithoutExporter('bob');
   await at.stop(0);
   expect(await exported('second')).toBe(2);

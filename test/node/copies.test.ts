@@ -115,14 +115,14 @@ async function opensWithout(node: number, ...names: string[]): Promise<void> {
   at.join(node);
 }
 
-test('a fleet without spares stores no copies, and counts as before', async () => {
+test('a fleet without spares stores no share copies, and counts shares as before', async () => {
   const early = await deposit('early');
   await counted({ slots: [0, 0, 0, 1] });
   expect(await copiesAt(2, early)).toBeUndefined();
   expect(await at.service(2).shares()).not.toHaveProperty('spares');
 });
 
-test('a core copies its older shares for its new spare, which is current once a peer has them', async () => {
+test('a core copies its existing shares for a new spare, which is up to date once a peer has the copies', async () => {
   at.cut(0);
   await makeSpare(0);
   await vi.waitFor(async () => expect(await copiesAt(0, people['early']!)).toHaveLength(1), WAIT);
@@ -186,14 +186,14 @@ test('a successor gets the shares of its predecessor, and those deposited while 
   await opensWithout(1, 'early', 'meanwhile');
 });
 
-test("a successor without a spare votes for a deposit by the depositor's copy", async () => {
+test("a successor without a spare uses the depositor's share copy to vote for a deposit", async () => {
   at.cut(1);
   await deposit('late');
   at.join(1);
   await counted({ slots: [0, 0, 0, 3] });
 });
 
-test('shares pass on to the next successor, and two successors alone open all keys', {
+test('shares pass on to the next successor, and two successors alone can recover all keys', {
   tags: 'long',
 }, async () => {
   for (const node of [0, 1]) await makeSpare(node);
@@ -210,7 +210,7 @@ test('shares pass on to the next successor, and two successors alone open all ke
   expect(recipients.sort()).toEqual([1, 1, 2]);
 });
 
-test('a successor that learned a registration without its copy opens it when the copy arrives', {
+test('a successor that learnt a registration without its share copy decrypts the share when the copy arrives', {
   tags: 'long',
 }, async () => {
   const { slot } = people['early']!;
@@ -233,7 +233,9 @@ test('a successor that learned a registration without its copy opens it when the
   await voting(1);
 });
 
-test('copies go with their generation, and with the erasure of the shares', { tags: 'long' }, async () => {
+test('share copies are removed when their generation is replaced, and when the shares are erased', {
+  tags: 'long',
+}, async () => {
   const early = people['early']!;
   const opened = await early.recover('271828');
   expect(opened.kind === 'opened' && (await early.remove(opened))).toMatchObject({ kind: 'deposited' });
@@ -289,16 +291,16 @@ async function reportsAfter(last: number | undefined, restored?: Restored): Prom
   return reported;
 }
 
-test('a record that the token counts and the server hides is a lacking share too', async () => {
+test('a record that the token has counters for but the server hides counts as a missing share', async () => {
   expect(await reportsAfter(undefined)).toEqual([Object.keys(people).length]);
 });
 
-test('a resynchronisation after a readmission or a restore does not tell what is lacking', async () => {
+test('a resynchronisation after a readmission or a restore leaves the number of missing shares unknown', async () => {
   expect(await reportsAfter(LACKING_UNKNOWN)).toEqual([]);
   expect(await reportsAfter(undefined, { entry: 2, snapshot: NO_ID, tokens: [] })).toEqual([LACKING_UNKNOWN]);
 });
 
-test('a successor that is readmitted with an empty store does not report that it lacks nothing', async () => {
+test('a successor that is readmitted with an empty store does not report that no share is missing', async () => {
   for (const node of [0, 1, 2]) await destroy(node);
   lacking.clear();
   at.readmit(2, [1, 2], [0]);

@@ -32,7 +32,7 @@ const secret = new Uint8Array(randomBytes(32));
 const opened = { kind: 'opened', opened: { secret }, confirmed: true };
 
 test(
-  'no node tries the right passcode during a delay, and it opens the key when the delay is over',
+  'no node evaluates even the right passcode during a guess delay, and it recovers the key afterwards',
   async () => {
     const ada = await Person.of(fleet, 'ada');
     await ada.deposit('135790', secret);
@@ -55,7 +55,7 @@ test(
 );
 
 test(
-  'a delay begins again after the nodes restarted, but only for the passcode that was guessed',
+  'a guess delay starts again after the nodes restart, but only for the passcode that was guessed',
   async () => {
     const bob = await Person.of(fleet, 'bob');
     const code = await Person.of(fleet, 'bob', RECOVERY_CODE);
@@ -75,7 +75,7 @@ test(
 );
 
 test(
-  'the result of a guess is reported, and the guess is not repeated, when the pass expires during Argon2id',
+  "if the access token expires during Argon2id, the guess's result is reported and the guess is not repeated",
   async () => {
     const cleo = await Person.of(fleet, 'cleo');
     await cleo.deposit('135790', secret);

@@ -12,7 +12,7 @@ it.each([
   [59, 'note'],
   [60, undefined],
 ])(
-  "a node saves the elapsed waiting time of a tenant's act until the act expires, so that a restart does not reset it: day %i",
+  "a node saves a signed order's elapsed waiting time until it expires, so that a restart does not reset it: day %i",
   (days, what) => {
     const waited = { passedMs: days * DAY_MS, noted: { ...now, run: 'before' } };
     const record = { ...anyRecord().record, pendingReset: { digest: anyId(), waited } };

@@ -41,7 +41,7 @@ it('the background task locks a slot without guesses left, tells the others, and
   expect(await turn()).toBe(how.intervalMs);
 });
 
-it('a node that has the certificate of a lock states it again after a restart, for members that missed it', async () => {
+it('a node that has a lock certificate signs the lock again after a restart, for members that missed it', async () => {
   await turn();
   const lock = { op: 'lock', place: deal.registration.core.place } as const;
   const before = await node.member.ask(lock);
@@ -51,7 +51,7 @@ it('a node that has the certificate of a lock states it again after a restart, f
   expect(after).not.toEqual(before);
 });
 
-it('the background task postpones a lock that it cannot get now, and retries in time', async () => {
+it('the background task postpones a lock whose certificate it cannot get now, and retries in time', async () => {
   for (const other of node.others) other.handle = () => refuse('overloaded', 'not now');
   expect(await turn()).toBe(RETRY_MS);
   expect(node.traces).toEqual(['lock-postponed']);
@@ -82,7 +82,7 @@ it('the history of a deletion is kept for the longest waiting time, even if some
   expect(await driver.dueAction(slot)).toBeUndefined();
 });
 
-it('the background task continues at once when more slots are due than fit into one turn', async () => {
+it('the background task continues at once when more slots are due than fit into one run', async () => {
   const lost = Array.from({ length: 16 }, (_, n) => n.toString(16).padStart(64, '0') as Id);
   const store = Object.assign(Object.create(node.store), {
     due: async () => lost,

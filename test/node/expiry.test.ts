@@ -65,7 +65,7 @@ const step = fc.oneof(
   fc.record({ does: fc.constant('send'), hours: fc.constant(0) }),
 );
 
-it('a member votes only between the end of a wait and its expiry, and its feed says which holds', () =>
+it('a member votes for an announced change only after its wait and before its expiry, and the feed shows its state', () =>
   fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 10 }), async (steps) => {
       const { bench, send, line, run, restart } = await account();
@@ -91,7 +91,7 @@ it('a member votes only between the end of a wait and its expiry, and its feed s
     { numRuns: runs(40, 400) },
   ));
 
-it('without the setting an announcement never expires', async () => {
+it('without expirySeconds, an announced change never expires', async () => {
   const { bench, send, line } = await account(false);
   await send();
   bench.pass(10_000 * HOUR_MS);
@@ -117,7 +117,7 @@ it('a vote never expires, and the feed does not say that it has', async () => {
   expect(await send()).toBe('accepted');
 });
 
-it('the owner can cancel an expired announcement, and that never expires', async () => {
+it('the owner can cancel an expired announcement, and the cancellation never expires', async () => {
   const { bench, send, cancel } = await account();
   await send();
   bench.pass(WAIT_MS + EXPIRY_MS);
@@ -139,7 +139,7 @@ it('expired announcements make room in a full slot, and stay expired when they a
   expect(await line(eight[0])).toMatchObject({ count: 2, readyTime: bench.now.wallMs + WAIT_MS });
 });
 
-it('an announcement that is made anew gets a notice with a new id', async () => {
+it('a change that is announced again gets a notice with a new id', async () => {
   const { node, bench, deletion, send, line } = await account();
   const { slot } = deletion.registration;
   const ids = new Set<string>();
@@ -164,7 +164,7 @@ it('a deleted slot shows an announcement for as long as it can take effect', asy
   expect([await line(code), await send(code)]).toEqual([undefined, 'cooling-off']);
 });
 
-it('a client that does not ask for details gets only the members that released clients know', async () => {
+it('a client that does not ask for details gets only the JSON members that released clients know', async () => {
   const { bench, send, feed } = await account();
   await send();
   bench.pass(WAIT_MS + EXPIRY_MS);
@@ -172,7 +172,7 @@ it('a client that does not ask for details gets only the members that released c
   expect([...members].sort().join(' ')).toBe('attempt count digest firstTime generation kind slot time');
 });
 
-it('an announcement that an earlier release stored has a date, and expires', async () => {
+it('an announced change that an earlier release stored has a date, and expires', async () => {
   const { node, bench, deletion, send, line } = await account();
   await send();
   const { slot } = deletion.registration;

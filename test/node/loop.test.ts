@@ -3,7 +3,7 @@ import { startLoop } from '../../src/node/core/tasks/loop.ts';
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-test('a loop takes one turn after the other, until one says that it was the last', async () => {
+test('a loop runs its iterations one after the other, until one says that it was the last', async () => {
   let turns = 0;
   const loop = startLoop(
     async () => (++turns < 3 ? 1 : undefined),
@@ -16,7 +16,7 @@ test('a loop takes one turn after the other, until one says that it was the last
   await loop.stop();
 });
 
-test('waking a loop ends its pause, or adds a turn if one is running', async () => {
+test('waking a loop ends its pause, or queues another iteration if one is running', async () => {
   let turns = 0;
   const loop = startLoop(
     async () => {
@@ -36,7 +36,7 @@ test('waking a loop ends its pause, or adds a turn if one is running', async () 
   await loop.stop();
 });
 
-test('a loop reports a turn that fails and tries again, and waits for the running turn when stopped', async () => {
+test('a loop reports and retries a failed iteration, and waits for the running one when stopped', async () => {
   const told: unknown[] = [];
   let [waits, ended] = [false, false];
   const loop = startLoop(

@@ -39,7 +39,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => fleet.close());
 
-test('every key that no longer opens is counted and reported, and its registration brings it back', async () => {
+test('every key that can no longer be recovered is counted and reported, and resending its registration restores it', async () => {
   const of = (name: string) => Person.of(fleet, name);
   const [same, changed, late, busy] = await Promise.all([of('same'), of('changed'), of('late'), of('busy')]);
   for (const person of [same, changed, busy]) await person.deposit('135790', SECRET, FEW);
@@ -70,7 +70,7 @@ test('every key that no longer opens is counted and reported, and its registrati
   await eventually(async () => expect(await Promise.all(NODES.map(lostAt))).toEqual([0, 0, 0]));
 }, 240_000);
 
-test('nodes that learn an account from the others report its wrong guesses, and invent no time', async () => {
+test('nodes that learn an account from the others report its wrong guesses, without inventing timestamps', async () => {
   const ada = await Person.of(fleet, 'ada');
   await ada.deposit('135790', SECRET);
   await open(ada, '135790');

@@ -24,7 +24,7 @@ describe('a node', () => {
     });
   });
 
-  test('follows the newest entry that it knows, which may have come over the air', () => {
+  test('uses the newest fleet entry that it knows to decide what it may run, even one that came over the air', () => {
     const entry = (sequence: number, ...digests: Id[]) =>
       ({ sequence, ...permitted(...digests) }) as unknown as FleetEntry;
     const configured = entry(2, old);

@@ -33,7 +33,7 @@ const guess = (attempt: number) => {
   return node.member.learn({ attempt: { votes } });
 };
 
-it('a node counts one of two simultaneous guesses under one number', async () => {
+it('a node counts only one of two simultaneous guesses with the same attempt number', async () => {
   const codes = (await Promise.all([vote(1), vote(1)])).map(codeOf);
   expect(codes).toEqual(['accepted', 'attempt-out-of-range']);
   expect(await countersOf()).toMatchObject({ tried: 1 });
@@ -85,7 +85,7 @@ it("a node refuses new accounts beyond a tenant's limit, and keeps serving the e
   );
 });
 
-it('a token in its reserve takes no new account, but new slots of an account, and what peers have registered', async () => {
+it("a token with only reserved space left refuses new accounts, but accepts new slots and peers' registrations", async () => {
   Object.assign(node.body.token.counters, { fillRatio: SIGN_UP_RATIO });
   const stranger = node.bench.deal(1, false, { place: { tenant: 'another tenant' } });
   expect(codeOf(await node.member.ask(node.bench.register(stranger)))).toBe('token-full');
@@ -113,7 +113,7 @@ it('a node locks all slots of the account while it decides about one of them or 
   await waits(() => node.member.ask(node.bench.register(next, node.bench.replacing(next, deal))));
 });
 
-describe('before it states a lock, a node', () => {
+describe('before it signs a lock statement, a node', () => {
   const lock = () => node.member.ask({ op: 'lock', place: deal.registration.core.place });
 
   it('asks the others for what they know, unless guesses are left', async () => {
@@ -124,7 +124,7 @@ describe('before it states a lock, a node', () => {
     expect(node.proofsAsked).toBe(2);
   });
 
-  it('learns of a success that it missed', async () => {
+  it('learns of a correct guess that it missed', async () => {
     for (const attempt of [1, 2]) await guess(attempt);
     const votes = node.bench.guess(deal, 3, node.element(), node.others);
     await node.member.learn({ attempt: { votes } });
@@ -159,7 +159,7 @@ describe('a node whose token lost its counters', () => {
     );
   });
 
-  it('restores the guesses and successes that its store proves, and no forged ones', async () => {
+  it('restores the wrong and correct guesses that its store proves, and no forged ones', async () => {
     const certified = [1, 2, 3].map((attempt) =>
       node.bench.guess(deal, attempt, node.element(), node.others),
     );
@@ -225,7 +225,7 @@ describe('a node', () => {
     expect(await ask()).toBe(40);
   });
 
-  it('does not believe its disk if it holds the registration of another way in', async () => {
+  it('does not trust a record on its disk that holds the registration of another recovery method', async () => {
     const code = node.bench.deal(1, false, { method: RECOVERY_CODE });
     const { slot, core } = code.registration;
     await node.member.ask({

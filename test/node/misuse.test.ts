@@ -61,7 +61,7 @@ test('no single request uses up the attempt numbers of a recovery code', async (
   expect(await ada.recover('a code')).toMatchObject(opened);
 });
 
-test('the recovery code opens while strangers with the login guess at it all the time', async () => {
+test('the recovery code still works while strangers with the login keep guessing at it', async () => {
   const dan = await Person.of(fleet, 'dan', RECOVERY_CODE);
   await (await Person.of(fleet, 'dan')).deposit('135790', secret);
   await dan.deposit('a code', secret, { ...POLICY, guesses: UNLIMITED_GUESSES });
@@ -79,7 +79,7 @@ test('the recovery code opens while strangers with the login guess at it all the
   expect(Math.min(...(await Promise.all(thieves)))).toBeGreaterThan(0);
 });
 
-test('one login occupies at most one slot for each kind of way in', async () => {
+test('one login occupies at most one slot for each kind of recovery method', async () => {
   const name = new Uint8Array(randomBytes(32));
   for (const method of [
     { ...PASSCODE, name },
@@ -233,7 +233,7 @@ test('announcements that nobody completes eventually make room for new ones', as
   expect(await late.deposit('246802', another)).toMatchObject({ kind: 'waiting' });
 });
 
-test('coordinators that hide announcements do not convince an owner that there are none', async () => {
+test('coordinators that hide announced changes cannot convince an owner that there are none', async () => {
   const jay = await Person.of(fleet, 'jay');
   await jay.deposit('135790', secret);
   const lies = [0, 1, 2].map((node) => {

@@ -14,7 +14,7 @@ beforeEach(() => {
   nonce = nonces.make(account, device);
 });
 
-it('a nonce is valid once, for one element, but a lost reply can be requested again', () => {
+it('a passkey nonce is valid once, for one OPRF element, but a lost reply can be requested again', () => {
   expect(nonces.spend(account, device, nonce, element)).toBe('first');
   expect(nonces.spend(account, device, nonce, element)).toBe('again');
   expect(nonces.spend(account, device, nonce, other)).toBe('refused');

@@ -135,7 +135,7 @@ test('notices give one guess the same id at every node, and another guess a diff
   expect(idOf(1, 3, 5)).not.toBe(idOf(1, 4, 5));
 });
 
-test('the notice of a guess after a readmission says how many numbers were skipped', () => {
+test('the notice of a guess after a readmission says how many attempt numbers were skipped', () => {
   const { slot, record: plain } = anyRecord();
   const record = { ...plain, raised: { entry: 4, generation: 1, tried: 7, skipped: 6 } };
   const noticeAt = (cleared: number, attempt: number) => {
@@ -146,12 +146,12 @@ test('the notice of a guess after a readmission says how many numbers were skipp
   expect(noticeAt(9, 10)).not.toHaveProperty('skipped');
 });
 
-test('after a message that was not full, delivery pauses to batch the next notices', async () => {
+test('after a webhook request that was not full, delivery pauses to batch the next notices', async () => {
   expect(await delivery().turn(never)).toBe(500);
   expect(taken).toEqual([1, 2, 3, 4]);
 });
 
-test('notices distinguish guesses at a recovery code that have the same number', () => {
+test('notices distinguish guesses at a recovery code that have the same attempt number', () => {
   const bench = new Bench();
   const [passcode, code] = [
     bench.deal(1),

@@ -68,7 +68,7 @@ const get = (path: string, agent: Agent | false) =>
   });
 const healthy = async () => (await get('/health', false)) === 200;
 
-test('a slow HSM makes the first crowd after a start wait, and closes no connection', async () => {
+test('with a slow HSM, the first burst of clients after a start waits, and no connection is closed', async () => {
   const node = start();
   await until(healthy, node);
   shim.set({ action: 'hang', value: 5 });

@@ -190,7 +190,7 @@ describe('a node whose PIN custodians hold', () => {
   const give = (card: string, typed?: string) =>
     custodian(card, ['give', '--card-fd', '3', '--socket', socket()], typed);
 
-  test('waits, says how many have come, and starts with the second of three', async () => {
+  test('waits, reports how many have given their cards, and starts with the second of three', async () => {
     const [ada, grace] = await cards();
     const node = new Node(member, config(source));
     await until(waits, node);
@@ -275,7 +275,7 @@ describe('a node whose PIN custodians hold', () => {
       /cannot listen on .* another process/,
       (before) => ({ peer: { ...before.peer, port: before.public.port } }),
     ],
-  ])('is not asked for them if %s', async (message, change) => {
+  ])('does not ask the custodians for cards if %s', async (message, change) => {
     const node = new Node(member, config(source, change));
     expect(await node.end()).toBe(1);
     expect(node.output).toMatch(message);

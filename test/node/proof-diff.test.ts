@@ -33,7 +33,7 @@ const confirmed = (attempt: number): Confirmed => {
   return ask.op === 'confirm' ? ask.confirmed : expect.fail('not a confirmation');
 };
 
-it('a summary hides no news, and an earlier guess needs no proof', () => {
+it("a proof's summary hides nothing that is new to a node, and an earlier guess needs no proof", () => {
   const [a, b] = bench.members;
   const [first, { activeRegistration = expect.fail('nothing is active') }] = [confirmed(1), known];
   const second = { ...known, attempt: { votes: bench.guess(deal, 2, element(2), [a, b]) } };
@@ -59,7 +59,7 @@ it('a summary hides no news, and an earlier guess needs no proof', () => {
   expect(proofCovers({ ...second, confirmation: confirmed(2) }, summaryOf(known))).toBe(true);
 });
 
-describe('a node treats as news', () => {
+describe('a node treats as new information', () => {
   it('nothing that it knows', () => {
     expect(
       newParts({ ...known, confirmation: confirmed(1) }, { ...known, confirmation: confirmed(1) }),
@@ -99,7 +99,7 @@ describe('a node treats as news', () => {
     expect(newParts(earlier, { activeRegistration, lock: lockOf(next, [1, 2, 3]) })).toHaveProperty('lock');
   });
 
-  it('a lock after a later success, if it knows a lock of the same registration', () => {
+  it('a lock after a later correct guess, if it knows a lock of the same registration', () => {
     const [a, b] = bench.members;
     for (const attempt of [2, 3]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const lock = [a, b].map((one) =>
@@ -125,7 +125,7 @@ describe('a node treats as news', () => {
     expect(newParts({ attempt: first }, { attempt: second })).toBeUndefined();
   });
 
-  it('a success that a quorum acknowledged, if it only knows the success', () => {
+  it("a quorum's acknowledgement of a correct guess, if it only knows the guess", () => {
     const [a, b] = bench.members;
     const confirmation = confirmed(1);
     const acks = [a, b].map((member) => accepted(member.handle({ op: 'confirm', confirmed: confirmation })));
@@ -140,7 +140,7 @@ describe('a node treats as news', () => {
   });
 });
 
-it('a node locks every slot that a proof mentions while it learns, including that of the cancelling way in', () => {
+it("a node locks every slot that a proof mentions while it applies the proof, including the cancelling method's", () => {
   const { slot } = deal.registration;
   const code = bench.deal(2, false, { method: RECOVERY_CODE });
   const slotOf = (activeRegistration: NonNullable<Proof['activeRegistration']>) =>
@@ -152,7 +152,7 @@ it('a node locks every slot that a proof mentions while it learns, including tha
   ]);
 });
 
-it('a summary depends on which copies a proof has, and not on their order', () => {
+it("a proof's summary depends on which share copies it has, and not on their order", () => {
   const copies = [anySigned(), anySigned(), anySigned()];
   const property = fc.property(fc.shuffledSubarray(copies), fc.shuffledSubarray(copies), (own, theirs) => {
     const areSame = own.length === theirs.length && own.every((one) => theirs.includes(one));

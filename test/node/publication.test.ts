@@ -436,7 +436,7 @@ describe('a node that is asked to sign an entry', () => {
   });
 });
 
-describe('a node that says what it runs', () => {
+describe('a node that reports which code it runs', () => {
   const live = async (query: string) => ask('GET', `/v1/live${query}`);
 
   test("signs the caller's nonce with its code and the entry that it serves", async () => {
@@ -464,7 +464,7 @@ describe('a node that says what it runs', () => {
   });
 });
 
-test('a node of a pinned fleet accepts no bundle, signs no entry, and says what it runs', async () => {
+test('a node of a pinned fleet accepts no bundle, signs no entry, and reports which code it runs', async () => {
   await listener.close(100);
   listener = await listen(await open(false));
   expect(await offer((await world.bundle()).line)).toBe('not-found');

@@ -54,7 +54,7 @@ async function loseThirdRestartFirst(): Promise<void> {
   await start(0);
 }
 
-test('a surviving node that restarts does not vote until it is readmitted, and then the right passcode opens the key', async () => {
+test('a surviving node that restarts does not vote until it is readmitted, and then the right passcode recovers the key', async () => {
   const ada = await Person.of(fleet, 'ada');
   await ada.deposit('135790', secret);
   expect(await ada.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
@@ -104,7 +104,7 @@ test('no node votes again until every node that is not listed as absent has repo
   await becomes(0, 'voting');
 });
 
-test('a node that the entry does not name stays as it is', async () => {
+test('a readmission does not affect a node that the fleet entry does not name', async () => {
   await loseThirdRestartFirst();
   fleet.readmit(7, [1], [2]);
   await new Promise((done) => setTimeout(done, 700));

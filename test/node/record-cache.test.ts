@@ -8,7 +8,7 @@ import type { SlotRecord } from '../../src/protocol/quorum/record.ts';
 const [a, b] = ['a', 'b'] as Id[] as [Id, Id];
 const version = (n: number) => ({ n }) as unknown as SlotRecord;
 
-test('reads of one tick share a query, and an empty slot is read once', async () => {
+test('the record cache shares one query among the reads of one tick, and reads an empty slot only once', async () => {
   const queries: (readonly Id[])[] = [];
   const cache = new RecordCache(async (slots) => {
     queries.push(slots);
@@ -23,7 +23,7 @@ test('reads of one tick share a query, and an empty slot is read once', async ()
   expect(queries).toEqual([[a, b]]);
 });
 
-test('a row that could not be read is read again', async () => {
+test('the record cache retries a row that could not be read', async () => {
   const answers = [
     () => Promise.reject(new Error('away')),
     async () => [undefined],
@@ -35,7 +35,7 @@ test('a row that could not be read is read again', async () => {
   expect(await cache.load(a)).toEqual(version(1));
 });
 
-test('after a write, also one whose answer was lost, a read returns what the store holds', () =>
+test('after a write, even one whose reply was lost, the record cache returns what the store holds', () =>
   fc.assert(
     fc.asyncProperty(
       fc.scheduler(),

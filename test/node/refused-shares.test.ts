@@ -16,7 +16,7 @@ const successor = () => restoredMember('a1', { restored: restoreBy(['a1']) });
 test.each([
   ['a first token', () => memberOf('a0'), 0],
   ['a successor', successor, 1],
-])('%s copies a share that it refused a minute ago', async (_, makeMember, lost) => {
+])('%s retries copying a share that its token refused a minute ago', async (_, makeMember, lost) => {
   const { parts, driver, hold } = await makeMember();
   await hold(await record(1, ['a0', 'b0']));
   const copy = vi.fn<() => Promise<Uint8Array | undefined>>(async () => undefined);
@@ -42,7 +42,7 @@ test.each([
   expect(driver.lostShares.size).toBe(0);
 });
 
-test('a successor reports a share as lacking only while its token refuses it', async () => {
+test('a successor reports a share as missing only while its token refuses it', async () => {
   const { parts, driver, hold } = await successor();
   await hold(await record(1, ['a0', 'b0']));
   // As after its own resynchronisation.

@@ -115,7 +115,7 @@ it('a node that starts stores durably that the others vouched for it, before it 
   expect(node.driver.membership).toBe('full');
 });
 
-it('a node that starts is quarantined for good when the others show a vote that its token does not know', async () => {
+it('a node that starts is quarantined permanently when the others show a vote that its token does not know', async () => {
   voted();
   await turn();
   expect(node.body.token.counters.quarantined).toBe(true);
@@ -125,7 +125,7 @@ it('a node that starts is quarantined for good when the others show a vote that 
   expect(node.driver.membership).toMatchObject({ newSince: expect.any(Map) });
 });
 
-describe('an act of the operator', () => {
+describe('a readmission by the operator', () => {
   it('lets the node vote again without the absent nodes, but not without others', async () => {
     cutSecond();
     act = { entry: 4, self: true, othersAbsent: 0 };

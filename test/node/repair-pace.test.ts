@@ -12,7 +12,7 @@ const monotonicMs = (): number => Date.now();
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const SLOTS = Array.from({ length: 300 }, (_, i) => i);
 
-test('at any speed of the token all sessions work, and no guess waits long', async () => {
+test('at any token speed, a repair keeps all token sessions busy, and no guess waits long', async () => {
   const tokens = fc.record({
     tokenSessions: fc.integer({ min: 1, max: 16 }),
     callMs: fc.integer({ min: 1, max: 400 }),
@@ -37,7 +37,7 @@ test('at any speed of the token all sessions work, and no guess waits long', asy
   await fc.assert(property, { numRuns: 20 });
 });
 
-test('a failure begins no further slot, and is thrown when the others have ended', async () => {
+test('after a failure, a repair starts no further slot, and throws once the running ones have ended', async () => {
   const ended: number[] = [];
   const working = new Pacer({ requests: () => 0, tokenSessions: 3 }).each(SLOTS, async (slot) => {
     await sleep(10 * slot);
@@ -48,7 +48,7 @@ test('a failure begins no further slot, and is thrown when the others have ended
   expect(atFailure).toEqual([1, 2]);
 });
 
-test('the pause grows with the requests, up to twice the work', () => {
+test("a repair's pause grows with the number of client requests, up to twice its working time", () => {
   let requests = 0;
   const pacer = new Pacer({ requests: () => requests, monotonicMs });
   const pauses = [0, 2, 1000, 0].map((more) => {
@@ -60,7 +60,7 @@ test('the pause grows with the requests, up to twice the work', () => {
   expect(pauses).toEqual([0, 50, 600, 0]);
 });
 
-test('the time left follows the rate of the last minute', () => {
+test("a repair's estimated time left follows the rate of the last minute", () => {
   const logEvent = vi.fn();
   const progress = new RepairProgress('copies', { logEvent, monotonicMs });
   let left = 10_000;

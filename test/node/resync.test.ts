@@ -30,7 +30,7 @@ async function resync(node: number): Promise<void> {
   await fleet.start(node, { resync: true });
 }
 
-test('a token takes every vote of a list with several pages, and a floor for votes without a record', async () => {
+test('a resynchronising token takes every vote from a list of several pages, and a floor for votes without a record', async () => {
   const slots = Array.from({ length: PAGE_ENTRIES + 5 }, newSlot).sort();
   const place = { tenant: 'tenant', account: accountId('test', 'issuer', 'many'), method: PASSCODE };
   const vote = (slot: Id, voted: number) => fleet.token(0).counters.commit(slot, { ...NEW_COUNTERS, voted });
@@ -53,7 +53,7 @@ test('a token takes every vote of a list with several pages, and a floor for vot
   await votes(2);
 });
 
-test('each reporter and the token itself keep a fence at the epoch in which it resynchronised', async () => {
+test('each reporting node and the resynchronising token keep a fence at the epoch of the resync', async () => {
   await resync(2);
   await votes(2);
   const epoch = epochOf(fleet.token(2).counters.sequence);
@@ -64,7 +64,7 @@ test('each reporter and the token itself keep a fence at the epoch in which it r
   }
 });
 
-test('it takes no count that one node alone reports, names that node, and votes once another agrees', async () => {
+test('a resynchronising node refuses a count that only one node reports, names that node, and votes once another agrees', async () => {
   const eve = await Person.of(fleet, 'eve');
   await eve.deposit('135790', secret);
   const counters = (node: number) => fleet.token(node).counters;
@@ -81,7 +81,7 @@ test('it takes no count that one node alone reports, names that node, and votes 
   expect((await counters(2).read(eve.slot)).tried).toBe(5);
 });
 
-test('after a readmission it does not cut the guesses that a success has refilled', async () => {
+test('a resync after a readmission does not reduce the guesses that a correct guess has restored', async () => {
   const bob = await Person.of(fleet, 'bob');
   await bob.deposit('135790', secret);
   fleet.readmit(4, [0]);
@@ -98,7 +98,7 @@ test('after a readmission it does not cut the guesses that a success has refille
   fleet.join(1);
 });
 
-test('it waits, and says why, while a peer is in quarantine or lacks a record', async () => {
+test('a resync waits, and says why, while a peer is in quarantine or lacks a record', async () => {
   await fleet.token(0).counters.commit(newSlot(), { ...NEW_COUNTERS, voted: 1, active: 1 });
   await fleet.token(1).counters.quarantine();
   await resync(2);

@@ -16,7 +16,7 @@ beforeAll(async () => {
 });
 afterAll(() => fleet.close());
 
-test('each node opens its share with the sealing suite of its HSM', async () => {
+test('each node decrypts its share with the sealing suite of its HSM', async () => {
   const alice = await Person.of(fleet, 'alice');
   const secret = new Uint8Array(32).fill(7);
   expect(await alice.deposit('271828', secret)).toMatchObject({ kind: 'deposited', acknowledged: 3 });

@@ -23,7 +23,7 @@ function certificate() {
 const listening = (server: Server, port: number) =>
   new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
 
-it('a node says that no client can connect, and why, until handshakes succeed again', async () => {
+it("a node's self-check reports that no client can connect, and why, until handshakes succeed again", async () => {
   const deaf = createServer((socket) => socket.destroy());
   const [port = 0] = await freePorts(1);
   await listening(deaf, port);

@@ -48,7 +48,7 @@ const events = async (person: Person, node: number): Promise<EventKind[]> =>
 
 const opened = { kind: 'opened', opened: { secret }, confirmed: true };
 
-test('a deposit opens with the right passcode from any two of three nodes, through any of them', async () => {
+test('the right passcode recovers a deposit from any two of three nodes, with any of them as coordinator', async () => {
   const ada = await Person.of(fleet, 'ada');
   expect(await ada.recover('135790')).toEqual({ kind: 'nothing' });
   expect(await ada.deposit('135790', secret)).toMatchObject({
@@ -65,7 +65,7 @@ test('a deposit opens with the right passcode from any two of three nodes, throu
   expect(await events(ada, 1)).toContain('success');
 });
 
-test('a wrong passcode is counted at every node, and a success refills the guesses', async () => {
+test('a wrong passcode is counted at every node, and a correct one resets the count', async () => {
   const bob = await Person.of(fleet, 'bob');
   await bob.deposit('135790', secret);
   for (const left of [9, 8, 7])
@@ -229,7 +229,7 @@ test('the owner gets the events of every node, each signed', async () => {
     expect(JSON.parse(text).map((one: { kind: string }) => one.kind)).toEqual(['guess', 'registered']);
 });
 
-test('invariant 1: of many simultaneous guesses under one number a node counts one', async () => {
+test('invariant 1: a node counts only one of many simultaneous guesses with the same attempt number', async () => {
   const max = await Person.of(fleet, 'max');
   await max.deposit('135790', secret);
   const { registration } = await max.status();
@@ -296,7 +296,7 @@ test('many people deposit and recover at once', async () => {
   await expect.poll(() => fleet.service(0).health()).toMatchObject({ waiting: 0 });
 });
 
-test('a start is on disk before the other nodes hear of it', async () => {
+test('a node writes its start to disk before it tells the other nodes', async () => {
   await fleet.stop(1);
   const heard = () => fleet.store(0).seen(startsId(fleet.idOf(1)));
   const before = await heard();

@@ -67,7 +67,7 @@ function expected(inventories: readonly (readonly Holding[])[]) {
   return { slots, ...gone };
 }
 
-describe('counted inventories', () => {
+describe('share inventories', () => {
   test('contain every slot once, with its latest generation, whatever the size of the pages', async () => {
     await fc.assert(
       fc.asyncProperty(
@@ -95,7 +95,7 @@ describe('counted inventories', () => {
     }
   });
 
-  test('leave out a member that falls silent midway, and name it', async () => {
+  test('leave out a member that stops answering midway, and name it', async () => {
     const holdings = [1, 2, 3, 4].map((n) => ({ slot: idOf(n), generation: 1, share: 'held' as const }));
     const counted = await countShares(
       FLEET,
@@ -122,7 +122,7 @@ describe('counted inventories', () => {
   });
 });
 
-test('a spare lacks nothing only if another node has a copy of the active generation, whoever lags or is silent', async () => {
+test('a spare counts as complete only if another node has a share copy of the active generation, whoever lags or is down', async () => {
   const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
   const slot = idOf(9);
   const states: Record<string, Holding[]> = {
@@ -146,7 +146,7 @@ test('a spare lacks nothing only if another node has a copy of the active genera
     }
 });
 
-test('the metrics call no spare current that the last count could not vouch for', async () => {
+test('the metrics report no spare as up to date unless the last share count confirmed it', async () => {
   const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
   const copied: Holding[] = [{ slot: idOf(9), generation: 1, share: 'held', copies: [1, 1, 1] }];
   let answering = [0, 1, 2];
@@ -266,7 +266,7 @@ describe('the inventories of three nodes', () => {
 test.each([
   ['holds the record without a share of its own', 9],
   ['does not answer', 0],
-])('a spare of a site that is behind is not current if the third node %s', async (_, pages) => {
+])('the spare of a lagging site is not up to date if the third node %s', async (_, pages) => {
   const sites = [{ node: idOf(0), incarnation: 0, hasSpare: true }];
   const unopened: Holding = { slot: idOf(9), generation: 1, share: 'missing' };
   const behind: Holding = { ...unopened, copies: [] };

@@ -10,18 +10,21 @@ import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { keyId } from '../../src/protocol/statements/signed.ts';
 import { newFleet, newPair, signWith } from './server/http/fleet.ts';
 
-it.each(['2026-06-01', '2049-12-30'])('OpenSSL accepts a leaf of %s under its anchor', async (day) => {
-  const { fleet, nodes } = newFleet();
-  const node = nodes[0]!;
-  const anchor = new X509Certificate(await anchorOf(fleet.nodes[0]!));
-  const request = { node: node.id, tlsKey: node.tls.publicKey, sign: signWith(node.identity.privateKey) };
-  // Enough for signatures whose numbers begin with a zero byte.
-  for (let i = 0; i < 300; i += 1) {
-    const leaf = new X509Certificate(await issueLeaf({ ...request, clock: () => Date.parse(day) }));
-    expect([leaf.checkIssued(anchor), leaf.verify(anchor.publicKey), leaf.ca]).toEqual([true, true, false]);
-    expect(leaf.validToDate.getTime() - Date.parse(day)).toBe(7 * 86_400_000);
-  }
-});
+it.each(['2026-06-01', '2049-12-30'])(
+  "OpenSSL accepts a node's leaf certificate issued on %s under the node's trust anchor",
+  async (day) => {
+    const { fleet, nodes } = newFleet();
+    const node = nodes[0]!;
+    const anchor = new X509Certificate(await anchorOf(fleet.nodes[0]!));
+    const request = { node: node.id, tlsKey: node.tls.publicKey, sign: signWith(node.identity.privateKey) };
+    // Enough for signatures whose numbers begin with a zero byte.
+    for (let i = 0; i < 300; i += 1) {
+      const leaf = new X509Certificate(await issueLeaf({ ...request, clock: () => Date.parse(day) }));
+      expect([leaf.checkIssued(anchor), leaf.verify(anchor.publicKey), leaf.ca]).toEqual([true, true, false]);
+      expect(leaf.validToDate.getTime() - Date.parse(day)).toBe(7 * 86_400_000);
+    }
+  },
+);
 
 describe('the TLS key', () => {
   const verifyOf = (side: string, hashBytes: number) =>
@@ -60,7 +63,7 @@ describe('message signatures (RFC 9421)', () => {
     );
   };
 
-  it('of ours verify in a library', async () => {
+  it('that we make verify in a third-party library', async () => {
     const headers = await signedHeaders(body, { publicKey, sign: signWith(privateKey) });
     const keyLookup = async () => ({
       id,
@@ -71,7 +74,7 @@ describe('message signatures (RFC 9421)', () => {
     expect(await httpbis.verifyMessage(config, { ...request, headers })).toBe(true);
   });
 
-  it('of a library verify here, for that body and key only', async () => {
+  it('from a third-party library verify in our code, for that body and key only', async () => {
     const headers = await byLibrary(['@method', 'content-type', 'content-digest']);
     expect(await signerOf({ headers, body }, [newPair().publicKey, publicKey])).toBe(id);
     await expect(signerOf({ headers, body: '{"a":2}' }, [publicKey])).rejects.toMatchObject({

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestFleet } from './fleet.ts';
 import { Person, POLICY } from './person.ts';
 
-test('four of five members lock a passcode and erase its shares while the fifth is silent', async () => {
+test('four of five members lock a passcode and erase its shares while the fifth is unreachable', async () => {
   const fleet = await TestFleet.make({ size: 5, quorum: 3, timing: { peerLimitMs: 2_000 } });
   onTestFinished(() => fleet.close());
   await expect.poll(() => fleet.traces.filter(({ what }) => what === 'rejoined')).toHaveLength(5);

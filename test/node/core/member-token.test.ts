@@ -6,7 +6,7 @@ import { memberToken } from '../../../src/node/core/startup/member-token.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { makeSoftHsm } from '../../hsm/pkcs11/softhsm.ts';
 
-test('the wait that a member sees rises and falls with the queue of its token', async () => {
+test("a member's estimated wait rises and falls with its HSM token's queue", async () => {
   const hsm = makeSoftHsm(['node']);
   createNodeKeys({ ...hsm.config('node'), pages: 1 });
   const token = await openToken(hsm.config('node'));

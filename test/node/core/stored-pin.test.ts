@@ -106,7 +106,7 @@ const event = fc.oneof(
   },
 );
 
-test('a host restarts by itself exactly when the invariants say so', async () => {
+test('a host with a stored PIN restarts unattended exactly when the model predicts it', async () => {
   const steps = fc.array(fc.tuple(event, fc.boolean(), faults), { minLength: 25, maxLength: 30 });
   await fc.assert(
     fc.asyncProperty(steps, async (life) => {
@@ -145,7 +145,7 @@ test('a host restarts by itself exactly when the invariants say so', async () =>
   );
 });
 
-test('a store with the PIN of one site takes no other', async () => {
+test("a PIN store that holds one site's PIN refuses another site's", async () => {
   const [first, second] = [new Host(), new Host()];
   Object.assign(second, { name: 'node-2', store: first.store });
   await first.start(true);
@@ -165,7 +165,7 @@ test.each(['pin', 'core/stored-pin.key'])('custodians repair a damaged %s', asyn
   expect(await host.start(false)).toMatchObject({ asked: false });
 });
 
-test('a stopped core leaves no success for the custodians of the next one', async () => {
+test("a stopped core resets the PIN store's status to pending, so the next core's custodians see no stale success", async () => {
   const host = new Host();
   await host.start(true);
   host.stop();
@@ -180,7 +180,7 @@ function saveTo(store: PinStore): Promise<void> {
 }
 
 test.each([true, false])(
-  'an unreadable store is overwritten unless it may be shared: %s',
+  'an unreadable PIN store is overwritten unless it may be shared: %s',
   async (mayBeShared) => {
     const write = vi.fn();
     const read = () => Promise.reject(new Error('unreadable'));
@@ -189,7 +189,7 @@ test.each([true, false])(
   },
 );
 
-test('a store that drops the PIN is noticed', async () => {
+test('a PIN store that silently drops the PIN is detected', async () => {
   const store = { read: async () => '', write: vi.fn(), mayBeShared: true };
   await expect(saveTo(store)).rejects.toThrow('does not return what it was given');
 });

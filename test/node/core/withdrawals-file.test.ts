@@ -28,7 +28,7 @@ const damage = fc.constantFrom('flip' as const, 'cut' as const);
 const text = fc.string({ unit: 'binary-ascii' });
 const copy = fc.constantFrom(0, 1);
 
-test('after any one fault between two starts, the last text is read, and the fault is reported', () => {
+test('after any one fault between two starts, the withdrawals file returns its last content, and reports the fault', () => {
   const fault = fc.oneof(damage, fc.constantFrom('removed' as const, 'lost write' as const));
   const step = fc.record({ text, fault, copy, at: fc.nat(), writes: fc.boolean() });
   fc.assert(
@@ -59,7 +59,7 @@ test('after any one fault between two starts, the last text is read, and the fau
   );
 });
 
-test('without a whole copy the core refuses to start, and leaves what is there', () => {
+test('without an intact copy of the withdrawals file the core refuses to start, and changes no file', () => {
   const other = fc.oneof(damage, fc.constant('removed' as const));
   fc.assert(
     fc.property(text, copy, damage, other, fc.nat(), (text, copy, first, second, at) => {
@@ -77,7 +77,7 @@ test('without a whole copy the core refuses to start, and leaves what is there',
   );
 });
 
-test('a copy that cannot be read is not an absent one', () => {
+test('an unreadable copy of the withdrawals file is not treated as a missing one', () => {
   const { copies, start } = place();
   mkdirSync(copies[0]!);
   expect(() => start().read()).toThrow(/can be read whole/);

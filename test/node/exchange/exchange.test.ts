@@ -127,7 +127,7 @@ test('`exchange sign` gives an access token for any user, and makes no keys of i
   await expect(signAsExchange(elsewhere, 'erin', '', {})).rejects.toThrow('keys.json is missing');
 });
 
-test('a busy provider does not sign anybody out', async () => {
+test('the exchange does not sign users out when the login provider is busy', async () => {
   const { key, login } = await signIn('carol');
   const busy = () => Response.json({ error: 'slow_down' }, { status: 429 });
   const throttled = {
@@ -151,7 +151,7 @@ test('the exchange accepts a proof from a clock that is a few minutes off, and r
   expect(await verifyDpopProof(await proof(0, { ...jwk, x: jwk.y, key_ops: [] }), url)).toEqual({});
 });
 
-test('a request without a proof, or of another application, gets nothing', async () => {
+test('the exchange refuses a request without a proof, or from another application', async () => {
   const ask = async (form: Record<string, string>, headers = {}) => {
     const response = await fetch(`${url}/token`, {
       method: 'POST',

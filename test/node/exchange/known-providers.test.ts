@@ -31,17 +31,20 @@ const asksForChoice = (previous: string) => ({
 
 const CHOICES = [{ subjectFrom: 'old_subject' }, { subjectFrom: 'sub' }, { sameSubjectsAs: A }];
 
-test.each(CHOICES)('each change of the provider needs a choice of its own, such as %j', async (choice) => {
-  const { start } = newExchange();
-  await start(A, { issuer: NAME });
-  // A refusal changes nothing.
-  for (const _ of [1, 2]) await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
-  for (const _ of [1, 2]) await start(B, { issuer: NAME, ...choice });
-  await expect(start(C, { issuer: NAME, ...choice })).rejects.toMatchObject(asksForChoice(B));
-  await start(C, { issuer: NAME, ...choice, sameSubjectsAs: B });
-});
+test.each(CHOICES)(
+  'each change of login provider must be confirmed again in the configuration, such as with %j',
+  async (choice) => {
+    const { start } = newExchange();
+    await start(A, { issuer: NAME });
+    // A refusal changes nothing.
+    for (const _ of [1, 2]) await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
+    for (const _ of [1, 2]) await start(B, { issuer: NAME, ...choice });
+    await expect(start(C, { issuer: NAME, ...choice })).rejects.toMatchObject(asksForChoice(B));
+    await start(C, { issuer: NAME, ...choice, sameSubjectsAs: B });
+  },
+);
 
-test('the claim with the old subject cannot be left out later', async () => {
+test('the exchange refuses to start if signAs.subjectFrom is removed after it was used', async () => {
   const { start } = newExchange();
   await start(B, { issuer: NAME, subjectFrom: 'old_subject' });
   await expect(start(B, { issuer: NAME })).rejects.toThrow('signAs.subjectFrom was "old_subject"');
@@ -51,7 +54,7 @@ test('the claim with the old subject cannot be left out later', async () => {
   );
 });
 
-test("a provider under its own name needs no choice, and the other name's provider stays known", async () => {
+test("a provider that signs under its own issuer name needs no confirmation, and the other name's provider is remembered", async () => {
   const { start } = newExchange();
   await start(A, { issuer: NAME });
   await start(B);
@@ -60,7 +63,7 @@ test("a provider under its own name needs no choice, and the other name's provid
   await start(A, { issuer: NAME });
 });
 
-test('the folder of an earlier release starts, even if it takes no file, and a later change is noticed', async () => {
+test("the exchange starts on an earlier release's folder, even an unwritable one, and detects a later provider change", async () => {
   const { start, dataDir } = newExchange();
   await keysIn(dataDir);
   // Root ignores the folder's mode, so a folder takes the place of the temporary file.
@@ -81,7 +84,7 @@ test('new keys do not make the exchange forget its provider, and a damaged recor
   await expect(start(B, { issuer: NAME })).rejects.toThrow('providers.json');
 });
 
-test('a change that cannot be recorded stops the exchange, or the old provider could return unnoticed', async () => {
+test('the exchange stops if it cannot record a provider change, because the old provider could return unnoticed', async () => {
   const { start, dataDir } = newExchange();
   await start(A, { issuer: NAME });
   mkdirSync(join(dataDir, 'providers.json.new'));

@@ -47,7 +47,7 @@ const IN_COMMAND = [
   ...THROUGH_EXCHANGE.flatMap((name) => [name, `${name} with DPoP`]),
 ];
 
-test('every block is tested, and says against what', () => {
+test('every documented provider configuration is tested, and says whether with the real provider or a simulation', () => {
   expect(new Set(BLOCKS.keys())).toEqual(new Set([...IN_APPS, ...IN_COMMAND, 'oidc-provider']));
   for (const [name, { tried }] of BLOCKS)
     expect(tried).toMatch(
@@ -80,7 +80,7 @@ test.each(bothWays(IN_APPS))(
 );
 
 test.each(bothWays(IN_COMMAND))(
-  '$name, by the deployment file $byFile: the command signs in and renews its login, for one account',
+  '$name, by the deployment file $byFile: the CLI signs in and renews its login, for one account',
   async ({ name, byFile }) => {
     const deployed = await deploy(name, { byFile });
     const shown: string[] = [];
@@ -111,7 +111,7 @@ test('oidc-provider: a client with a secret signs in, through an exchange or wit
   await expect(signIn(direct, agree)).rejects.toThrow(/refuses the client vault: .* has a secret/);
 });
 
-test('a profile that lacks what the provider needs fails at the sign-in, and says what', async () => {
+test('sign-in fails if the profile lacks a setting that the provider needs, and the error names it', async () => {
   await expect(byCommand(await deploy('Auth0 with DPoP'), { audience: undefined })).rejects.toThrow(
     /is opaque: the profile needs the nodes' audience/,
   );
@@ -220,7 +220,7 @@ test.each(['Supabase', 'Apple'])(
   },
 );
 
-test('Entra: an ID token without the claim for the account names the cause', async () => {
+test('Entra: the error for an ID token without the account claim names the cause', async () => {
   await expect((await door('Entra', {}))({ oid: undefined })).rejects.toThrow('lacks the claim oid');
 });
 

@@ -150,7 +150,7 @@ describe('a release that is signed with the key in a token', () => {
     writeFileSync(`${archive}.note`, before);
   });
 
-  test('can be signed when custodians come, each with the cards of several tokens, and the right cards are used', {
+  test('can be signed with custodians who each bring the cards of several tokens, and the right cards are used', {
     timeout: 300_000,
   }, async () => {
     const socket = join(folder, 'desk');
@@ -226,7 +226,7 @@ describe('the measurement of the core', () => {
     return { results, digest: sha256sum(root, CORE_FILE).slice(0, 64) };
   }
 
-  test('is the digest of its list, whatever other files change', async () => {
+  test("is the digest of the core's file list, whatever other files change", async () => {
     const { results, digest } = await verified('server', (root) => writeFileSync(join(root, 'LICENSE'), ''));
     for (const { stdout } of results) expect(stdout).toContain(`\ncore         ${digest}\n`);
   });

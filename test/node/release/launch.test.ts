@@ -79,7 +79,7 @@ function launch({
 
 const refused = (why: RegExp) => ({ status: 1, stdout: '', stderr: expect.stringMatching(why) });
 
-describe.runIf(isRoot)('a release as it was signed', () => {
+describe.runIf(isRoot)('an unmodified signed release', () => {
   test('replaces the launcher in the same process, with its arguments, standard input and measurement', () => {
     const { status, stdout, stderr, pid } = launch({
       command: ['--', 'node', 'start', '--config', 'a b'],

@@ -17,18 +17,18 @@ beforeAll(() => {
 }, 900_000);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a release has the pages that it cites, and its help says where', () => {
+test('a release includes the manual pages that it cites, and its help says where they are', () => {
   expect(missingPages(release)).toEqual([]);
   const help = execFileSync(join(release, 'bin/holdfast'), ['--help'], { encoding: 'utf8' });
   expect(help).toContain(`  ${join(release, 'docs')}\n`);
 });
 
-test("the CLI's package in a release has them too", () => {
+test("the CLI's package in a release also includes the manual pages that it cites", () => {
   execFileSync('sh', ['-c', 'tar -xzf "$0"/share/packages/holdfast-[0-9]*.tgz', release], { cwd: folder });
   expect(missingPages(join(folder, 'package'))).toEqual([]);
 });
 
-test('no page is among the files that the core can load', () => {
+test('no manual page is among the files that the core can load', () => {
   const coreFiles = readFileSync(join(release, CORE_FILE), 'utf8');
   expect(coreFiles).toContain(' src/cli/main.js\n');
   expect(coreFiles).not.toContain(' docs/');

@@ -72,7 +72,7 @@ describe('a manifest', () => {
   const good = () => readFileSync(join(import.meta.dirname, 'golden/manifest.golden.json'), 'utf8');
   const read = (text: string) => parseManifest(Buffer.from(text));
 
-  test('has one form, which is read back', () => expect(formatManifest(read(good()))).toBe(good()));
+  test('has one canonical form, which parses back', () => expect(formatManifest(read(good()))).toBe(good()));
 
   test.each<[string, RegExp, (text: string) => string]>([
     [

@@ -37,7 +37,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const check = (keys = [whole.vkey]) => checkRelease(root, keys.map(parseReleaseKey));
 
-test('a release as it was signed is accepted, also with narrower modes, and its measurement is the digest of the manifest', () => {
+test("an unmodified signed release is accepted, even with stricter file modes, and is measured by its manifest's digest", () => {
   expect(check().measurement).toBe(whole.measurement);
   chmodSync(join(root, 'src/cli/main.ts'), 0o444);
   expect(check().manifest.version).toBe('0.1.0');
@@ -125,7 +125,7 @@ describe('an installed release is refused, and the error names the cause, with',
   });
 });
 
-test('a hard link is the file itself, and is accepted', () => {
+test('a hard link in a release counts as the file itself, and is accepted', () => {
   linkSync(join(root, 'LICENSE'), join(folder, 'other-name'));
   expect(check().measurement).toBe(whole.measurement);
 });

@@ -57,11 +57,11 @@ const thieves = (count: number, isNeighbour = false): Sender[] =>
   );
 const FEW = { numRuns: 8 };
 
-test('a device reads all slots of its account at once', async () => {
+test('the account queue lets a device read all slots of its account at once', async () => {
   expect(await newNode().timeOf(from('alice', 'home'), 13)).toBe(WORK_MS);
 });
 
-test('the owner waits for one request of each other address or device, however many those send', () =>
+test('the owner waits for only one request from each other address or device, however many those send', () =>
   fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 3, max: 16 }),
@@ -81,7 +81,7 @@ test('the owner waits for one request of each other address or device, however m
     FEW,
   ));
 
-test('a flood runs two requests at a time, and never more than the lock of a slot takes from seven nodes', async () => {
+test("a request flood runs two requests at a time, and never more than a slot's lock accepts from seven nodes", async () => {
   const node = newNode();
   node.flood(thieves(20));
   await vi.advanceTimersByTimeAsync(1000);
@@ -92,7 +92,7 @@ test('a flood runs two requests at a time, and never more than the lock of a slo
   expect(await node.timeOf(from('bob', '0'), 13)).toBe(WORK_MS);
 });
 
-test("a flood keeps to the tenant's budget, and leaves the owner and others their part of it", () =>
+test("a request flood stays within the tenant's budget, and leaves the owner and others their share of it", () =>
   fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 600, max: 1800 }),
@@ -112,7 +112,7 @@ test("a flood keeps to the tenant's budget, and leaves the owner and others thei
     { numRuns: 3 },
   ));
 
-test('beyond its budget a tenant is refused, and no other', async () => {
+test('a tenant that exceeds its request budget is refused, and other tenants are not', async () => {
   const budget = tenantBudget(
     ['a', 'b'].map((name) => ({ name, requestsPerMinute: 6 })),
     Date.now,
@@ -124,7 +124,7 @@ test('beyond its budget a tenant is refused, and no other', async () => {
   await budget('a');
 });
 
-test('whoever leaves or is refused is not served, everybody else is, and no place stays taken', () =>
+test('the account queue serves every request that is not aborted or refused, and leaks no capacity', () =>
   fc.assert(
     fc.asyncProperty(
       fc.array(fc.tuple(fc.nat(1), fc.nat(2), fc.nat(200), fc.option(fc.nat(200))), {
@@ -151,7 +151,7 @@ test('whoever leaves or is refused is not served, everybody else is, and no plac
     FEW,
   ));
 
-test('beyond the limit of waiting requests, the sender that has most is refused', async () => {
+test('beyond the limit of queued requests, the sender with the most requests is refused', async () => {
   const node = newNode(4);
   const senders = [...Array<Sender>(20).fill(from('alice', 'thief')), from('alice', 'home')];
   const ends = Promise.allSettled(senders.map((sender) => node.send(sender)));

@@ -68,7 +68,7 @@ const capacities = fc.integer({ min: 5, max: 20 });
 const networks = fc.integer({ min: 0, max: 200 });
 const FEW = { numRuns: 4 };
 
-test('beyond its capacity a fleet stays busy, answers in time, and refuses the others soon', () =>
+test('beyond its capacity a fleet stays busy, answers admitted requests in time, and refuses the others quickly', () =>
   fc.assert(
     fc.asyncProperty(
       capacities,
@@ -86,7 +86,7 @@ test('beyond its capacity a fleet stays busy, answers in time, and refuses the o
     FEW,
   ));
 
-test('within its capacity it refuses nobody, also if the sites are far apart', () =>
+test('within its capacity a fleet refuses nobody, even if the sites are far apart', () =>
   fc.assert(
     fc.asyncProperty(capacities, networks, async (capacity, networkMs) => {
       expect((await launch(capacity, networkMs, [recovering(0.8)])).served).toEqual([1]);
@@ -94,7 +94,7 @@ test('within its capacity it refuses nobody, also if the sites are far apart', (
     FEW,
   ));
 
-test('a flood of registrations keeps hardly anybody from recovering', async () => {
+test('a flood of registrations blocks hardly any recoveries', async () => {
   const { served } = await launch(20, 50, [{ ...recovering(5), stage: 'registering' }, recovering(0.3)]);
   expect(served[1]).toBeGreaterThan(0.85);
 });
@@ -121,7 +121,7 @@ function filled(): Admission {
   return admission;
 }
 
-test('work whose caller has left is never begun', async () => {
+test('a queued request whose caller has disconnected is never started', async () => {
   const [admission, perform] = [filled(), vi.fn()];
   const left = admission.run(
     work(-1),
@@ -134,7 +134,7 @@ test('work whose caller has left is never begun', async () => {
   expect(admission.refused.get('recovering')).toBe(1);
 });
 
-test('further requests of an account that has a place need none', async () => {
+test('further requests of an account that is already admitted need no additional admission', async () => {
   expect(
     await filled().run(
       work(0),
@@ -145,7 +145,7 @@ test('further requests of an account that has a place need none', async () => {
   ).toBe('done');
 });
 
-test('a request that fails gives its place back', async () => {
+test('a failed request releases its admission capacity', async () => {
   const admission = newAdmission();
   for (let i = 0; i < 20; i += 1)
     await expect(
@@ -159,7 +159,7 @@ test('a request that fails gives its place back', async () => {
   expect(admission.isBusy).toBe(false);
 });
 
-test('in lasting overload new people are refused sooner, but no other tenant is', async () => {
+test("in lasting overload a tenant's new users are refused sooner, but other tenants are not", async () => {
   const admission = newAdmission();
   const run = (one: Work) =>
     admission.run(
@@ -181,7 +181,7 @@ test('in lasting overload new people are refused sooner, but no other tenant is'
   expect(await waitOf(work(11))).toBe(TARGET_MS / 2);
 });
 
-test('a caller who leaves is no sign of overload', async () => {
+test('a caller who disconnects does not count as a sign of overload', async () => {
   const admission = newAdmission();
   const leaves = (giveUp: () => void) => giveUp();
   const run = (i: number) =>
@@ -196,7 +196,7 @@ test('a caller who leaves is no sign of overload', async () => {
   expect(() => admission.requireRoom('a', 100)).not.toThrow();
 });
 
-test('the time that the check of a pass took counts as waiting, and costs nobody a free place', () =>
+test('the time spent checking an access token counts as waiting, but causes no refusal while there is free capacity', () =>
   fc.assert(
     fc.asyncProperty(fc.nat(TARGET_MS), async (waitedMs) => {
       const [admission, beganMs, perform] = [newAdmission(), Date.now(), vi.fn(() => sleep(60_000))];

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readConfig } from '../../../src/node/core/config/config.ts';
 import { whenConfigChanges } from '../../../src/node/server/startup/config-change.ts';
 
-test('only other settings that are valid stop the server', async () => {
+test('a change of the configuration file stops the server only if the new settings are different and valid', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-config-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'node.json');

@@ -4,7 +4,7 @@ import { CoreClient } from '../../../src/node/server/core-socket/core-client.ts'
 
 afterEach(() => void vi.useRealTimers());
 
-test('only the first caller waits for a frozen core, which is up again when it answers', async () => {
+test('only the first caller waits for a frozen core, which counts as up again once it answers', async () => {
   vi.useFakeTimers();
   const up = { token: { state: 'up' }, member: {} };
   const thaw = Promise.withResolvers<typeof up>();

@@ -51,7 +51,7 @@ async function startHealing(lastFeed: (after: number) => Promise<ChangePage>, re
 test.each([
   ['does not answer', () => Promise.reject(new Error('nothing listens'))],
   ['has one more change', async () => ({ changes: [], next: 0, head: 1 })],
-])('a node of three goes on healing while one peer %s', async (_, unread) => {
+])('a node in a fleet of three keeps rebuilding its store while one peer %s', async (_, unread) => {
   let lastFeed: () => Promise<ChangePage> = unread;
   const { steps } = await startHealing(() => lastFeed());
   await vi.advanceTimersByTimeAsync(60_000);
@@ -96,15 +96,18 @@ const oneRecord = async (after: number): Promise<ChangePage> => ({
 test.each([
   ['token-full', ['votes'], { ready: false, troubles: ['records-dropped'] }],
   ['not-certified', ['done', 'votes'], { ready: true, troubles: [] }],
-] as const)('after a record that is refused with %s, the steps are %j', async (code, expected, shown) => {
-  const { service, steps } = await startHealing(oneRecord, code);
-  await vi.advanceTimersByTimeAsync(60_000);
-  expect(steps).toEqual(expected);
-  expect(await shownBy(service)).toEqual(shown);
-  expect(await offeredBy(service)).toEqual({ part: shown.ready, count: shown.ready });
-});
+] as const)(
+  'after a record is refused with %s, healing goes through the steps %j',
+  async (code, expected, shown) => {
+    const { service, steps } = await startHealing(oneRecord, code);
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(steps).toEqual(expected);
+    expect(await shownBy(service)).toEqual(shown);
+    expect(await offeredBy(service)).toEqual({ part: shown.ready, count: shown.ready });
+  },
+);
 
-test('a token that fills up later does not undo the healing', async () => {
+test('a node that has rebuilt its store stays healed if its token fills up later', async () => {
   let feed: typeof oneRecord = atHead;
   const { service } = await startHealing((after) => feed(after), 'token-full');
   await vi.advanceTimersByTimeAsync(60_000);
@@ -114,7 +117,7 @@ test('a token that fills up later does not undo the healing', async () => {
   expect(await offeredBy(service)).toEqual({ part: true, count: true });
 });
 
-test("a deferred record without room is reported, but a peer's own error is not", async () => {
+test("a node reports a deferred record that does not fit into its token, but not a peer's own token-full error", async () => {
   const { service, proofOf } = await startHealing(atHead, 'token-full');
   await vi.advanceTimersByTimeAsync(60_000);
   proofOf.mockImplementation(async () => fail('token-full', 'says the peer'));

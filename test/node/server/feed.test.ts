@@ -45,21 +45,21 @@ function reading(
   return { calls, proven };
 }
 
-it('fetches only the proofs that the member lacks', async () => {
+it('the feed reader fetches only the proofs that the member lacks', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(3, 5));
   expect(await proven()).toEqual(SLOTS.slice(3, 5));
   await proven();
   expect(calls).toEqual(['brief', 'later', 'proof', 'proof', 'brief', 'later', 'proof', 'proof']);
 });
 
-it('fetches no proof that a conversation brings during the pause', async () => {
+it('the feed reader does not fetch a proof that the member has received otherwise during the pause', async () => {
   const answers = [SLOTS.slice(5), []];
   const { calls, proven } = reading(() => answers.shift()!);
   expect(await proven()).toEqual([]);
   expect(calls).toEqual(['brief', 'later']);
 });
 
-it('does not pause before the end of the feed, which a healing node must reach under load', async () => {
+it('the feed reader does not pause before the end of the feed, which a healing node must reach under load', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(3, 4), undefined, 31);
   expect(await proven()).toEqual(SLOTS.slice(3, 4));
   expect(calls).toEqual(['brief', 'proof']);
@@ -68,25 +68,25 @@ it('does not pause before the end of the feed, which a healing node must reach u
 it.each([
   ['lacks everything', () => SLOTS],
   ['cannot tell what it lacks', () => fail('store-unavailable', 'no')],
-])('reads the whole page if the member %s', async (_, lacking) => {
+])('the feed reader fetches the full page if the member %s', async (_, lacking) => {
   const { calls, proven } = reading(lacking);
   expect(await proven()).toEqual(SLOTS);
   expect(calls).toEqual(['brief', 'whole']);
 });
 
-it('reads the whole page if the member still lacks many after the pause', async () => {
+it('the feed reader fetches the full page if the member still lacks many proofs after the pause', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(5));
   expect(await proven()).toEqual(SLOTS);
   expect(calls).toEqual(['brief', 'later', 'whole']);
 });
 
-it('reads whole pages of an earlier release', async () => {
+it('the feed reader fetches full pages from a peer of an earlier release', async () => {
   const { calls, proven } = reading(() => [], 'brief');
   expect([await proven(), await proven()]).toEqual([SLOTS, SLOTS]);
   expect(calls).toEqual(['brief', 'whole', 'whole']);
 });
 
-it('skips nothing if a proof does not arrive', async () => {
+it('the feed reader skips nothing if a proof does not arrive', async () => {
   const { proven } = reading(() => SLOTS.slice(0, 1), 'proof');
   await expect(proven()).rejects.toThrow('too late');
   expect(await proven()).toEqual(SLOTS);
@@ -95,19 +95,22 @@ it('skips nothing if a proof does not arrive', async () => {
 it.each([
   ['brings it', [], ['brief', 'later']],
   ['stalls', SLOTS, ['brief', 'later', 'whole']],
-])('leaves a page to another feed once, which then %s', async (_, stillLacking, expected) => {
-  const answers = [SLOTS, stillLacking];
-  const { calls, proven } = reading(
-    () => answers.shift()!,
-    undefined,
-    1000,
-    () => false,
-  );
-  expect(await proven()).toEqual(stillLacking);
-  expect(calls).toEqual(expected);
-});
+])(
+  "the feed reader leaves a page once to another peer's feed, which then %s",
+  async (_, stillLacking, expected) => {
+    const answers = [SLOTS, stillLacking];
+    const { calls, proven } = reading(
+      () => answers.shift()!,
+      undefined,
+      1000,
+      () => false,
+    );
+    expect(await proven()).toEqual(stillLacking);
+    expect(calls).toEqual(expected);
+  },
+);
 
-it('reads no more whole pages once another feed brings the backlog', async () => {
+it("the feed reader stops fetching full pages once another peer's feed delivers the backlog", async () => {
   const answers = [Array<Id>(100).fill(SLOTS[0]!), []];
   let isLeading = true;
   const { calls, proven } = reading(
@@ -123,7 +126,7 @@ it('reads no more whole pages once another feed brings the backlog', async () =>
   expect(calls).toEqual(['brief']);
 });
 
-it('reads long pages ahead, and short ones over a link that is too slow for those', async () => {
+it('the feed reader prefetches long pages, or short ones if the link is too slow', async () => {
   const asked: string[] = [];
   const changes: MemberPort['changes'] = async (after, limit, brief) => {
     if (!brief) asked.push(`${limit} after ${after}`);
@@ -141,7 +144,7 @@ it('reads long pages ahead, and short ones over a link that is too slow for thos
   expect(asked).toEqual(['100 after 0', '200 after 100', '200 after 300', '100 after 300', '200 after 400']);
 });
 
-it('uses a page that it read ahead only for the cursor at which that page begins', async () => {
+it('the feed reader uses a prefetched page only for the cursor at which that page begins', async () => {
   const changes: MemberPort['changes'] = async (after, limit, brief) => {
     const change = { slot: SLOTS[0]!, cursor: after + 1, proof: {}, ...(brief && { summary }) };
     return { changes: [change], next: after + limit, head: 10_000 };
@@ -152,7 +155,7 @@ it('uses a page that it read ahead only for the cursor at which that page begins
     expect(await read({ changes } as MemberPort, 0)).toMatchObject({ changes: [{ cursor: 1 }], next: 100 });
 });
 
-it('uses a postponed page only for the cursor at which that page begins', async () => {
+it('the feed reader uses a postponed page only for the cursor at which that page begins', async () => {
   const changes: MemberPort['changes'] = async (after) => ({
     changes: SLOTS.map((slot, i) => ({ cursor: after + i + 1, slot, proof: {}, summary })),
     next: after + 30,

@@ -6,7 +6,7 @@ import type { Caller } from '../../../src/protocol/quorum/requests.ts';
 const [phone, laptop] = ['1', '2'].map((digit) => ({ clientKeyId: digit.repeat(64) })) as [Caller, Caller];
 const element = Uint8Array.of(1);
 
-it('an attempt is a first try only after a status of the same device, and only once', () => {
+it('a guess counts as a first try only after a status request from the same device, and only once', () => {
   const tries = new FirstTries();
   tries.expect(phone);
   expect(tries.take(laptop, 1, Uint8Array.of(2))).toBe(false);
@@ -14,7 +14,7 @@ it('an attempt is a first try only after a status of the same device, and only o
   expect(tries.take(phone, 2, element)).toBe(false);
 });
 
-it('a status does not make a repeated attempt a first try', () => {
+it('a status request does not turn a repeated guess into a first try', () => {
   const tries = new FirstTries();
   const afterStatus = (attempt: number) => {
     tries.expect(phone);

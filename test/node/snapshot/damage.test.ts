@@ -99,7 +99,7 @@ test('the slot index is filled from the store, and names no slot without the tok
   expect(readFileSync(indexOf(1)).toString('hex')).not.toContain(intact.slot);
 });
 
-test('each node counts the losses, and a snapshot is taken that says what it lacks', async () => {
+test('each node counts its lost records, and a snapshot is still taken and states what it lacks', async () => {
   await expectLossesReported();
   const { parts, ...taken } = await disaster.fleet.take();
   expect(taken).toMatchObject({ sparesAreCurrent: true, isRestorable: false, lostRecords: lost.length });
@@ -122,14 +122,14 @@ test('a spare takes over with all counters, also those of a row that the servers
   expect(await nodes().token(0).counters.read(intact.slot)).toMatchObject({ active: 1, tried: 1 });
 });
 
-test('it knows the lost slots after a restart, and gets the other records', async () => {
+test('a successor still knows the lost slots after a restart, and gets the other records', async () => {
   await whileStopped(() => undefined);
   await expectLossesReported();
   const { parts } = await disaster.fleet.take();
   expect(parts).toMatchObject(SITES.map(() => ({ lost: lost.length, unnamed: 0 })));
 });
 
-test('after a restore no lost account looks empty, and the other key opens', async () => {
+test("after a restore, no account with a lost record looks empty, and the intact account's key is recovered", async () => {
   await disaster.restoreAtOnce();
   await expectCounters([1, 2]);
   await expectLossesReported();
@@ -140,7 +140,7 @@ test('after a restore no lost account looks empty, and the other key opens', asy
   expect(await intact.recover('right')).toMatchObject({ kind: 'opened' });
 });
 
-test('the restore ends with exit code 9, also when it is repeated', async () => {
+test('a restore with lost records ends with exit code 9, even when it is repeated', async () => {
   onTestFinished(() => {
     process.exitCode = undefined;
   });
@@ -152,7 +152,7 @@ test('the restore ends with exit code 9, also when it is repeated', async () => 
   expect(process.exitCode).toBe(9);
 });
 
-test('a record that a device brings back opens, with no more guesses than it had', async () => {
+test('a lost record that a device re-uploads recovers the key, with no more guesses than it had', async () => {
   for (const { name, tried, proof } of lost) {
     const person = await Person.of(nodes(), name);
     await nodes().service(1).clients.activate(proof.activeRegistration!, person.place, proof.copies);

@@ -115,7 +115,7 @@ test.each<[string, Name[], Name[], [opened: number, failed: number, lacking: num
   }
 });
 
-test('a token that is no spare of the snapshot gets no receipt', async () => {
+test("a drill gives no receipt for a token that is not one of the snapshot's spares", async () => {
   await writeSnapshot(['second'], ['second']);
   await fleet.first.stop(2);
   await expect(fleet.drill('node-2')).rejects.toThrow('no spare of the fleet');

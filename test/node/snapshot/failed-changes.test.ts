@@ -53,7 +53,7 @@ describe.each(['today', '0.6'])('with the storage of %s', (release) => {
     ['passcode', (vault) => vault.store('592816', key)],
     ['recovery code', (vault) => vault.addRecoveryCode(key)],
     ['deletion', (vault) => vault.delete(key)],
-  ])('no read carries out a failed %s', { timeout: 120_000 }, async (name, change) => {
+  ])('no read operation completes a failed %s', { timeout: 120_000 }, async (name, change) => {
     const device = await newDevice(disaster.fleet, `${release} ${name}`);
     const { vault } = device;
     await vault.store(PASSCODE, key);
@@ -71,7 +71,9 @@ describe.each(['today', '0.6'])('with the storage of %s', (release) => {
   });
 });
 
-test('a recovery by contacts does not carry out their failed deletion', { timeout: 120_000 }, async () => {
+test('a recovery by contacts does not complete an earlier failed deletion of the contacts', {
+  timeout: 120_000,
+}, async () => {
   const device = await newDevice(disaster.fleet, 'contacts');
   const codes: string[] = [];
   await device.vault.store(PASSCODE, key);

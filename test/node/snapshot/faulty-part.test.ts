@@ -79,9 +79,12 @@ test.for([
   ['one part of two', 'malformed'],
   ['a key and a part of three', 'malformed'],
   ['two parts of three', 'malformed'],
-] as const)('if %s cannot be read, the rest may lack a record', async ([name, code]) => {
-  await expect(restore(name)).rejects.toMatchObject({ code });
-});
+] as const)(
+  'a restore is refused if %s cannot be read, because the other parts may lack a record',
+  async ([name, code]) => {
+    await expect(restore(name)).rejects.toMatchObject({ code });
+  },
+);
 
 /** @returns the remaining steps */
 async function approve(name: keyof typeof SNAPSHOTS): Promise<AsyncGenerator<string>> {
@@ -95,20 +98,20 @@ async function finish(steps: AsyncGenerator<string>): Promise<void> {
   while (!(await steps.next()).done);
 }
 
-test('a part that lacks records makes up for no other', async () => {
+test('a snapshot part that lacks records cannot replace an unreadable part', async () => {
   await expect(restore('one of three partial parts')).rejects.toMatchObject({
     code: 'malformed',
   });
 });
 
-test('a token that fails for a moment leaves no part out', async () => {
+test('a transient token failure does not make a restore skip a snapshot part', async () => {
   const steps = await approve('no part');
   const failure = new HoldfastError('token-unavailable', 'the HSM is unavailable');
   vi.spyOn(SnapshotCipher, 'open').mockRejectedValueOnce(failure);
   await expect(finish(steps)).rejects.toBe(failure);
 });
 
-test('a part that a server has damaged is not left out', async () => {
+test('a restore does not skip a snapshot part that a server has damaged', async () => {
   const steps = await approve('one key of three');
   const { importer } = nodes().core(0);
   const add = importer.add.bind(importer);
@@ -121,7 +124,7 @@ test('a part that a server has damaged is not left out', async () => {
 });
 
 test.for(['one key of three', 'one part of three'] as const)(
-  'if %s cannot be read, the others bring the key back',
+  'if %s cannot be read, the other snapshot parts restore the key',
   async (name) => {
     await restore(name);
     expect(await (await Person.of(nodes(), 'ada')).recover('271828')).toMatchObject({ kind: 'opened' });

@@ -82,7 +82,7 @@ beforeAll(async () => {
 });
 afterAll(() => disaster?.fleet.first.close());
 
-test('a copy that an activation would drop does not make a late record count as one that opens', async () => {
+test('an invalid share copy does not make a record from after the snapshot count as recoverable', async () => {
   for (const site of [0, 2]) {
     const altered = { ...copyBy(site, laterPasscode)!, chain: new Uint8Array(194) };
     const copies = [altered, copyBy(1, laterPasscode)!];
@@ -96,12 +96,12 @@ test('a copy that an activation would drop does not make a late record count as 
   expect(generationIn(await changed.record(PASSCODE))).toBe(1);
 });
 
-test('a device that was shown false copies brings the passcode back with the true ones', async () => {
+test('a device that was shown false share copies restores the passcode with the genuine ones', async () => {
   const { passcode, key } = changed.current!;
   expect(await (await changed.device('tablet')).vault.recover(passcode)).toMatchObject({ key });
 });
 
-test('a rotation whose passcode was locked is a conflict, and takes nothing from the active key', async () => {
+test('after a restore, a rotation whose passcode was locked is a conflict, and does not affect the active key', async () => {
   expect(await rotated.call('phone', 'status')).toMatchObject({
     conflicts: expect.arrayContaining([expect.objectContaining({ kind: 'key-history' })]),
   });
@@ -110,13 +110,13 @@ test('a rotation whose passcode was locked is a conflict, and takes nothing from
   expect((await vault.secrets(rotated.inSnapshot!.key)).size).toBe(1);
 });
 
-test("a recovery code opens while the passcode's slot cannot be read", async () => {
+test("a recovery code recovers the key while the passcode's slot cannot be read", async () => {
   const device = await plain.device('new');
   breakSlot(device, slotId(placeOf(plain.name, PASSCODE)));
   expect(await device.vault.recoverWithCode(plainCode)).toMatchObject({ key: plain.current!.key });
 });
 
-test('a kept slot that cannot be read stops a call after a restore, and not after a takeover', async () => {
+test('an unreadable slot whose record the device has saved fails a call after a restore, but not after a takeover', async () => {
   const phone = await plain.device('phone');
   const slot = slotId(placeOf(plain.name, RECOVERY_CODE));
   const { passcode, key } = plain.current!;

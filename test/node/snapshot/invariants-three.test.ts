@@ -45,7 +45,7 @@ const users = testRestore({
   ],
 });
 
-test("the CLI gives the snapshot's time before it asks, and again after a wrong passcode", async () => {
+test("after a restore, the CLI shows the snapshot's time before it asks for the passcode, and again after a wrong one", async () => {
   const { vault } = await users()[0]!.device('new');
   const lines: string[] = [];
   const ask = async (): Promise<string> => {
@@ -57,7 +57,7 @@ test("the CLI gives the snapshot's time before it asks, and again after a wrong 
   );
 });
 
-test('one node alone cannot make a client believe in a restore', async () => {
+test('one node alone cannot convince a client that the fleet was restored', async () => {
   const user = users()[0]!;
   const { vault, network } = await user.device('new');
   network.tamper = ({ restored, ...rest }, site) =>

@@ -99,7 +99,7 @@ afterAll(async () => {
   await fleet?.first.close();
 });
 
-test('the routes need the secret, and take no restore', async () => {
+test('the snapshot routes need the secret, and do not accept a restore', async () => {
   writeFileSync(at('other.secret'), 'b'.repeat(64), { mode: 0o600 });
   const secret = readSnapshotSecret(at('other.secret'), 'the secret');
   const endpoint = { url: urlOf(0), ca: readFileSync(caFile, 'utf8'), secret };
@@ -109,14 +109,14 @@ test('the routes need the secret, and take no restore', async () => {
   await expect(node!.call('endRestore', {})).rejects.toThrow('status 404');
 });
 
-test('a node without the routes is asked at its metrics listener, and its public port sees no secret', async () => {
+test('a node without snapshot routes is asked at its metrics listener, and its public port never sees the secret', async () => {
   const shown: unknown[] = [];
   server.on('request', ({ headers }) => shown.push(headers.authorization));
   expect(await accessTo('closed')).toMatchObject([{ url: 'http://127.0.0.1:9464' }]);
   expect(shown).toEqual([undefined]);
 });
 
-test('nothing expires while the nodes give no snapshot', async () => {
+test('no snapshot expires while the nodes provide no new one', async () => {
   await snapshots(['run']);
   await snapshots(['run']);
   expireAll();
@@ -124,21 +124,21 @@ test('nothing expires while the nodes give no snapshot', async () => {
   expect(numbers()).toEqual([1, 2]);
 });
 
-test('without temporary space, what has expired goes, and the newest stays', async () => {
+test('without temporary space, the snapshot job deletes expired snapshots and keeps the newest', async () => {
   vi.stubEnv('TMPDIR', at('missing'));
   onTestFinished(() => void vi.unstubAllEnvs());
   await expect(snapshots(['run'])).rejects.toThrow('ENOENT');
   expect(numbers()).toEqual([2]);
 });
 
-test('a run that finds the store full makes room, and stores its snapshot', async () => {
+test('a snapshot job that finds the store full makes room, and stores its snapshot', async () => {
   await snapshots(['run'], { keepDays: 30 });
   vi.spyOn(SnapshotStore.prototype, 'add').mockRejectedValueOnce(new Error('quota exceeded'));
   await snapshots(['run']);
   expect(numbers()).toEqual([3, 4]);
 });
 
-test('the commands refuse a missing disk, an existing file, and to delete the newest', async () => {
+test('the snapshot commands refuse a missing disk, an existing output file, and deleting the newest snapshot', async () => {
   await expect(snapshots(['run'], { to: 'missing' })).rejects.toThrow('with its disk mounted');
   await snapshots(['get', at('monday')]);
   await expect(snapshots(['get', at('monday')])).rejects.toThrow('name a new file');
@@ -154,7 +154,7 @@ test('a snapshot verifies from a store that reuses its buffer', async () => {
   expect((await scanSnapshotBytes(chunks())).parts).toHaveLength(3);
 });
 
-test('a damaged snapshot gives no file, and is not deleted without force', async () => {
+test('`get` writes no file for a damaged snapshot, and `delete` refuses that snapshot unless it is forced', async () => {
   writeFileSync(inStore(stored()[1]!, 'fleet.snapshot'), readFileSync(at('monday')).subarray(0, -9));
   await expect(snapshots(['get', at('tuesday')])).rejects.toThrow('damaged');
   expect(existsSync(at('tuesday'))).toBe(false);
@@ -162,7 +162,7 @@ test('a damaged snapshot gives no file, and is not deleted without force', async
   await expect(scanSnapshotBytes(folderTarget(at('.')).read('tuesday'))).rejects.toThrow('is missing');
 });
 
-test('with a secret for each node, the job shows each only to its own', async () => {
+test('with a secret for each node, the snapshot job sends each secret only to its own node', async () => {
   const secretFile = SITES.map((site) => `${site}.secret`);
   for (const site of SITES) writeFileSync(at(secretFile[site]!), secretOf(site), { mode: 0o600 });
   const shown = new Set<string>();
@@ -195,7 +195,7 @@ test.each<[string, (reply: Reply) => Reply, string]>([
     'signature',
   ],
   ['pages without an end', passHour, 'much longer than the other nodes'],
-])('one node that sends %s is left out of a whole snapshot', async (name, change, why) => {
+])('one node that sends %s is left out, and the snapshot is still complete', async (name, change, why) => {
   onTestFinished(() => void vi.useRealTimers());
   const honest = fleet.node(0);
   const key = await honest.call('beginSnapshot', {});
@@ -216,7 +216,7 @@ test.each<[string, (reply: Reply) => Reply, string]>([
   expect(taken).toMatchObject({ isRestorable: true, warnings: [expect.stringMatching(`liar.*${why}`)] });
 });
 
-test("root stores nothing in the folder of the job's user", async () => {
+test("run as root, the snapshot job stores nothing in a folder that belongs to the job's user", async () => {
   if (process.getuid?.() === 0) chownSync(inStore(), 10_001, 10_001);
   const asRoot = vi.spyOn(process, 'getuid').mockReturnValue(0);
   onTestFinished(() => asRoot.mockRestore());

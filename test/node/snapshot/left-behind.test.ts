@@ -46,7 +46,7 @@ async function end(listeners = [`node-1=http://127.0.0.1:${(metrics.address() as
 const recover = async () =>
   (await Person.of(nodes(), 'ada')).recover('271828').then(({ kind }) => kind, String);
 
-test('two spares could open the key, and one of them is absent', async () => {
+test('a restore exits with code 9 if a key needs two spares and one of them is absent', async () => {
   await disaster.restoreAtOnce();
   expect(await end()).toEqual({
     code: 9,
@@ -55,13 +55,13 @@ test('two spares could open the key, and one of them is absent', async () => {
   expect(await recover()).not.toBe('opened');
 });
 
-test('with that spare too, nothing is left behind', async () => {
+test('a restore exits with code 0 and the key is recovered once the absent spare takes part too', async () => {
   disaster.fates = ['survivor', 'spare', 'survivor'];
   await disaster.restoreAtOnce();
   expect(await end()).toMatchObject({ code: 0 });
   expect(await recover()).toBe('opened');
 });
 
-test('if no node counts, the key may be lost', async () => {
+test('a restore reports a key as possibly lost if no node answers the share count', async () => {
   expect(await end([])).toEqual({ code: 9, screen: expect.stringContaining('may be lost: 1.') });
 });

@@ -135,7 +135,7 @@ afterAll(async () => {
   await fleet?.first.close();
 });
 
-test('a plan names no token that runs in the place of a withdrawn spare of the snapshot', async () => {
+test("a restore plan does not name a token that runs in place of one of the snapshot's withdrawn spares", async () => {
   const snapshot = await scanSnapshot(fleet.file);
   const otherKey = fleet.tokens[0]![1]!.identityKey;
   const recipients = snapshot.recipients.map((one) =>
@@ -155,7 +155,7 @@ test('a plan names no token that runs in the place of a withdrawn spare of the s
   expect(plan.restore.tokens).toEqual([{ node: next.idOf(2), incarnation: 1 }]);
 });
 
-test('a plan names no absent spare whose key another node reports as its own', async () => {
+test('a restore plan does not name an absent spare whose key another node reports as its own', async () => {
   const snapshot = await scanSnapshot(fleet.file);
   const state = await nodes()[0]!.call('restoreState', {});
   const liar = { ...nodes()[0]!, call: async () => ({ ...state, node: next.idOf(1) }) as never };
@@ -178,7 +178,7 @@ test('a core imports only the approved snapshot, and only with the approved toke
   next.readmit(2, SPARES, [1]);
 });
 
-test('no token votes, or calls an account empty, while any page is missing', async () => {
+test('no token votes, or reports an account as empty, while any page of the import is missing', async () => {
   const { parts } = await scanSnapshot(fleet.file);
   for (const { first } of parts) {
     const losing = nodes().map(
@@ -212,7 +212,7 @@ test('an import does not use the approval of another snapshot that came meanwhil
   restored = approved;
 });
 
-test('each key opens, with no more guesses than it had and at most three', async () => {
+test('after a restore each key can be recovered, with no more guesses than it had and at most three', async () => {
   // The cooling-off time must not run before the first vote.
   next.laterMs += 2000 * POLICY.coolingOffSeconds;
   await restore();
@@ -227,19 +227,22 @@ test('each key opens, with no more guesses than it had and at most three', async
   }
 });
 
-test('the approval counts once', async () => {
+test('a restore approval can be used only once', async () => {
   await restore();
   await expect(next.core(0).importer.begin((await scanSnapshot(fleet.file)).parts)).rejects.toThrow(
     'used the approval',
   );
 });
 
-test.each(['ada', 'cyd'])('the later record of %s wins, but not without its copies', async (name) => {
-  const [{ activeRegistration, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
-  expect((await next.service(0).clients.activate(activeRegistration!, place)).said).toEqual([]);
-  await next.service(0).clients.activate(activeRegistration!, place, copies);
-  expect(await recover(name, 'later')).toMatchObject({ kind: 'opened' });
-});
+test.each(['ada', 'cyd'])(
+  'the record of %s from after the snapshot wins, but only with its share copies',
+  async (name) => {
+    const [{ activeRegistration, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
+    expect((await next.service(0).clients.activate(activeRegistration!, place)).said).toEqual([]);
+    await next.service(0).clients.activate(activeRegistration!, place, copies);
+    expect(await recover(name, 'later')).toMatchObject({ kind: 'opened' });
+  },
+);
 
 test('a restored owner key waits out its cooling-off time, across a restart without the entry, and a new one does not wait', async () => {
   for (const passcode of ['one', 'two'])
@@ -275,7 +278,7 @@ test.each([true, false])(
   },
 );
 
-test('a surviving token that missed a later record takes it only with copies for the restored ones', async () => {
+test('a surviving token that missed a later record accepts it only with share copies for the restored tokens', async () => {
   const { first } = fleet;
   first.partsOf = async () => ({ restored: () => restored });
   first.readmit(2, SITES);

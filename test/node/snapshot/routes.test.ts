@@ -19,14 +19,17 @@ async function post(op: string, secret: string | undefined, authorization?: stri
   return JSON.stringify(await routes[`/snapshot/${op}`]!.text(request as never));
 }
 
-test.each(Object.keys(snapshotApi))('%s reads its body only for the configured secret', async (op) => {
-  expect(await post(op, SECRET, `Bearer ${SECRET}`)).toContain('expected JSON');
-  for (const configured of [undefined, 'b'.repeat(64)])
-    expect(await post(op, configured, `Bearer ${SECRET}`)).toContain('does not accept the secret');
-});
+test.each(Object.keys(snapshotApi))(
+  'the route %s reads its request body only if the configured secret is sent',
+  async (op) => {
+    expect(await post(op, SECRET, `Bearer ${SECRET}`)).toContain('expected JSON');
+    for (const configured of [undefined, 'b'.repeat(64)])
+      expect(await post(op, configured, `Bearer ${SECRET}`)).toContain('does not accept the secret');
+  },
+);
 
 test.each([undefined, '', 'Bearer ', 'Bearer short'])(
-  'no digest is advised for the header "%s"',
+  'the header "%s" is refused as not a bearer token, without advice to configure its digest',
   async (header) => {
     expect(await post('beginSnapshot', undefined, header)).toContain('expected a bearer token');
   },

@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => fleet?.first.close());
 
-test('without spares, or with too few nodes, there is no file', async () => {
+test('no snapshot file is written without spares, or with too few nodes', async () => {
   await expect(fleet.take()).rejects.toThrow('needs the spares of 2 sites');
   fleet.announceSpares();
   await expect(fleet.take([0])).rejects.toThrow('needs the records of 2 nodes');
@@ -53,7 +53,7 @@ test.each(SITES)(
   },
 );
 
-test('not even the token of the node that wrote a part opens it', async () => {
+test('a snapshot part cannot be decrypted even by the token of the node that wrote it', async () => {
   const { parts } = await fleet.take();
   const opening = SnapshotCipher.open(
     parts[0]!.key,
@@ -63,12 +63,12 @@ test('not even the token of the node that wrote a part opens it', async () => {
   await expect(opening).rejects.toMatchObject({ code: 'share-refused' });
 });
 
-test('two parts of one node are no snapshot', async () => {
+test('two parts from the same node do not count as a snapshot', async () => {
   const [part] = (await scanSnapshot(fleet.file)).parts;
   expect(() => verifySnapshot(fleet.first.fleet, [part!, part!], fastVerify())).toThrow('2 different nodes');
 });
 
-test("a spare takes no share for a snapshot's key, and no such key for a share", async () => {
+test("a spare does not accept a share as a snapshot's key, or a snapshot's key as a share", async () => {
   const { first } = fleet;
   const node = first.idOf(0);
   const share = drillShareOf(first.fleet, node, (await first.core(0).member.proofOf(ada.slot))!)!;
@@ -88,7 +88,7 @@ test("a spare takes no share for a snapshot's key, and no such key for a share",
   await expect(open(key, asInGuess)).rejects.toMatchObject({ code: 'share-refused' });
 });
 
-test('any change to a part, and any cut, is found without a spare', async () => {
+test('any change or truncation of a snapshot part is detected without a spare', async () => {
   const text = readFileSync(fleet.file, 'utf8');
   const places = fc.integer({ min: text.indexOf('"parts"'), max: text.length - 2 });
   await fc.assert(
@@ -109,7 +109,7 @@ const loadAges = (): SnapshotAges =>
     dataDir: fleet.first.state.folder,
   });
 
-test('a core whose store hides a record says so, and only the parts of other nodes make up for it', async () => {
+test("a core whose store hides a record reports that, and only other nodes' snapshot parts can supply the record", async () => {
   const hiding = vi
     .spyOn(fleet.first.store(1), 'changesAfter')
     .mockResolvedValue({ changes: [], next: 0, head: 0 });
@@ -125,7 +125,7 @@ test('a core whose store hides a record says so, and only the parts of other nod
   hiding.mockRestore();
 });
 
-test('of two snapshots at once, the earlier one fails', async () => {
+test('of two concurrent snapshots, the earlier one fails', async () => {
   const node = fleet.node(0);
   const keys = [await node.call('beginSnapshot', {}), await node.call('beginSnapshot', {})];
   const [earlier, later] = keys.map((key) => node.call('snapshotPage', { digest: firstPartDigest(key) }));
@@ -149,7 +149,7 @@ test("a drill has the age of its snapshot, and counts only with the spare's own 
   expect(() => loadAges().noteDrill({ ...receipt, signature })).toThrow('does not verify');
 });
 
-test('a core that stops voting neither signs nor begins a part', async () => {
+test('a core that stops voting neither signs nor begins a snapshot part', async () => {
   const [core, { call }] = [fleet.first.core(0), fleet.node(0)];
   const digest = firstPartDigest(await call('beginSnapshot', {}));
   const { page } = await call('snapshotPage', { digest });

@@ -102,7 +102,7 @@ async function loginAs(user: string) {
 }
 
 describe('hostile servers', () => {
-  test('get one answer for each number, and ten in all, whatever they do with rows and connections', async () => {
+  test('get one answer per attempt number and ten in all, whatever they do with rows and connections', async () => {
     const thief = await loginAs('ada');
     const answered: number[] = [];
     for (let attempt = 1; attempt <= GUESSES + 2; attempt += 1) {
@@ -119,7 +119,7 @@ describe('hostile servers', () => {
     expect(answered).toEqual(Array.from({ length: GUESSES }, (_, i) => i + 1));
   });
 
-  test('get no answer without the votes of a quorum for that very element', async () => {
+  test('get no answer without the votes of a quorum for that same OPRF element', async () => {
     const thief = await loginAs('bob');
     const [guess, other] = [await thief.guess(1), await thief.guess(1)];
     const request = { op: 'attempt-vote', ...guess, shown: [] as Signed[] } as const;
@@ -246,7 +246,7 @@ describe('a core whose socket is fuzzed', () => {
     );
   });
 
-  test('hangs up at lines that are no message, or too long', async () => {
+  test('closes the connection on lines that are not valid messages, or are too long', async () => {
     const lines = ['', 'null', '[]', '{"id":1e9}', '{"op":7}', '['.repeat(100_000), 'x'.repeat(5 << 20)];
     for (const line of lines) {
       const { socket } = first;
@@ -256,7 +256,7 @@ describe('a core whose socket is fuzzed', () => {
   });
 });
 
-test('no core ever sent a share, an OPRF key or the backup key', () => {
+test('no core sends a share, an OPRF key or the backup key to its server', () => {
   const values = new Set(servers.flatMap(({ received }) => received.match(/[\w-]{43,}/g) ?? []));
   const sent = Buffer.concat(
     [...values].flatMap((text) => [Buffer.from(text, 'base64url'), Buffer.from(text, 'hex')]),

@@ -15,7 +15,7 @@ const clientKey = newClientKey();
 const accessTokens = (now = NOW) => verifierWith(issuer.jwks, NAMESPACE, () => now);
 const good = claims(clientKey, NOW);
 
-test('a valid pass identifies the caller', async () => {
+test('a valid access token identifies the caller', async () => {
   const accessToken = await issuer.sign(good);
   const caller = await accessTokens().check(accessToken, PASSCODE, clientKey);
   expect(caller.place).toEqual({
@@ -27,7 +27,7 @@ test('a valid pass identifies the caller', async () => {
   expect(JSON.stringify(caller)).not.toContain(accessToken);
 });
 
-test('a nonce binds a pass only where the configuration allows it, and never against cnf', async () => {
+test('a nonce binds an access token to a key only if the configuration allows it, and never overrides the cnf claim', async () => {
   const { cnf: _, ...idToken } = { ...good, cnf: undefined, nonce: thumbprint(clientKey) };
   const allowing = accessTokenVerifier(
     NAMESPACE,
@@ -58,11 +58,11 @@ test("both spellings of Google's issuer lead to one account", async () => {
   }
 });
 
-test('the thumbprint is that of RFC 7638, as another implementation computes it', async () => {
+test("the client key's thumbprint follows RFC 7638, as another implementation computes it", async () => {
   expect(thumbprint(clientKey)).toBe(await calculateJwkThumbprint({ ...clientKeyJwk(clientKey) }));
 });
 
-describe('a pass is refused, and not quoted in the error, if it is', () => {
+describe('an access token is refused, and not quoted in the error, if it is', () => {
   const { cnf: _cnf, ...noKey } = good;
   const { exp: _exp, ...noEnd } = good;
   const { sub: _sub, ...noSubject } = good;
@@ -115,7 +115,7 @@ describe('a pass is refused, and not quoted in the error, if it is', () => {
   });
 });
 
-test('a cached pass still expires, and still belongs to its client key', async () => {
+test('a cached access token still expires, and is still bound to its client key', async () => {
   let now = NOW;
   const remembering = verifierWith(issuer.jwks, NAMESPACE, () => now);
   const accessToken = await issuer.sign({ ...good, exp: NOW / 1000 + 30 });
@@ -130,7 +130,7 @@ test('a cached pass still expires, and still belongs to its client key', async (
   });
 });
 
-test('a pass is valid for the applications that the configuration names', async () => {
+test('an access token is valid for the applications that the configuration names', async () => {
   const own = accessTokenVerifier(
     NAMESPACE,
     [issuerWith(issuer.jwks, { clients: ['vault', 'command'] })],
@@ -144,7 +144,7 @@ test('a pass is valid for the applications that the configuration names', async 
     await expect(check(more)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('each account service can issue passes only for its own tenant and accounts', async () => {
+test('each account service can issue access tokens only for its own tenant and accounts', async () => {
   const other = await newIssuer();
   const elsewhere = 'https://login.example.net';
   const both = accessTokenVerifier(

@@ -93,7 +93,7 @@ test('issuer keys work even if they cannot be written to disk', async () => {
   expect(disk).toBeDefined();
 });
 
-test('issuer keys may rotate: a pass signed by a new key is accepted at once, and one by a withdrawn key is refused', async () => {
+test('issuer keys may rotate: an access token signed by a new key is accepted at once, and one by a withdrawn key is not', async () => {
   const node = startedNode();
   await node.logIn();
   published = nextIssuer;

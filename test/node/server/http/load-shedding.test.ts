@@ -31,7 +31,7 @@ async function refusing(stage: Stage) {
 
 const crowds = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'unknown'), fc.nat(9)), { minLength: 30 });
 
-test('only new people of the overloaded tenant are shed, once four are here, and each is counted', () =>
+test("load shedding refuses and counts only the overloaded tenant's new users, once four are being served", () =>
   fc.assert(
     fc.asyncProperty(crowds, async (crowd) => {
       const { admission, enters } = await refusing('recovering');
@@ -43,7 +43,7 @@ test('only new people of the overloaded tenant are shed, once four are here, and
     }),
   ));
 
-test('nobody is shed while only registrations are refused, because it might be a recovery', () =>
+test('load shedding refuses nobody while only registrations are overloaded, because a request might be a recovery', () =>
   fc.assert(
     fc.asyncProperty(crowds, async (crowd) => {
       const { enters } = await refusing('registering');
@@ -51,7 +51,7 @@ test('nobody is shed while only registrations are refused, because it might be a
     }),
   ));
 
-test('forged passes cannot keep the shedding up', async () => {
+test('forged access tokens cannot keep load shedding active', async () => {
   const { enters } = await refusing('recovering');
   for (let i = 0; i < 20; i += 1) {
     expect(enters(accessTokenOf('a', i))).toBe(i < 4);
@@ -60,7 +60,7 @@ test('forged passes cannot keep the shedding up', async () => {
   expect(enters(accessTokenOf('a', 20))).toBe(true);
 });
 
-test('a request that fails gives its place back, and what is no pass goes on to be refused as such', async () => {
+test("load shedding releases a failed request's capacity, and leaves a malformed access token to the normal check", async () => {
   const { shedder, enters } = await refusing('recovering');
   for (let i = 0; i < 9; i += 1)
     await expect(shedder.run(accessTokenOf('a', i), () => Promise.reject('failed'))).rejects.toBe('failed');

@@ -160,7 +160,7 @@ const firing = (alert: string, day: number, value: number) => ({
   exp_samples: [{ labels: '{}', value }],
 });
 
-it('Prometheus raises an alarm ahead of each date that ends, and none for a fleet without a log', () => {
+it('Prometheus raises an alarm ahead of each expiry date, and none for a fleet without a log', () => {
   const END_DAYS = 100;
   const dates = [
     ['HoldfastRootEnds', 'root_ends', EXPIRIES.root.warnDays],
@@ -190,7 +190,7 @@ it('Prometheus raises an alarm ahead of each date that ends, and none for a flee
   expectPassed([logged, pinned], '1d');
 });
 
-it('each duty in the manual has an alarm at least a month ahead, on the day that the table gives', () => {
+it('each maintenance task in the manual has an alarm at least a month ahead, on the day that the table gives', () => {
   const DUE_DAY = 200;
   const ends = ['certificate', 'database_certificate', 'authority', 'entry', 'root'];
   const input_series = [
@@ -246,7 +246,7 @@ it('a node reports the number of the entry that it serves, and none before it se
   ]);
 });
 
-it('Prometheus pages for each new entry, and one node of three neither silences nor raises that', () => {
+it('Prometheus pages for each new fleet entry, and one node of three can neither silence nor trigger that alarm', () => {
   const scenario = (nodes: string[], fires: number) => ({
     interval: '1h',
     input_series: nodes.map((values, i) => ({ series: `holdfast_entry_sequence{instance="${i}"}`, values })),
@@ -269,24 +269,27 @@ it.for([
   ['HoldfastAuthorityEnds', 'authority_ends_timestamp_seconds', 0, 1e12],
   ['HoldfastEntryEnds', 'entry_ends_timestamp_seconds', 0, 1e12],
   ['HoldfastRootEnds', 'root_ends_timestamp_seconds', 0, 1e12],
-] as const)('one node of three neither silences nor raises %s', ([alert, metric, bad, good]) => {
-  const series = (instance: number, value: number, copy = 0) => ({
-    series: `holdfast_${metric}{node="node-1",instance="${instance}",copy="${copy}"}`,
-    values: `${value.toFixed()}x2`,
-  });
-  const scenario = (honest: number[], lie: number, fires: number) => ({
-    interval: '1d',
-    input_series: [
-      ...honest.map((value, i) => series(i, value)),
-      ...[1, 2, 3].map((copy) => series(9, lie, copy)),
-    ],
-    promql_expr_test: [firing(alert, 2, fires)],
-  });
-  expectPassed(
-    [scenario([bad, bad], good, 1), scenario([bad], good, 1), scenario([good, good], bad, 0)],
-    '1d',
-  );
-});
+] as const)(
+  'one node of three can neither silence nor trigger the alarm %s',
+  ([alert, metric, bad, good]) => {
+    const series = (instance: number, value: number, copy = 0) => ({
+      series: `holdfast_${metric}{node="node-1",instance="${instance}",copy="${copy}"}`,
+      values: `${value.toFixed()}x2`,
+    });
+    const scenario = (honest: number[], lie: number, fires: number) => ({
+      interval: '1d',
+      input_series: [
+        ...honest.map((value, i) => series(i, value)),
+        ...[1, 2, 3].map((copy) => series(9, lie, copy)),
+      ],
+      promql_expr_test: [firing(alert, 2, fires)],
+    });
+    expectPassed(
+      [scenario([bad, bad], good, 1), scenario([bad], good, 1), scenario([good, good], bad, 0)],
+      '1d',
+    );
+  },
+);
 
 it('Prometheus raises an alarm if it has no target, or a target has no metrics of a node', () => {
   const scenario = (names: string[], fires: number) => ({
@@ -297,7 +300,7 @@ it('Prometheus raises an alarm if it has no target, or a target has no metrics o
   expectPassed([scenario([], 1), scenario(['up'], 1), scenario(['up', 'holdfast_ready'], 0)], '1d');
 });
 
-it('a certificate of one day raises an alarm only after half of it', () => {
+it('a one-day certificate raises an alarm only after half of its lifetime', () => {
   const scenario = (hoursLeft: number, fires: number) => ({
     interval: '1d',
     input_series: [

@@ -228,7 +228,7 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
   expect(limited.splice(0)).toEqual(['example', 'example', 'example']);
 });
 
-test('the listener sheds a status before its pass is checked, and logs no more than for any request', async () => {
+test('the listener sheds a status request before checking its access token, and logs no more than for any request', async () => {
   const admission = new Admission(60_000);
   const check = vi.fn(accessTokens.check);
   const meter = createMetrics(() => token, admission);
@@ -252,7 +252,7 @@ test('the listener sheds a status before its pass is checked, and logs no more t
 });
 
 describe('the public listener passes on', () => {
-  test('status, with the active registration', async () => {
+  test('a status request, and returns the active registration', async () => {
     const { status, body } = await post('/v1/status', spell('status'));
     expect([status, decodeJson(envelope, body, 'the answer')]).toEqual([
       200,
@@ -261,7 +261,7 @@ describe('the public listener passes on', () => {
     expect(calls.at(-1)).toMatchObject({ operation: 'status', asked: { request: statement, caller } });
   });
 
-  test('attempt, with its votes', async () => {
+  test('an attempt request, and returns its votes', async () => {
     const { body } = await post('/v1/attempt', spell('attempt'));
     expect(decodeJson(envelope, body, 'the answer')).toEqual({ ...reply, votes: [statement] });
     expect(calls.at(-1)).toMatchObject({ operation: 'attempt', asked: { element, caller } });
@@ -282,7 +282,7 @@ describe('the public listener passes on', () => {
     expect(calls).toHaveLength(before);
   });
 
-  test('activate and cancel', async () => {
+  test('activate and cancel requests', async () => {
     expect(decodeJson(envelope, (await post('/v1/activate', spell('activate'))).body, 'the answer')).toEqual(
       reply,
     );
@@ -334,7 +334,7 @@ describe('the listener refuses, before the vault is asked,', () => {
     expect(calls.length).toBe(before);
   };
 
-  test('a request without a pass, with a forged one, or with one for another client key', async () => {
+  test('a request without an access token, with a forged one, or with one for another client key', async () => {
     await refused([401, 'pass-refused'], '/v1/status', spell('status'), { authorization: '' });
     await refused([401, 'pass-refused'], '/v1/status', spell('status'), {
       authorization: `Basic ${accessToken}`,
@@ -486,7 +486,7 @@ describe('anybody may read', () => {
     token = { ...token, failing: undefined };
   });
 
-  test('which services of its tenants are unavailable, while it serves people', async () => {
+  test('which services of its tenants are unavailable, while the node keeps serving users', async () => {
     trouble = 'it answers with status 500';
     expect(JSON.parse((await get('/ready')).text)).toMatchObject({
       ready: true,
@@ -535,7 +535,7 @@ describe('anybody may read', () => {
   });
 });
 
-test('only a client that says that it verifies chains gets what successors signed, and the spares', async () => {
+test("only a client that declares support for successor chains gets successors' statements and the spares", async () => {
   const chained = { ...statement, chain: new Uint8Array(97) };
   const answering = (signed: typeof statement) => ({
     ...clients,

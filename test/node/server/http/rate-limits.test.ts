@@ -52,7 +52,7 @@ test.each([
   ['GET', '/ready'],
   ['GET', '/health'],
 ] as const)(
-  'the 601st %s %s of an address is refused, but no health check of a proxy',
+  "an address's 601st %s %s is refused, but a proxy's health check never is",
   async (method, path) => {
     const at = await serveBehindProxy();
     const statusOf = async (headers: Record<string, string>, asked: string = path, how: string = method) => {

@@ -5,7 +5,7 @@ import type { Id } from '../../../../src/protocol/base/bytes.ts';
 
 const [one, two] = ['1', '2'].map((digit) => digit.repeat(64) as Id) as [Id, Id];
 
-test('a node may say hello a few times at once, then twice a second, without delaying others', () => {
+test('a node may send a few hellos at once, then two a second, without delaying others', () => {
   let now = 0;
   const mayGreet = limitHellos(() => now);
   const taken = (node: Id, tries: number) =>

@@ -120,7 +120,7 @@ describe('two nodes of a fleet', () => {
     });
   });
 
-  test('pass on a refusal as a value, and the code of an error', async () => {
+  test("receive each other's refusals as return values, and errors with their codes", async () => {
     const refusal = {
       refused: 'locked',
       message: 'all guesses are used up',
@@ -150,7 +150,7 @@ describe('two nodes of a fleet', () => {
     expect(await peers.bundle(one.id, digest, signal)).toBeUndefined();
   });
 
-  test('check the pass of a request themselves', async () => {
+  test('each verify the access token of a relayed request', async () => {
     const clientKey = newClientKey();
     const asked: unknown[] = [];
     const { port } = await serve(await credentialsOf(one), {

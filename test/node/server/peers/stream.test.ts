@@ -184,7 +184,7 @@ describe('between two nodes', () => {
     expect(await withTraceparent(traceparentOf(id), () => ask('id'))).toEqual(statementOf(id));
   });
 
-  test('a node that stops answers what it has begun, and does not wait for the stream to end', async () => {
+  test('a node that shuts down finishes the requests in progress, and does not wait for the stream to end', async () => {
     const slow = Promise.withResolvers<string>();
     const { ask, listener } = await twoNodes((word) => (word === 'slow' ? slow.promise : word));
     const begun = ask('slow');

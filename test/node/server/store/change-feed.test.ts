@@ -60,7 +60,7 @@ async function expectSameAsRows(store: Store, rows: Rows, slots: readonly Id[]):
   await restarted.close();
 }
 
-test('after any saves, also failed ones, the feed and its summaries are those of a restarted store', async () => {
+test('after any saves, including failed ones, the feed and its summaries equal those of a restarted store', async () => {
   const rows = await openSite(await kind.site());
   const places = [anyPlace(), anyPlace()];
   let outcome: Outcome = 'written';
@@ -89,7 +89,7 @@ test('after any saves, also failed ones, the feed and its summaries are those of
   await store.close();
 });
 
-test('a brief page of new changes reads no row, until another server brings the rows', async () => {
+test('a summary page of new changes reads no database row, until another server has written the rows', async () => {
   const rows = await openSite(await kind.site());
   let read = 0;
   const store = await open({
@@ -109,7 +109,7 @@ test('a brief page of new changes reads no row, until another server brings the 
   await store.close();
 });
 
-test('a success is a change of its own, also if its guess was saved before', async () => {
+test('a confirmed correct guess is a separate change in the feed, even if the guess was saved before', async () => {
   const store = await open(await openSite(await kind.site()));
   const place = anyPlace();
   const guessed = CHANGES.guess(CHANGES.acknowledge(CHANGES.register({ place })), 0);

@@ -28,7 +28,7 @@ const failWrites = (name: string, sqlstate: string) => server.query(name, faultO
 const PASSING =
   'XX000 08P01 0A000 22000 25006 28P01 3D000 40001 42501 53300 54000 55P03 57P03 58030 F0000 P0001 ZZ999';
 
-test('a write waits through any other error, names each cause, and is written once', async () => {
+test('a database write is retried through all other errors, reports each cause, and is applied once', async () => {
   const tables = await open(await server.database('passing'));
   const batches = async () =>
     Number((await server.query('passing', 'SELECT batch FROM store'))[0]?.['batch']);
@@ -55,7 +55,7 @@ test('a full disk refuses the write, and the next one succeeds', async () => {
   await tables.write([]);
 });
 
-test('a full disk does not refuse a batch whose reply was lost', async () => {
+test('a full disk does not fail a batch whose earlier try may have been written, because its reply was lost', async () => {
   const tables = await open(await server.database('lost_reply'));
   await failWrites('lost_reply', '08006');
   const written = tables.write([]);
@@ -74,7 +74,7 @@ test.each([
   ['XX001', 'store-damaged'],
   ['XX002', 'store-damaged'],
   ['42P01', 'configuration'],
-])('SQLSTATE %s ends the store with %s', async (sqlstate, code) => {
+])('SQLSTATE %s shuts the store down with %s', async (sqlstate, code) => {
   const name = `ends_${sqlstate.toLowerCase()}`;
   const tables = await open(await server.database(name));
   await failWrites(name, sqlstate);
@@ -82,7 +82,7 @@ test.each([
   expect(await tables.ended).toMatchObject({ code });
 });
 
-test('a start waits while the login is refused, and says so', async () => {
+test('opening the store waits while the database refuses the login, and reports that', async () => {
   const place = { ...(await server.database('login')), user: 'later' };
   const why = Promise.withResolvers<string>();
   const opening = open(place, why.resolve);
@@ -91,7 +91,7 @@ test('a start waits while the login is refused, and says so', async () => {
   await (await opening).write([]);
 });
 
-test('a database that comes back with fsync off ends the store', async () => {
+test('the store shuts down if the database restarts with fsync off', async () => {
   const tables = await open(await server.database('unsafe'));
   await server.kill();
   await server.up('fsync=off');

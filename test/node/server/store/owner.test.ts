@@ -30,7 +30,7 @@ const open = async (
   return { tables, store: await openRecords(tables, tagOf('token'), () => undefined) };
 };
 
-test('a standby waits as long as the owner lives, and takes over as soon as it ends', async () => {
+test("a standby node waits as long as the store's owner is running, and takes over as soon as it exits", async () => {
   const place = await server.database('waiting');
   const first = await open(place);
   await expect(open(place)).rejects.toMatchObject({
@@ -48,7 +48,7 @@ test('a standby waits as long as the owner lives, and takes over as soon as it e
   await store.close();
 });
 
-test('an owner that was replaced writes nothing, answers nothing from memory, and says who replaced it', async () => {
+test("a node that was replaced as the store's owner writes nothing, serves nothing from memory, and names its replacement", async () => {
   const place = await server.database('replaced');
   const first = await open(place);
   const { slot, record } = anyRecord();
@@ -194,7 +194,7 @@ test('a write waits for a missing synchronous replica, and its retries do not pi
   await store.close();
 });
 
-test('a database whose `integer` has 64 bits, as that of CockroachDB, keeps a store', async () => {
+test('the store works on a database whose `integer` has 64 bits, such as CockroachDB', async () => {
   const place = await server.database('wide');
   for (const table of TABLES) await server.query('wide', table.replaceAll(' integer ', ' bigint '));
   const { store, tables } = await open(place);
@@ -204,7 +204,7 @@ test('a database whose `integer` has 64 bits, as that of CockroachDB, keeps a st
   await store.close();
 });
 
-test("a database's certificate needs an authority of caFile or of the system, and must not have expired", async () => {
+test("a database's certificate must come from a CA in caFile or the system store, and must not have expired", async () => {
   const authority = privateAuthority(server.folder);
   const place = { ...(await server.database('secure')), host: '127.0.0.2' };
   const port = await server.listenWithTls(authority.issue(place.host, -1));

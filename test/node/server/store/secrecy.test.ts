@@ -117,7 +117,7 @@ test("a node's disk reveals no subjects and no times, before or after a clean sh
   expect(await store.load(slotId(placesOf(CUSTOMERS[1]!)[0]!)), 'the token opens it').toBeDefined();
 });
 
-test('the search for subjects does find every customer in an unsealed store', () => {
+test("the secrecy test's search does find every user in an unencrypted store", () => {
   const bare = Buffer.concat(
     CUSTOMERS.flatMap(placesOf).map((at) => Buffer.from(JSON.stringify({ slot: slotId(at) }))),
   );

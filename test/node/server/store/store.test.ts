@@ -181,7 +181,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         await store.save(slot, record);
       });
 
-      test('has the same registration in its row, and offers the new proof', async () => {
+      test('keeps the same registration in its row, and serves the new proof', async () => {
         const [{ proof, own }, { next }] = [await columns(), await store.changesAfter(0, 1)];
         await store.save(slot, guessed);
         await reopen();
@@ -207,7 +207,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         expect(await store.load(slot)).toEqual(without);
       });
 
-      test('does not take it for a guess at a later row, which an earlier release may write', async () => {
+      test('does not apply that guess to a later row, which an earlier release may have written', async () => {
         await store.save(slot, guessed);
         const { guesses } = await columns();
         const later = { ...record, ...anyProof() };
@@ -217,7 +217,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         expect(await store.load(slot)).toEqual(later);
       });
 
-      test('opens a store of an earlier release, which has no column for it', async () => {
+      test('opens a store of an earlier release, which has no column for guesses', async () => {
         await store.close();
         await kind.sql(site, 'ALTER TABLE slots DROP COLUMN guesses');
         await open();
@@ -313,7 +313,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
   });
 
   describe('what a store keeps of other members', () => {
-    test('includes the highest sequence of each, over all of u64', async () => {
+    test('includes the highest commit sequence of each, over the whole u64 range', async () => {
       const node = anyId();
       expect(await store.seen(node)).toBe(0n);
       const high = 2n ** 63n + 5n;

@@ -50,7 +50,7 @@ test.each([
   [1, 0n, 0],
   [2, 9n, 0],
 ])(
-  'with %i answers of peers that know %i later epochs, readmission %i is announced',
+  'with %i answers from peers that know %i later epochs, a node announces readmission %i',
   async (answers, epochs, announced) => {
     const { parts, driver, counters } = await memberOf('c0');
     const peers = [await memberOf('a0'), await memberOf('b0')].slice(0, answers);
@@ -62,7 +62,7 @@ test.each([
 );
 
 test.each([false, true])(
-  'only a token that is not returning starts unverified (returning: %s)',
+  'only a token that has not missed a restore makes an unverified start (returning: %s)',
   async (isReturning) => {
     const { parts, driver, counters } = await memberOf('c0', {
       restored: isReturning ? restoreBy(['a1', 'b1']) : undefined,

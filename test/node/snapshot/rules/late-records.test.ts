@@ -51,24 +51,24 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
     expect(member.driver.deferred.isEmpty).toBe(true);
   });
 
-  test('only a peer fills an empty slot with a record that opens nothing', async () => {
+  test('an empty slot accepts an unrecoverable record only if the sender is a peer', async () => {
     expect(await send(await restored(), bare, from)).toBe(from === 'peer' || 'share-refused');
   });
 
-  test("only a client's record must open in this very token", async () => {
+  test('a record whose share this token cannot decrypt is refused only if the sender is a client', async () => {
     const member = await restored();
     await member.hold(first);
     vi.spyOn(member.parts.token, 'open').mockResolvedValue(false);
     expect(await send(member, late, from)).toBe(from === 'peer' || 'share-refused');
   });
 
-  test('a change between two restores stays', async () => {
+  test('a change made between two restores is kept', async () => {
     const member = await restoredMember('a2', { restored: restoreBy(['a2', 'b2'], 3) });
     await member.hold(change);
     expect(await send(member, deletion, from)).toBe(from === 'client' && 'stale-generation');
   });
 
-  test('a record that only survivors voted for is taken after a change, if it opens', async () => {
+  test('a record that only surviving tokens voted for is accepted after an account change, if it is recoverable', async () => {
     const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
     const { activeRegistration, copies } = await record(3, ['b0', 'c0']);
     await member.hold(first, await record(1, ['a1', 'b0'], { method: RECOVERY_CODE }));
@@ -77,13 +77,13 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
   });
 });
 
-test('a locked record needs no share', async () => {
+test('a locked record is accepted without a share', async () => {
   const member = await restored();
   await member.hold(first);
   expect(await send(member, locked(late), 'peer')).toBe(true);
 });
 
-test('nobody learns from a forged record whether an account has changed', async () => {
+test('a forged record does not reveal whether an account has changed', async () => {
   const member = await restored();
   await member.hold(newCode);
   const forged = {
@@ -92,14 +92,14 @@ test('nobody learns from a forged record whether an account has changed', async 
   await expect(send(member, forged, 'client')).rejects.toMatchObject({ code: 'not-certified' });
 });
 
-test('in quarantine a member takes what its peers have', async () => {
+test('after a restore, a member in quarantine accepts the records that its peers have', async () => {
   const member = await restored();
   await member.hold(first, newCode);
   await member.counters.quarantine();
   expect(await send(member, bare, 'peer')).toBe(true);
 });
 
-test('a token that votes, and has yet to import, keeps an empty slot free for the snapshot', async () => {
+test('a token that votes but has not imported the snapshot yet keeps an empty slot free for it', async () => {
   const member = await memberOf('a1', { restored: restoreBy(NEW) });
   await member.counters.endQuarantine();
   expect(await send(member, bare, 'peer')).toBe(false);
@@ -108,19 +108,22 @@ test('a token that votes, and has yet to import, keeps an empty slot free for th
 test.each([
   ['client', 'share-refused'],
   ['peer', true],
-])('without a restore, a successor gets a record without copies from a %s: %s', async (from, outcome) => {
-  const member = await memberOf('a1', { absent: ['c0'] });
-  await member.counters.endQuarantine();
-  await member.hold(first);
-  expect(await send(member, bare, from)).toBe(outcome);
-});
+])(
+  'without a restore, a successor is sent a record without share copies by a %s: %s',
+  async (from, outcome) => {
+    const member = await memberOf('a1', { absent: ['c0'] });
+    await member.counters.endQuarantine();
+    await member.hold(first);
+    expect(await send(member, bare, from)).toBe(outcome);
+  },
+);
 
 test.each([
   [true, [], false],
   [true, [oldCode], true],
   [false, [], true],
 ])(
-  'only a member that heals waits for the lost records of an account (%#)',
+  'only a healing member waits for the lost records of an account (%#)',
   async (isHealing, back, isTaken) => {
     const member = await restored();
     await member.hold(oldCode);
@@ -139,7 +142,7 @@ describe('a new successor', () => {
     [late, true],
     [bare, false],
     [onlyForB, false],
-  ])('puts off what it cannot open itself (%#)', async (proof, isTaken) => {
+  ])('defers a record whose share it cannot decrypt itself (%#)', async (proof, isTaken) => {
     const member = await memberOf('a1');
     expect([await send(member, proof, 'peer'), member.driver.deferred.has(slotOf())]).toEqual([
       isTaken,
@@ -149,12 +152,12 @@ describe('a new successor', () => {
     expect(await send(member, proof, 'peer')).toBe(true);
   });
 
-  test('takes the records of a changed account in any order', async () => {
+  test('accepts the records of a changed account in any order', async () => {
     const member = await memberOf('c1', { restored: restoreBy(NEW) });
     for (const proof of [newCode, first]) expect(await send(member, proof, 'peer')).toBe(true);
   });
 
-  test('fetches the highest generation that it has put off, until it is stopped or no peer answers', async () => {
+  test('fetches the highest generation that it has deferred, until it is stopped or no peer answers', async () => {
     const {
       driver: { deferred },
       parts: { server },
@@ -180,7 +183,7 @@ describe('a new successor', () => {
 test.each([
   [OLD, 3],
   [NEW, 10],
-])('a success with the votes of %s leaves %i guesses', async (voters, left) => {
+])('after a restore, a correct guess with the votes of %s leaves %i guesses', async (voters, left) => {
   const { hold, service, driver, counters } = await restored();
   await hold(first);
   await service.teach(success(first, 12, voters));
@@ -188,7 +191,7 @@ test.each([
   expect(await counters.read(slotOf())).toMatchObject({ cleared: 12, tried: 22 - left });
 });
 
-test('what a restore has skipped is no wrong guess after a success from before it', async () => {
+test('attempt numbers that a restore skipped do not count as wrong guesses after a correct guess from before it', async () => {
   const { hold, service, driver, counters } = await restored();
   await hold(first);
   await driver.note(slotOf());
@@ -207,14 +210,14 @@ describe('the deletion of an account', () => {
     return member;
   }
 
-  test('comes too late from a client after the hold, but not from a peer', async () => {
+  test('is refused from a client once the post-restore hold is over, but accepted from a peer', async () => {
     const member = await afterHold();
     expect(await send(member, deletion, 'client')).toBe('stale-generation');
     expect(await send(member, deletion, 'peer')).toBe(true);
     expect(await send(member, await record(5, OLD, { isDeletion: true }), 'client')).toBe(true);
   });
 
-  test('also before a restarted member votes', async () => {
+  test('is also refused from a client before a restarted member votes again', async () => {
     const { parts } = await afterHold();
     const driver = new Driver(parts, () => undefined);
     await driver.restore.load();
@@ -223,14 +226,14 @@ describe('the deletion of an account', () => {
     });
   });
 
-  test('is left to the tokens that know the time', async () => {
+  test('is refused from a client by a token that does not know when the hold began', async () => {
     const member = await memberOf('c0', { restored: restoreBy(NEW) });
     await member.counters.readmit(2, true);
     await member.hold(first);
     expect(await send(member, deletion, 'client')).toBe('stale-generation');
   });
 
-  test('is taken at any time into an empty slot, or if it may be from after the restore', async () => {
+  test('is accepted at any time for an empty slot, or if it may be from after the restore', async () => {
     expect(await send(await restored(), deletion, 'client')).toBe(true);
     const member = await memberOf('c0', { restored: restoreBy(['a1']) });
     await member.counters.readmit(2, true);
@@ -238,7 +241,7 @@ describe('the deletion of an account', () => {
     expect(await send(member, await record(3, ['b0', 'c0'], { isDeletion: true }), 'client')).toBe(true);
   });
 
-  test('is the only record that can come too late', async () => {
+  test('is the only kind of record that can be refused as too late', async () => {
     const member = await afterHold();
     const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
     for (const proof of [late, removal]) expect(await send(member, proof, 'client')).toBe(true);

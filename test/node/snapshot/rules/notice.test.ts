@@ -35,13 +35,16 @@ test.each([
   [[8, 10, 0], true],
   [[0, 10, 1], true],
   [[8, 9, 0], undefined],
-])('after a snapshot with the sequences 7, 9 and none, %o is later: %s', (sequences, isLater) => {
-  const latest = withVotes(FLEET, withVotes(FLEET, [], certificate(5, 9, 0)), certificate(7, 3, 0));
-  expect(latest).toEqual([7n, 9n, 0n]);
-  expect(isAfterSnapshot(FLEET, latest, certificate(...sequences))).toBe(isLater);
-});
+])(
+  'after a snapshot with the commit sequences 7, 9 and none, a certificate with %o counts as later: %s',
+  (sequences, isLater) => {
+    const latest = withVotes(FLEET, withVotes(FLEET, [], certificate(5, 9, 0)), certificate(7, 3, 0));
+    expect(latest).toEqual([7n, 9n, 0n]);
+    expect(isAfterSnapshot(FLEET, latest, certificate(...sequences))).toBe(isLater);
+  },
+);
 
-test('the token keeps the sequences of its last import, and states them only for that restore', async () => {
+test('a token keeps the commit sequences of its last import, and reports them only for that restore', async () => {
   const { parts, driver, entry, counters } = await memberOf('a1', { restored });
   const sign = importSigner(driver);
   expect(await sign()).toBeUndefined();
@@ -91,7 +94,7 @@ test.each<[string, Partial<CallResult>[], bigint[] | undefined]>([
     ],
     undefined,
   ],
-])('which sequences a client believes if %s', (_, [first, ...others], votes) => {
+])('confirmRestore returns only the credible commit sequences if %s', (_, [first, ...others], votes) => {
   const machine = confirmRestore(client, readRestored(client, first!)!);
   let step = machine.next();
   while (!step.done) step = machine.next(step.value.kind === 'call' ? others.shift() : {});

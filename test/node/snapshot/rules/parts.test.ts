@@ -88,7 +88,7 @@ describe('a writer', () => {
     [{ activeRegistration: { ...first.activeRegistration, registration: withoutShares } }, 1, 1],
     [deletion, 0, 0],
     [locked(first), 0, 0],
-  ])('counts the records that spares cannot open (%#)', async (proof, incomplete, unrestorable) => {
+  ])('counts the records that spares cannot decrypt (%#)', async (proof, incomplete, unrestorable) => {
     const member = await memberOf('a0');
     await member.hold(proof);
     const part = await partOf(member);
@@ -110,7 +110,7 @@ describe('a writer', () => {
     expect(statementOf(await partOf(member))).toMatchObject({ pages: 2, incomplete: 0 });
   });
 
-  test('needs the spares of a quorum, and its vote from beginning to end', async () => {
+  test('needs the spares of a quorum, and must be voting from beginning to end', async () => {
     const { parts, driver } = await memberOf('a0');
     const writer = new SnapshotWriter(parts, driver);
     await expect(writer.next(NO_ID)).rejects.toMatchObject({ code: 'superseded' });
@@ -124,7 +124,7 @@ describe('a writer', () => {
     await expect(writer.begin(STATEMENTS)).rejects.toMatchObject({ code: 'no-quorum' });
   });
 
-  test('counts a record that it has lost, names it once somebody has asked, and takes it from a peer', async () => {
+  test('counts a record that it has lost, names its slot once somebody has asked for it, and fetches it from a peer', async () => {
     const member = await memberOf('a0');
     await member.hold(second);
     await member.loseStore();
@@ -142,7 +142,7 @@ describe('a writer', () => {
     expect([statementOf(spare.given[0]!)?.lost, await spare.holds(second)]).toEqual([0, true]);
   });
 
-  test('takes no other slot for the one that its server hides', async () => {
+  test('does not mistake another slot for the one that its server hides', async () => {
     const member = await memberOf('a0');
     const other = await record(1, OLD, { user: 'bob' });
     await member.hold(first);
@@ -183,10 +183,10 @@ describe('a writer', () => {
   });
 });
 
-describe('an importer', () => {
+describe('a token that imports a snapshot', () => {
   const whole = [partWith('a0', [first], [{}, second]), partWith('b0', [second, first])];
 
-  test('takes the latest record of all parts, once, and syncs the token before it notes that', async () => {
+  test('takes the latest record from all parts, once, and syncs its counters before it marks the import as done', async () => {
     const { run, holds, importer, parts, driver, entry } = await spareFor(...whole);
     parts.syncToken.mockImplementation(() => driver.restore.isPending);
     await run();
@@ -213,15 +213,21 @@ describe('an importer', () => {
     }
   });
 
-  test.each([true, false])('does not end if its own store has lost a record (named: %s)', async (isNamed) => {
-    const { importer, send, loseStore, driver } = await spareFor(...whole);
-    await send();
-    await loseStore();
-    if (isNamed) await driver.show(slotOf());
-    await expect(importer.end()).rejects.toMatchObject({ code: 'store-unavailable', evidence: { lost: 1 } });
-  });
+  test.each([true, false])(
+    'does not finish if its own store has lost a record (named: %s)',
+    async (isNamed) => {
+      const { importer, send, loseStore, driver } = await spareFor(...whole);
+      await send();
+      await loseStore();
+      if (isNamed) await driver.show(slotOf());
+      await expect(importer.end()).rejects.toMatchObject({
+        code: 'store-unavailable',
+        evidence: { lost: 1 },
+      });
+    },
+  );
 
-  test('notes the latest vote of each node, but none that is forged', async () => {
+  test('records the latest vote of each node, but no forged one', async () => {
     const { votes } = (await record(2, ['c1', 'b1'])).activeRegistration;
     const forged = { activeRegistration: { ...first.activeRegistration, votes } };
     const { send, run, driver } = await spareFor(partWith('a0', [forged], [first], [forged]), partWith('b0'));
@@ -232,7 +238,7 @@ describe('an importer', () => {
     expect(driver.restore.snapshotVotes).toEqual([sequence, sequence, 0n]);
   });
 
-  test('skips a forged proof, but no failure of its own', async () => {
+  test('skips a forged proof, but does not ignore a failure of its own', async () => {
     const forged = {
       activeRegistration: { ...second.activeRegistration, votes: first.activeRegistration.votes },
     };
@@ -266,7 +272,7 @@ describe('an importer', () => {
     ['only the first generation from one node', [lost(900, 9), lost(900, 9)], [], 1, 0],
     ['the count where a part has the record', [lost(2, 9), second], [lost(2, 9)], 2, 9],
     ['nothing where a part has a later record', [lost(1, 9), second], [lost(1, 9)], 2, 0],
-  ])('of a lost slot takes %s', async (_, ofA, ofB, active, tried) => {
+  ])('takes, for a lost slot, %s', async (_, ofA, ofB, active, tried) => {
     const { run, counters } = await spareFor(partWith('a0', ofA), partWith('b0', ofB));
     await run();
     expect(await counters.read(slotOf())).toMatchObject({ active, tried });

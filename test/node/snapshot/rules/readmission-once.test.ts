@@ -34,7 +34,7 @@ async function heal(member: LoneMember, proof: Certified): Promise<void> {
 }
 
 test.each([passcode, openedAt(1)])(
-  'a heal changes no count, and the next readmission does (%#)',
+  'healing the store changes no guess count, but the next readmission does (%#)',
   async (proof) => {
     const member = await readmitted(proof);
     expect(await apply(member)).toBe(2);
@@ -54,7 +54,7 @@ test.each([
   [0, 7],
   [6, 0],
   [7, 0],
-])('after %i wrong guesses and a heal, %i numbers cause no delay', async (tried, skipped) => {
+])('after %i wrong guesses and healing, %i attempt numbers cause no delay', async (tried, skipped) => {
   const member = await readmitted(passcode);
   const { counters, driver } = member;
   await counters.commit(slotOf(), { ...(await counters.read(slotOf())), tried });
@@ -64,16 +64,19 @@ test.each([
   expect(skippedIn((await driver.load(slotOf()))!, await counters.read(slotOf()))).toBe(skipped);
 });
 
-test.each(['unnamed', 'named'])('a server gains nothing by hiding a record meanwhile (%s)', async (kind) => {
-  const member = await readmitted(openedAt(1));
-  await member.loseStore();
-  if (kind === 'named') member.driver.missing.withoutRow.add(slotOf());
-  expect(await apply(member)).toBe(0);
-  await member.hold(openedAt(1));
-  expect(await guessesLeft(member)).toBe(3);
-});
+test.each(['unnamed', 'named'])(
+  'a server gains no guess by hiding a record while a readmission is applied (%s)',
+  async (kind) => {
+    const member = await readmitted(openedAt(1));
+    await member.loseStore();
+    if (kind === 'named') member.driver.missing.withoutRow.add(slotOf());
+    expect(await apply(member)).toBe(0);
+    await member.hold(openedAt(1));
+    expect(await guessesLeft(member)).toBe(3);
+  },
+);
 
-test('a member that stops voting meanwhile notes nothing', async () => {
+test('a member that stops voting while it applies a readmission does not mark it as applied', async () => {
   const member = await readmitted(openedAt(1));
   vi.spyOn(member.driver, 'membership', 'get').mockReturnValueOnce('full').mockReturnValue('none');
   expect(await apply(member)).toBe(0);
@@ -82,19 +85,22 @@ test('a member that stops voting meanwhile notes nothing', async () => {
 test.each([
   ['its success', 0, false],
   ['only the raised count', 1, true],
-])('a token that has lost %s raises it again', async (_, cleared, isMarked) => {
-  const member = await readmitted(openedAt(1));
-  const { counters, parts } = member;
-  const unmarked = await parts.store.load(slotOf());
-  await apply(member);
-  if (!isMarked) await parts.store.save(slotOf(), unmarked!);
-  await counters.quarantine();
-  await counters.commit(slotOf(), NEW_COUNTERS);
-  await counters.commit(slotOf(), { ...NEW_COUNTERS, voted: 1, active: 1, tried: cleared, cleared });
-  expect(await guessesLeft(member)).toBe(3);
-});
+])(
+  'a token that has lost %s raises the guess count for the readmission again',
+  async (_, cleared, isMarked) => {
+    const member = await readmitted(openedAt(1));
+    const { counters, parts } = member;
+    const unmarked = await parts.store.load(slotOf());
+    await apply(member);
+    if (!isMarked) await parts.store.save(slotOf(), unmarked!);
+    await counters.quarantine();
+    await counters.commit(slotOf(), NEW_COUNTERS);
+    await counters.commit(slotOf(), { ...NEW_COUNTERS, voted: 1, active: 1, tried: cleared, cleared });
+    expect(await guessesLeft(member)).toBe(3);
+  },
+);
 
-test('a success from before a restore leaves three guesses, also if the store is lost at once', async () => {
+test('a correct guess from before a restore leaves three guesses, even if the store is lost at once', async () => {
   const member = await restoredMember('a1', { restored: restoreBy(['a1', 'b1']) });
   await member.hold(passcode);
   expect(await apply(member)).toBe(2);
@@ -104,7 +110,7 @@ test('a success from before a restore leaves three guesses, also if the store is
   expect(await guessesLeft(member)).toBe(3);
 });
 
-test('a success in the token excuses no other generation', async () => {
+test('a correct guess in the token does not exempt another generation from a readmission', async () => {
   const member = await readmitted(openedAt(1));
   await apply(member);
   const next = await record(2, OLD);

@@ -40,7 +40,7 @@ test.each<[TokenName, boolean]>([
   );
 });
 
-test('an import outlives the process and the entry, and is complete with its readmission', async () => {
+test('a snapshot import survives a restart and the loss of the fleet entry, and is complete with its readmission', async () => {
   const member = await memberOf('a1', { restored: { ...restored, snapshot: slotOf() } });
   await member.driver.restore.load();
   await member.driver.restore.markImported(restored, 5000, []);
@@ -69,7 +69,7 @@ test('a spare that has imported nothing knows of no restore', async () => {
   ]);
 });
 
-test('the wait of owner keys counts from the first vote, is saved until it is over, and begins again with the next restore', async () => {
+test("the owner keys' wait after a restore starts at the first vote, is saved until over, and restarts at the next restore", async () => {
   const member = await restoredMember('a1', { restored });
   const {
     clock,
@@ -96,7 +96,7 @@ test('the wait of owner keys counts from the first vote, is saved until it is ov
   expect([await savedAfter(0), restore.forMember?.passedMs]).toEqual([0, 0]);
 });
 
-test('all nodes state the tokens in one order, and sign again only after a change', async () => {
+test('all nodes list the restored tokens in the same order, and sign again only after a change', async () => {
   const member = await restoredMember('a1', { restored });
   const sign = restoreSigner(member.driver);
   const signed = await sign();
@@ -120,7 +120,7 @@ async function closedFor(
   return refusals.map(Boolean);
 }
 
-test('a spare opens with its import and readmission', async () => {
+test('a spare serves a restored fleet only after its import and readmission', async () => {
   const member = await memberOf('a1');
   await member.hold(first);
   expect(await closedFor(member)).toEqual([false, true, true]);
@@ -135,7 +135,7 @@ test('a spare opens with its import and readmission', async () => {
   expect(await closedFor(member, member.driver)).toEqual([false, true, false]);
 });
 
-test('or with its resynchronisation, and closes again if it misses a restore', async () => {
+test('a spare also serves after a resynchronisation, and stops again if it misses a restore', async () => {
   const member = await memberOf('c1');
   await member.hold(first);
   await member.driver.limits.raise({ floor: 0, fences: new Map([[member.parts.self, 1]]) });

@@ -48,7 +48,7 @@ test.each<[TokenName, number, boolean, boolean]>([
   expect(driver.absence.isReturning).toBe(false);
 });
 
-test('a token that the restore names is not, and one that has begun its return stays so without the entry', async () => {
+test('a token that a restore names is not returning, and one that has begun to return continues without the entry', async () => {
   const [named, absent] = [await memberOf('a1', { restored }), await memberOf('c0', { restored })];
   await named.counters.endQuarantine();
   absent.driver.absence.beginReturn();
@@ -74,11 +74,11 @@ describe('without the entry', () => {
     [{ a0: 2, b0: 2 }, 0],
     [{ a1: 2, b1: 0 }, 0],
     [{ a0: 2, a1: 2 }, 0],
-  ])('the readmissions %o in hellos tell of restore %i', async (stated, missed) => {
+  ])('the readmissions %o in hellos reveal restore %i', async (stated, missed) => {
     expect(hear(await memberOf('c0'), stated)).toBe(missed);
   });
 
-  test('they tell nothing to a new successor, to a node that knows that readmission, or if a sender is silent', async () => {
+  test('hellos reveal no restore to a new successor, to a node that knows that readmission, or if a sender does not answer', async () => {
     const stated = { a1: 2, b1: 2 };
     expect(hear(await memberOf('c1'), stated)).toBe(0);
     expect(
@@ -131,7 +131,7 @@ test.each([
   [[], true],
   [[newCode], false],
 ])(
-  'a record by the tokens before the latest restore is a change only if the others have it (%#)',
+  'a record voted for before the latest restore is kept as a change only if the other nodes have it (%#)',
   async (peers, stays) => {
     const { stale, lists, holds } = await returning([third, newCode], peers, restoreBy(['a2', 'b2'], 3));
     for (const merged of lists) await stale.dropIfOverwritten(merged);
@@ -156,7 +156,7 @@ test.each<[string, number, TokenName[], number]>([
   expect(parts.logEvent).toHaveBeenCalledTimes(tried === 8 ? 1 : 0);
 });
 
-test('nor does a success that is forged, of another registration, or without its record', async () => {
+test('a returning node ignores a correct guess that is forged, of another registration, or without its record', async () => {
   const { votes } = success(first, 9, OLD).confirmation!;
   const { service, driver } = await returning([{ ...first, attempt: { votes } }], []);
   const genuine = success(first, 8, NEW).confirmation!;
@@ -172,7 +172,7 @@ test('nor does a success that is forged, of another registration, or without its
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('it brings no deletion if its entry has only an earlier restore', async () => {
+test('a returning node does not spread its deletion if its fleet entry has only an earlier restore', async () => {
   const { stale, lists, driver, entry, holds } = await returning([deletion], [first], restoreBy(NEW, 3));
   driver.absence.beginReturn();
   entry.restored = restoreBy(['a0', 'c0'], 2);
@@ -181,7 +181,7 @@ test('it brings no deletion if its entry has only an earlier restore', async () 
   expect(await holds(first)).toBe(true);
 });
 
-test('it brings no deletion because one peer shows an earlier deletion than the active record', async () => {
+test('a returning node does not spread its deletion just because one peer shows a deletion older than the active record', async () => {
   const lateDeletion = await record(4, OLD, { isDeletion: true });
   const { stale, lists, service, holds } = await returning([lateDeletion], [third]);
   await service.teach(deletion);
@@ -190,7 +190,7 @@ test('it brings no deletion because one peer shows an earlier deletion than the 
   expect(await holds(third)).toBe(true);
 });
 
-test('a peer that lags does not hide that the active record is closed', async () => {
+test('a lagging peer does not hide from a returning node that the active record is closed', async () => {
   const [lateDeletion, lockedFifth] = [
     await record(4, OLD, { isDeletion: true }),
     locked(await record(5, OLD)),
@@ -202,14 +202,14 @@ test('a peer that lags does not hide that the active record is closed', async ()
   expect([await holds(lockedFifth), await holds(oldCode)]).toEqual([true, true]);
 });
 
-test('a forged change drops nothing', async () => {
+test('a forged change does not make a returning node drop a record', async () => {
   const { service, driver } = await returning([third], []);
   const activeRegistration = { ...change.activeRegistration, votes: newCode.activeRegistration.votes };
   await expect(service.teach({ activeRegistration })).rejects.toMatchObject({ code: 'not-certified' });
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('another certificate of its own record is no change', async () => {
+test('a returning node does not treat another certificate for its own record as a change', async () => {
   const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));
   const { service, hold, driver } = await returning([], []);
   await hold({ activeRegistration: first.activeRegistration });
@@ -217,7 +217,7 @@ test('another certificate of its own record is no change', async () => {
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('it reads all pages of its store', async () => {
+test('a returning node checks all pages of its store', async () => {
   const {
     stale,
     parts: { store },
@@ -228,7 +228,7 @@ test('it reads all pages of its store', async () => {
   expect(await holds(oldCode)).toBe(false);
 });
 
-test('it gives up if too few peers show their records, or if it is stopped', async () => {
+test('a returning node gives up if too few peers show their records, or if it is stopped', async () => {
   const { stale, lists, parts } = await returning([third], [change]);
   parts.server.pull.mockResolvedValue(1);
   await expect(stale.dropIfOverwritten(lists[0]!)).rejects.toMatchObject({ code: 'no-quorum' });
@@ -236,7 +236,7 @@ test('it gives up if too few peers show their records, or if it is stopped', asy
   await expect(stale.dropInChangedAccounts(AbortSignal.abort())).rejects.toThrow('aborted');
 });
 
-test('it shows no record meanwhile', async () => {
+test('a returning node serves no record to its peers until it has finished', async () => {
   const { service } = await returning([third], []);
   expect([await service.proofOf(headOf(third).slot), await service.changes(0, 10)]).toEqual([
     undefined,
@@ -244,7 +244,7 @@ test('it shows no record meanwhile', async () => {
   ]);
 });
 
-test('it drops a record once, under the lock of its slot', async () => {
+test('a returning node drops a record once, under the lock of its slot', async () => {
   const { stale, lists, parts, driver } = await returning([third], [change]);
   const hold = vi.spyOn(driver.locks, 'hold');
   for (const merged of [...lists, ...lists]) await stale.dropIfOverwritten(merged);
@@ -252,7 +252,7 @@ test('it drops a record once, under the lock of its slot', async () => {
   for (const [slots] of hold.mock.calls) expect(slots).toEqual([headOf(third).slot]);
 });
 
-test('it keeps the counters of a record that it has lost, unless it has seen that overwritten', async () => {
+test('a returning node keeps the counters of a lost record, unless it has seen that record overwritten', async () => {
   const { stale, lists, loseStore, counters, driver, holds } = await returning([third], [change]);
   const { slot } = headOf(third);
   await loseStore();
@@ -264,7 +264,7 @@ test('it keeps the counters of a record that it has lost, unless it has seen tha
   expect(await holds(change)).toBe(true);
 });
 
-test('it stops between two slots', async () => {
+test('a returning node can be stopped between two slots', async () => {
   const { stale, parts, holds, lists } = await returning([third, newCode], [first]);
   const stop = new AbortController();
   await stale.dropIfOverwritten(lists[0]!);

@@ -8,7 +8,7 @@ import { shareHolders } from '../../../../src/protocol/quorum/member/share-holde
 import { restoredMember } from './member.ts';
 import { FLEET, record, restoreBy, slotOf, type TokenName, tokenOf } from './sites.ts';
 
-test('a copy for a withdrawn spare makes its site no holder', async () => {
+test('a site does not count as a share holder if its share copy is for a withdrawn spare', async () => {
   const fleet = withoutSuccessors(FLEET);
   const { activeRegistration, copies } = await record(1, ['a0', 'b0']);
   const withdrawn = tokenOf('a1');
