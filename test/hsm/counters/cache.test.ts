@@ -18,7 +18,7 @@ describe('a process uses its cached counters', () => {
     expect(known.get(slot)).toEqual(tried(2));
   });
 
-  it('except while a commit is under way, and after one that failed', async () => {
+  it('except while a commit is in progress, and after one that failed', async () => {
     const known = new CounterCache();
     await known.reading(slot, async () => tried(1));
     const { promise, reject } = later<bigint>();

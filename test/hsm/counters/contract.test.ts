@@ -18,7 +18,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(store.read(slot(2))).toEqual(NEW_COUNTERS);
   });
 
-  it('raises the start number before anything else, and a commit number with every commit', () => {
+  it('raises the start number before anything else, and the commit sequence with every commit', () => {
     const site = make();
     const first = site.open();
     const { foundSequence, sequence } = first.state;
@@ -42,7 +42,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(store.read(slot(1))).toEqual(voted(2));
   });
 
-  it('remembers over any number of starts what it held when the others last vouched for it', () => {
+  it('remembers across any number of restarts its commit sequence when the other nodes last vouched for it', () => {
     const site = make();
     const first = site.open();
     first.vouch();
@@ -59,7 +59,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(again.state.vouchedSequence).toBe(vouched.state.sequence);
   });
 
-  it('finds the entries that a census was not told of, while commits go on', () => {
+  it('finds in a census the slots that were not listed, while commits continue', () => {
     const store = make().open();
     const name = slot(0);
     const inForce = { ...voted(1), active: 1 };
@@ -78,7 +78,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(failure(() => store.unlisted(name)).code).toBe('not-found');
   });
 
-  it('resets a slot only in quarantine, lowers none in any other way, and keeps that over starts', () => {
+  it('resets a slot only in quarantine, never lowers counters otherwise, and keeps the reset across restarts', () => {
     const site = make();
     const store = site.open();
     const commit = (counters: typeof NEW_COUNTERS) => store.commit([{ slot: slot(1), counters }])[0];
@@ -96,7 +96,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open().read(slot(1))).toEqual(voted(1));
   });
 
-  it('keeps the end of a quarantine over starts, and a later quarantine too', () => {
+  it('remembers across restarts that a quarantine has ended, and also a later quarantine', () => {
     const site = make();
     const first = site.open();
     first.commit([{ slot: slot(1), counters: voted(1) }]);
@@ -109,7 +109,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open().state.quarantined).toBe(true);
   });
 
-  it('needs nobody to vouch if the process itself knows what the token held', () => {
+  it('needs no other node to vouch if the running process knows what the token held', () => {
     const site = make();
     const first = site.open({ owner });
     first.vouch();
@@ -119,7 +119,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open().state.vouchedSequence).toBe(sequence);
   });
 
-  it('is quarantined until an entry readmits it, and each entry counts once', () => {
+  it('is quarantined until a fleet entry readmits it, and each entry readmits it only once', () => {
     const site = make();
     const store = site.open();
     expect(store.state.quarantined).toBe(false);
@@ -150,7 +150,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open({ owner, knownSequence }).state.foundSequence).toBe(knownSequence);
   });
 
-  it('counts nothing more for a process that was replaced, and does not let it come back', () => {
+  it('accepts no more commits from a process that was replaced, and does not let it reopen the store', () => {
     const site = make();
     const first = site.open({ owner });
     first.commit([{ slot: slot(1), counters: voted(1) }]);

@@ -18,7 +18,7 @@ describe('a counter store', () => {
     expect(storage.objects.size).toBe(before + 1);
   });
 
-  it('says early that it is full, and then still counts known slots and unfinished ones', () => {
+  it('reports early that it is full, and then still accepts commits for known and unfinished slots', () => {
     const store = openPages(newBank(1), options);
     let n = 0;
     for (; store.state.hasRoom && n < 200; n += 1) store.commit([{ slot: slot(n), counters: voted(1) }]);
@@ -44,7 +44,7 @@ describe('a counter store', () => {
     expect(storage.objects.size).toBeLessThan(50);
   });
 
-  it('makes digests of its journal long before it rewrites a page', () => {
+  it('compacts its journal into digests long before it rewrites a page', () => {
     const storage = newBank();
     const store = openPages(storage, options);
     const kinds = () => new Set([...storage.objects.values()].map(({ kind }) => kind));

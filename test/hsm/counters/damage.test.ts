@@ -95,7 +95,7 @@ describe('a store with damaged objects', () => {
     expect(refusal(mixed)).toMatch(/end of the journal is missing/);
   });
 
-  it('is complete if a crash left both a digest and what it replaced, but never without the digest', () => {
+  it('is complete if a crash left both a digest and the objects that it replaced, but never without the digest', () => {
     const storage = newBank();
     const store = openPages(storage, options);
     const ever = new Map<string, { kind: Kind; value: Uint8Array }>();
@@ -113,7 +113,7 @@ describe('a store with damaged objects', () => {
     expect(refusal(storage)).toContain('gap');
   });
 
-  it('loses its torn and superseded objects once it is proven', () => {
+  it('has its torn and superseded objects removed once it is verified', () => {
     const { storage } = used();
     const verified = storage.objects.size;
     const { storeId: store } = inspectPages(storage);

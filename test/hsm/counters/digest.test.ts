@@ -27,7 +27,7 @@ function chainOf(batches: readonly (readonly number[])[]): Link[] {
   });
 }
 
-it('a digest keeps the latest commit of each slot with its sequence, in order, and leaves its run unchanged', () => {
+it("a journal digest keeps each slot's latest commit with its sequence, in order, and does not modify its input", () => {
   const batches = fc.array(fc.array(fc.integer({ min: 250, max: 255 })), { minLength: 1 });
   fc.assert(
     fc.property(batches, (slots) => {

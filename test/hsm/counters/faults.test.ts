@@ -61,7 +61,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
   }
 
   it.each([true, false])(
-    'that was replaced counts and destroys nothing more (background work: %s)',
+    'that another process has taken over commits and destroys nothing more (background work: %s)',
     (compacts) => {
       let step = 0;
       while (replacedAt(step, compacts)) step += 1;
@@ -108,7 +108,7 @@ describe('pages', () => {
     expect(heldBy(healed)).toEqual(held);
   });
 
-  it('that heal without one page keep the counters of the others, and invent none', () => {
+  it("that heal with one page missing keep the other pages' counters, and invent none", () => {
     const { storage, held } = used();
     const lost = [...storage.objects]
       .filter(([, { kind }]) => kind === 'page')
@@ -126,13 +126,13 @@ describe('pages', () => {
   });
 });
 
-it('a batch cannot lower a counter that it has raised', () => {
+it('a batch of commits cannot lower a counter that it has raised', () => {
   const store = openPages(newBank(), options);
   const results = store.commit([2, 1].map((n) => ({ slot: slot(1), counters: voted(n) })));
   expect([results[1], store.read(slot(1))]).toMatchObject([{ code: 'alarm' }, voted(2)]);
 });
 
-it('a token whose counters are outside is not opened without their folder', () => {
+it('a token whose counters are on disk does not open without their folder', () => {
   const site = new TreeSite();
   countUpTo(site.open(), 1);
   for (const heal of [false, true])
@@ -147,7 +147,7 @@ describe.each(sites)('the token of a store with $name', ({ make }) => {
   });
 });
 
-it('a process that is replaced while it takes the token does not take it back', () => {
+it('a process that is replaced while it takes ownership of the token does not take it back', () => {
   const storage = newBank();
   const [id, findAll] = [new Uint8Array(16), storage.findAll.bind(storage)];
   storage.findAll = (kind) => {

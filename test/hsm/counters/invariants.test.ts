@@ -66,7 +66,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
 });
 
 describe('a counter store with pages', () => {
-  it('proves a state that once existed, or nothing, whatever objects are removed or rolled back', () => {
+  it('verifies as a state that once existed, or not at all, whatever objects are removed or rolled back', () => {
     fc.assert(
       fc.property(
         fc.array(batch, { minLength: 1, maxLength: 25 }),

@@ -114,7 +114,7 @@ class Run {
 }
 
 describe.each(sites)('a counter store with $name', ({ make }) => {
-  it('keeps exact counts, whichever writes are given up and whenever they arrive', () => {
+  it('keeps exact counts, whichever writes time out and whenever they arrive', () => {
     fc.assert(
       fc.property(fc.array(connection, { minLength: 2, maxLength: 8 }), (connections) => {
         const run = new Run(make());
@@ -125,7 +125,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     );
   }, 600_000);
 
-  it('spares a new object that got the handle of one whose destruction came late', () => {
+  it('does not destroy a new object that reuses the handle of an object whose destruction was delayed', () => {
     const commits = Array.from({ length: SLOTS }, (_, n) => [n]);
     const steps = commits.flatMap((commit) => [commit, 'compact' as const]);
     for (let writes = 0; writes < 25; writes += 1)

@@ -65,12 +65,12 @@ const bodies: { [K in Kind]: Fields<K> } = {
   },
 };
 
-it.each(Object.keys(bodies) as Kind[])('a %s is written as in objects.golden.json', (kind) => {
+it.each(Object.keys(bodies) as Kind[])('a %s is encoded as in objects.golden.json', (kind) => {
   expect(toHex(encodeObject((message) => storage.mac(message), store, kind, bodies[kind]).value)).toBe(
     golden[kind],
   );
 });
 
-it('a slot has the key of objects.golden.json', () => {
+it("a slot's key matches objects.golden.json", () => {
   expect(toHex(key)).toBe(golden['slot key']);
 });

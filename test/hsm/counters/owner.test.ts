@@ -10,7 +10,7 @@ import { slot, voted } from './small.ts';
 const STORE = new Uint8Array(16).fill(1);
 const claim = (byte: number, knownSequence = 0n) => ({ owner: new Uint8Array(16).fill(byte), knownSequence });
 
-it('an owner that comes back takes the token again, unless another has replaced it', () => {
+it('a process that reconnects takes ownership of the token again, unless another has replaced it', () => {
   const storage = new MemoryStorage();
   const comeBack = () => refusalOf(() => takeOwnership(storage, STORE, claim(1, 5n)));
   expect([comeBack(), comeBack()]).toEqual(['accepted', 'accepted']);
@@ -18,7 +18,7 @@ it('an owner that comes back takes the token again, unless another has replaced 
   expect(comeBack()).toBe('alarm');
 });
 
-it('a lost handle is a takeover only if there is another owner, and nothing that may be ours', () => {
+it("a lost handle counts as a takeover only if another owner's object exists, and none that may be ours", () => {
   const storage = new MemoryStorage();
   const { owner, found: ours } = takeOwnership(storage, STORE, claim(1));
   const { found: theirs } = takeOwnership(storage, STORE, claim(2));
@@ -31,7 +31,7 @@ it('a lost handle is a takeover only if there is another owner, and nothing that
 });
 
 describe.each(sites)('a counter store with $name', ({ make }) => {
-  it('refuses every call after a write that was cut', () => {
+  it('refuses every call after an interrupted write', () => {
     const site = make();
     const store = site.open();
     store.beginCensus(NO_ID);

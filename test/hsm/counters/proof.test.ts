@@ -15,7 +15,7 @@ import type { Counters } from '../../../src/protocol/quorum/counters.ts';
 import { failure } from '../../refusal.ts';
 import { newBank, options, slot, voted } from './small.ts';
 
-describe('the proof of a counter store', () => {
+describe('the verification of a counter store', () => {
   const used = () => {
     const storage = newBank();
     openPages(storage).commit([{ slot: slot(1), counters: voted(2) }]);
@@ -48,7 +48,7 @@ describe('the proof of a counter store', () => {
     expect(openPages(storage).read(slot(1))).toEqual(voted(3));
   });
 
-  it('gives the counters of the store after every commit, and after every step of background work', () => {
+  it("returns the store's counters after every commit, and after every step of background work", () => {
     const storage = newBank();
     let store = openPages(storage, options);
     const slots = Array.from({ length: 12 }, (_, n) => slot(n));
@@ -77,20 +77,20 @@ describe('the proof of a counter store', () => {
     }
   });
 
-  it('refuses a counter that goes back', () => {
+  it('refuses a counter that decreases', () => {
     const { entry, append, refusal } = used();
     append(entry(voted(1)));
     expect(refusal()).toContain('goes backwards');
   });
 
-  it('refuses two commits under one number', () => {
+  it('refuses two commits with the same sequence number', () => {
     const { entry, append, refusal } = used();
     append(entry(voted(3)));
     append(entry(voted(4)));
     expect(refusal()).toContain('forks');
   });
 
-  it('refuses an object with more commits than it counts', () => {
+  it('refuses an object that has more commits than it declares', () => {
     const { entry, append, refusal } = used();
     append(concatBytes(entry(voted(3)), entry(voted(4))));
     expect(refusal()).toContain('miscounts');
@@ -107,7 +107,7 @@ describe('the proof of a counter store', () => {
     ['the end of the journal is missing', (root: Root) => ({ sequence: root.sequence + (9n << 32n) })],
     ['names no page', () => ({ pages: [] })],
     ['wrong position', (root: Root) => ({ pages: root.pages.slice(0, -1) })],
-  ])('judges by the newest root, and refuses it because of: %s', (why, change) => {
+  ])('uses the newest root, and refuses it because of: %s', (why, change) => {
     const { storage, proven, refusal } = used();
     storage.create(proven.storeId, 'root', {
       ...proven.root,

@@ -8,7 +8,7 @@ import { MemoryStorage } from './memory.ts';
 import { newBank, slot, voted } from './small.ts';
 
 describe('the counter rule', () => {
-  it('never lets a generation, or a counter within a generation, go back', () => {
+  it('never lets a generation, or a counter within a generation, decrease', () => {
     const base = { voted: 5, active: 5, tried: 3, cleared: 2, locked: true, guess: 7n };
     expect(decrease(base, base)).toBeUndefined();
     for (const name of ['voted', 'active', 'tried', 'cleared'] as const)
@@ -16,7 +16,7 @@ describe('the counter rule', () => {
     expect(decrease(base, { ...base, locked: false })).toBe('locked');
   });
 
-  it('gives each number to one guess', () => {
+  it('assigns each attempt number to only one guess', () => {
     const base = { ...NEW_COUNTERS, voted: 1, active: 1, tried: 3, guess: 7n };
     expect(decrease(base, { ...base, guess: 8n })).toBe('guess');
     expect(decrease(base, { ...base, guess: 0n })).toBe('guess');

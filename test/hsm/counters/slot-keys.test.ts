@@ -11,7 +11,7 @@ import { newBank, PAGE_BYTES, PAGES, slot, voted } from './small.ts';
 const magics = (storage: MemoryStorage) =>
   new Set([...storage.objects.values()].map(({ value }) => Buffer.from(value).toString('latin1', 0, 4)));
 
-test('new pages cost one MAC for all slots, and have a format that earlier releases refuse', () => {
+test('new counter pages need one MAC for all slot keys, and have a format that earlier releases refuse', () => {
   const storage = newBank();
   openPages(storage).commit([{ slot: slot(1), counters: voted(2) }]);
   const store = openPages(storage);
@@ -22,7 +22,7 @@ test('new pages cost one MAC for all slots, and have a format that earlier relea
   expect(magics(storage)).toEqual(new Set(['HFB3']));
 });
 
-test('earlier pages keep their keys and their format, and take MACs from other sessions', () => {
+test('counter pages of earlier releases keep their slot keys and format, and accept MACs from other sessions', () => {
   const storage = new MemoryStorage();
   createPageStore(storage, PAGES, PAGE_BYTES, randomBytes(16));
   openPages(storage).commit([{ slot: slot(1), counters: voted(2) }]);
@@ -34,7 +34,7 @@ test('earlier pages keep their keys and their format, and take MACs from other s
   expect(magics(storage)).toEqual(new Set(['HFB2']));
 });
 
-test('a derived key never changes', () => {
+test('a derived slot key never changes', () => {
   const storage = new MemoryStorage();
   expect(
     toHex(pageKeys((message) => storage.mac(message), utf8('derived:12345678'))(slot(1))),

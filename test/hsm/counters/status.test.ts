@@ -24,7 +24,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(startOf(store.state.sequence)).toBe(first + 7n);
   });
 
-  test('goes on without a new start only if it is asked to, and nothing was written since', () => {
+  test('continues without a new start number only on request, and only if nothing was written since', () => {
     const site = newSite();
     const owner = new Uint8Array(16);
     const { sequence } = site.open({ owner }).state;
@@ -36,7 +36,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(startOf(site.open({ owner, knownSequence: behind }).state.sequence)).toBe(startOf(behind) + 1n);
   });
 
-  test('does not take its own starts for vouched, however often it starts', () => {
+  test('does not treat its own restarts as vouched for, however often it restarts', () => {
     const site = newSite();
     const first = site.open();
     first.vouch();
@@ -56,7 +56,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(site.open().state.vouchedSequence).toBe(sequence);
   });
 
-  test('writes nothing for a status that it has already', () => {
+  test('writes nothing when it is set to the status that it already has', () => {
     const store = newSite().open();
     for (const change of ['vouch', 'quarantine', 'endQuarantine'] as const) {
       store[change]();
@@ -66,7 +66,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     }
   });
 
-  test('counts in a census the old slots that nobody listed, also if they changed meanwhile', () => {
+  test('counts in a census the old slots that nobody listed, even if they changed meanwhile', () => {
     const store = newSite().open();
     store.commit([1, 2].map((i) => ({ slot: slot(i), counters: voted(i) })));
     store.beginCensus(CENSUS);
@@ -87,13 +87,13 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
   });
 });
 
-test('only a later success ends a lock', () => {
+test('only a later correct guess may lift a lock in the counters', () => {
   const locked = { voted: 1, active: 1, tried: 3, cleared: 2, locked: true, guess: 7n };
   expect(decrease(locked, { ...locked, locked: false, cleared: 3 })).toBeUndefined();
   expect(decrease(locked, { ...locked, locked: false, tried: 4 })).toBe('locked');
 });
 
-describe('a tree that heals', () => {
+describe('a counter tree that heals', () => {
   function used() {
     const site = new TreeSite();
     site.open().commit([{ slot: slot(1), counters: voted(1) }]);
@@ -105,7 +105,7 @@ describe('a tree that heals', () => {
     return database;
   };
 
-  test('from an empty disk is in quarantine, and starts after all that the token has seen', () => {
+  test('from an empty disk is in quarantine, and starts above every sequence that the token has seen', () => {
     const site = used();
     const { sequence } = site.open().state;
     const empty = new TreeSite(site.storage, new DatabaseSync(':memory:'));

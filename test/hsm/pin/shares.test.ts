@@ -32,7 +32,7 @@ function scanned(lines: readonly string[]): string {
   return decodeQR({ width: side, height: side, data });
 }
 
-describe('a PIN in custody', () => {
+describe('a PIN that is split among custodians', () => {
   it('is rebuilt from the printed text of any m cards, in any order', async () => {
     const numbers = fc
       .integer({ min: 2, max: 7 })
@@ -131,7 +131,7 @@ describe('a card', () => {
     expect(JSON.stringify(share)).toContain('"value":"[secret]"');
   });
 
-  it('may be typed in capitals and without its spaces', async () => {
+  it('may be typed in upper case and without its spaces', async () => {
     const [share] = await entrust(newPin());
     const code = codeOn(cardOf(share!).reveal());
     expect(readCode(code.toUpperCase(), entrusted)).toMatchObject({
@@ -143,7 +143,7 @@ describe('a card', () => {
     expect(readCode(`hfs1${code}`, entrusted).value.reveal()).toEqual(share!.value.reveal());
   });
 
-  it('reveals every mistyped character, and every two that were swapped', async () => {
+  it('has a checksum that detects every mistyped character, and every swap of two', async () => {
     const [share] = await entrust(newPin());
     const code = codeOn(cardOf(share!).reveal());
     for (let at = 0; at < code.length; at += 1) {

@@ -52,7 +52,7 @@ afterEach(async () => {
 const give = (share: Share) => giveShare(socket, cardOf(share));
 const code = (share: Share) => new Secret(codeOn(cardOf(share).reveal()));
 
-test('any two of three custodians give the PIN, one with a card and one by typing its code, and the unlock socket says how many have come', async () => {
+test('any two of three custodians can supply the PIN, by card or by typed code, and the unlock socket reports progress', async () => {
   expect(await readUnlockState(socket)).toMatchObject({
     token: 'node-1',
     ceremony: 'first-fleet-2026',
@@ -78,7 +78,7 @@ test.each([undefined, 'tpm'] as const)(
   },
 );
 
-test("only the unlock socket's user can use its socket, which is gone when the unlock socket closes", async () => {
+test('only its own user can use the unlock socket, whose file is removed when it closes', async () => {
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   await unlock.close();
   expect(existsSync(socket)).toBe(false);

@@ -83,7 +83,7 @@ describe('a token that disappears', () => {
 });
 
 describe('a token with a second owner', () => {
-  it('belongs to the second owner; the first notices before it answers anything, and stops for good', async () => {
+  it('belongs to the second owner; the first notices before it answers anything, and stops permanently', async () => {
     const first = await open();
     await vote(first);
     const second = await open();
@@ -115,7 +115,7 @@ describe('an unsuitable token', () => {
 });
 
 // The last test: from here on the token has another PIN.
-it('a token that refuses its PIN when it is back is not asked again, because that would lock it', async () => {
+it('a token that refuses its PIN after an outage gets no second login attempt, because that would lock it', async () => {
   const token = await open();
   const folder = hsm.tokenFolder();
   const aside = join(hsm.folder, 'aside');

@@ -98,11 +98,11 @@ it.each([
   ['an HSM on the network', 12, 48, 9],
   ['a slow HSM that does one call at a time', 12, 13, 2],
   ['a very distant HSM', 1, 4, 32],
-])('the advised sessions for %s', (_, withOne, withFour, sessions) => {
+])('adviseSessions returns the expected number of sessions for %s', (_, withOne, withFour, sessions) => {
   expect(adviseSessions(withOne, withFour)).toBe(sessions);
 });
 
-it('a node could run on AWS CloudHSM once it is told its constant for X9.63', async () => {
+it('the check accepts AWS CloudHSM for a node once its X9.63 constant is configured', async () => {
   const untold = { ...withUserInPin, module: makeHsm(hsm.folder, 'cloudHsm') };
   expect((await checkHsm(untold)).verdict.suitable).toBe(false);
   const cloud = { ...untold, profile: CLOUD_PROFILE };

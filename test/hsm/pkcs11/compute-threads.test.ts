@@ -38,7 +38,7 @@ async function crowd(token: Token): Promise<Uint8Array[]> {
   return made;
 }
 
-test('calls that come one by one need two threads, and a crowd gets one for each session', () =>
+test('sequential HSM calls need two threads, and concurrent calls get one thread for each session', () =>
   fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 4 }), async (workers) => {
       shim.heal();
@@ -55,7 +55,7 @@ test('calls that come one by one need two threads, and a crowd gets one for each
     { numRuns: 3 },
   ));
 
-test('after an outage the same threads work in new sessions, and closing ends all of those', async () => {
+test('after an outage the same threads use new HSM sessions, and closing the token ends them all', async () => {
   const token = await openToken(config);
   // On a busy machine, the first crowd may find a thread free again before all have started.
   while (threads() < 4) await crowd(token);
@@ -73,7 +73,7 @@ test('after an outage the same threads work in new sessions, and closing ends al
 });
 
 // A search in one thread of SoftHSM makes C_CreateObject fail in another, and the token would then be away.
-test('a token at work searches for nothing, whichever thread uses a key first', async () => {
+test('an open token never searches for a key, whichever thread uses that key first', async () => {
   const token = await openToken(config);
   const { sealed, publicShare } = sealFor(token, 5n);
   const uses = [

@@ -63,7 +63,7 @@ it('a share passes through two successors that lack its sealing suite, and evalu
   );
 });
 
-it('a copy opens for no other token, node or registration, also with a multiple of its `from`', async () => {
+it('a share copy cannot be decrypted for another token, node or registration, even with a multiple of its `from`', async () => {
   const { second, third, copy, opensAt } = await copied();
   const moved = { ...copy, digest: named('the registration of a thief') };
   const ratio = multiplyScalars(
@@ -82,12 +82,12 @@ it('a copy opens for no other token, node or registration, also with a multiple 
     expect(await opensAt(second, wrong)).toBe(false);
 });
 
-it('a share that does not open is not copied', async () => {
+it('a share that cannot be decrypted is not copied', async () => {
   const { first, second, share } = await copied();
   expect(await first.copy({ ...share, context: new Uint8Array(32) }, between(first, second))).toBeUndefined();
 });
 
-it('a token that cannot wrap names the call, and goes on opening shares', async () => {
+it('a token that cannot wrap keys names the failed call, and still decrypts shares', async () => {
   const [first, , , limited] = tokens as [Token, Token, Token, Token];
   const share = { ...sealFor(limited, 42n), context: CONTEXT };
   const refusal = {
@@ -110,7 +110,7 @@ it('a token that cannot wrap names the call, and goes on opening shares', async 
   expect(verdict.words).toContain('can neither have a spare nor be one');
 });
 
-it.for([undefined, 'luna'] as const)('the copies of SoftHSM (as %s) are those of OpenSSL', async (name) => {
+it.for([undefined, 'luna'] as const)("SoftHSM's share copies (as %s) match OpenSSL's", async (name) => {
   const module = name === undefined ? SOFTHSM : makeHsm(hsm.folder, name);
   const trial = [
     join(import.meta.dirname, 'copy-program.ts'),

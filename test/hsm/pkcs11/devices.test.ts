@@ -90,7 +90,7 @@ it.each(['lunaFips', 'nShield'] as const)(
   },
 );
 
-it('a misuse by another mechanism is tried with those that the token lists', () => {
+it('the misuse test for other mechanisms tries those that the token lists', () => {
   const otherMechanism = (LACKS: string) => {
     const folder = mkdtempSync(join(hsm.folder, 'unconfined-'));
     const module = makeHsm(folder, 'onlyX963', { REFUSES: 'CKA_ALLOWED_MECHANISMS,', LACKS });
@@ -117,7 +117,7 @@ it("HMAC keys come from the standard's own mechanism where generic secrets do no
   creation.close();
 });
 
-it('one random error, in any call, changes nothing that the probe finds', () => {
+it("one random error, in any call, does not change the probe's findings", () => {
   const config = hsm.config('empty');
   let left = Number.POSITIVE_INFINITY;
   const hook: CallHook = (call) => {
@@ -160,7 +160,7 @@ it.each([
   ['SafeNet Inc.', 'PSI-E2', { simulated: true }, { class: 'device', simulated: false }],
   ['Unheard of', 'One', { simulated: true }, { class: 'device', simulated: false }],
 ])(
-  '%s %s has class host by itself, and a ceremony cannot claim what is known to be false',
+  '%s %s is class host by default, and a ceremony cannot claim properties that are known to be false',
   (manufacturerID, model, alone, most) => {
     const info = { manufacturerID, model, serialNumber: '1' } as never;
     expect(describeToken(info)).toMatchObject({ class: 'host', ...alone });
@@ -189,7 +189,7 @@ it.each([
   },
 );
 
-it('naming the profile of an HSM earns an unknown token nothing', () => {
+it('an unknown token stays class host and simulated, even if it is given the profile of a real HSM', () => {
   const info = { manufacturerID: 'Unheard of', model: 'One', serialNumber: '1' } as never;
   expect(describeToken(info, 'thales-luna')).toMatchObject({ class: 'host', simulated: true });
 });

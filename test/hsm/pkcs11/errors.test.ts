@@ -20,7 +20,7 @@ const config = hsm.config('node');
 createNodeKeys({ ...config, pages: 1 });
 afterAll(() => hsm.remove());
 
-test('each call on a key or a share knows the role of its object', () => {
+test('each PKCS#11 call on a key or a share carries the role of its object, for error messages', () => {
   const module = new Module(makeHsm(hsm.folder, 'luna'));
   const token = findToken(module, config);
   const opened = module.openSession(token, config.pin);
@@ -51,7 +51,7 @@ test('each call on a key or a share knows the role of its object', () => {
   ]);
 });
 
-test('every code of the standard has its name, and a full Luna counts as full', () => {
+test('every standard PKCS#11 return code has a name, and a full Luna HSM is recognised as full', () => {
   const refusal = (code: number) => asRefusal(new HsmError('C_Sign', { code }, 'the tls key')) as Error;
   for (const name in P11)
     if (name.startsWith('CKR_'))
@@ -66,7 +66,7 @@ test('every code of the standard has its name, and a full Luna counts as full', 
   });
 });
 
-test("a running node's error has all three", async () => {
+test("a running node's HSM error names the call, the return code and the key", async () => {
   const shim = new Shim(hsm.folder);
   const token = await openToken({ ...config, module: shim.module });
   shim.set({ function: 'C_SignInit', action: 'answer', value: P11.CKR_KEY_FUNCTION_NOT_PERMITTED });
@@ -75,7 +75,7 @@ test("a running node's error has all three", async () => {
   expect(error.evidence.answer).toBe('C_SignInit answers CKR_KEY_FUNCTION_NOT_PERMITTED for the tls key');
 });
 
-test('an unreadable slot hides no token, and is named if the token is missing', () => {
+test('an unreadable PKCS#11 slot does not hide other tokens, and is named in the error if the token is missing', () => {
   const module = makeHsm(hsm.folder, 'lunaFips', { UNREADABLE_SLOT: 'CKR_TOKEN_NOT_RECOGNIZED' });
   expect(inspectToken({ ...config, module }).objects.length).toBeGreaterThan(0);
   expect(() => findToken(new Module(module), { label: 'other' })).toThrow(

@@ -27,7 +27,7 @@ function withReadOnlyToken(run: () => void): void {
   }
 }
 
-it('a key whose destruction failed is never said to be gone, and can be destroyed later', () => {
+it('a key whose destruction failed is never reported as destroyed, and can be destroyed later', () => {
   const creation = openCreation(config);
   creation.createKey(NODE_KEYS.tags);
   withReadOnlyToken(() => expect(() => creation.destroyKey(NODE_KEYS.tags)).toThrow('C_DestroyObject'));

@@ -24,7 +24,7 @@ afterAll(() => {
 
 const flag = (key: Handle, type: number) => session.read(key, type)[0] === 1;
 
-it('nobody can read or export an open share or the keys that open it, and none of them stays', () => {
+it('a decrypted share and its unwrapping keys cannot be read or exported, and none of them stays in the token', () => {
   const made: object[] = [];
   const watched = module.openSession(token, config.pin);
   for (const call of ['derive', 'unwrap'] as const) {
@@ -45,7 +45,7 @@ it('nobody can read or export an open share or the keys that open it, and none o
   watched.close();
 });
 
-it('a key that was imported is refused, although nobody can read it now', () => {
+it('an imported key is refused, even though it is unreadable now', () => {
   session.create({
     [P11.CKA_CLASS]: P11.CKO_SECRET_KEY,
     [P11.CKA_KEY_TYPE]: P11.CKK_GENERIC_SECRET,

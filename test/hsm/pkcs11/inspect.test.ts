@@ -13,7 +13,7 @@ beforeAll(() => {
 afterAll(() => hsm.remove());
 
 describe('the report on a token', () => {
-  it('shows a complete node: keys that were made inside, never left, and have one mechanism each, and proven counters', () => {
+  it('shows for a complete node that its keys were made inside, never left and have one mechanism, and its counters verify', () => {
     const report = inspectToken(hsm.config('node'));
     expect(report.mechanisms).toContain('CKM_ECDH1_DERIVE');
     for (const { label, kind } of Object.values(NODE_KEYS)) {

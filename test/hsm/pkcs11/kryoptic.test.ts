@@ -91,7 +91,7 @@ describe.skipIf(!existsSync(KRYOPTIC))('kryoptic', () => {
         createNodeKeys({ ...config, pages: 1 });
     });
 
-    it("refuses a client's invalid share, and does not look broken by it", async () => {
+    it("refuses a client's invalid share, and is not reported as broken because of it", async () => {
       const token = await startNode(node);
       const { publicShare } = sealFor(token, 42n);
       const { key, publicKey: ephemeralKey } = agreeOnHost(uncompress(token.sealingKey), 'x963', CONTEXT);

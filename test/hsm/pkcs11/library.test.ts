@@ -43,16 +43,16 @@ it.each([
   ['a greater length', 32, 1],
   ['no length', 0, 2],
   ['too short a length', 9, 3],
-])('reads the whole value with %s', (_, length, calls) => {
+])('Session.read returns the whole attribute value with %s', (_, length, calls) => {
   expect(counted(() => session.read(object, P11.CKA_VALUE, length))).toEqual([VALUE, calls]);
 });
 
-it('keeps several values apart', () => {
+it('the values of several attributes are read without being mixed up', () => {
   const read = () => session.readAll(object, [P11.CKA_LABEL, P11.CKA_VALUE], [8, 10]);
   expect(counted(read)).toEqual([[utf8('label'), VALUE], 1]);
 });
 
-it.each([0, 10])('reports the answer of the HSM with an expected length of %i', (length) => {
+it.each([0, 10])("Session.read reports the HSM's return code, with an expected length of %i", (length) => {
   const gone = create();
   session.destroy(gone);
   expect(() => session.read(gone, P11.CKA_VALUE, length)).toThrow(
@@ -63,7 +63,7 @@ it.each([0, 10])('reports the answer of the HSM with an expected length of %i', 
   );
 });
 
-it('takes 13 calls for an evaluation and 5 for a commit, as the performance page says', async () => {
+it('an evaluation takes 13 PKCS#11 calls and a commit 5, as the performance page says', async () => {
   const token = await openToken({
     ...hsm.config('node'),
     module: counting.path,

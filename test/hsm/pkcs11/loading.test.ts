@@ -52,7 +52,7 @@ test('a module that reads what Node has initialised in the C library loads by de
   await expect(lookForToken({ module, environment: {} })).resolves.toBeUndefined();
 });
 
-test('another value of the setting is refused', () => {
+test("an invalid value of the module's own-libraries setting is refused", () => {
   vi.stubEnv(OWN, 'yes');
   expect(() => readSlotInfo(hsm.config('node'))).toThrow(refused('configuration', `${OWN}: expected 0 or 1`));
 });

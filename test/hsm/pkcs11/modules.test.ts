@@ -78,7 +78,7 @@ it('the report on an HSM lists the checks, keys and misuse attempts but no PIN, 
 });
 
 it.skipIf(!existsSync(NSS))(
-  'NSS: a node can run although it has no data objects, and it wants an initialisation string',
+  'NSS: a node can run although NSS has no data objects and needs an initialisation string',
   async () => {
     const folder = join(hsm.folder, 'nss');
     mkdirSync(folder);

@@ -32,7 +32,7 @@ function replace(from: string, to: string): void {
   cpSync(from, to, { recursive: true });
 }
 
-test('the token outlives a reload of its module, but not the loss of it', async () => {
+test('an open token survives a reload of its module, but not the loss of the module', async () => {
   const token = await open();
   await token.counters.vouch();
   for (let i = 1; i <= 5; i += 1) await token.counters.commit(slot(1), voted(i));
@@ -41,7 +41,7 @@ test('the token outlives a reload of its module, but not the loss of it', async 
   await expect(token.counters.read(slot(1))).rejects.toEqual(refused('token-unavailable'));
 });
 
-test('a reload does not take a fork of the counters, although it has a later start', async () => {
+test('a module reload refuses a forked copy of the counters, even if it has a later start number', async () => {
   await (await open()).close();
   const tokenFolder = hsm.tokenFolder();
   replace(tokenFolder, at('old-token'));

@@ -58,7 +58,7 @@ describe('the probe', () => {
 describe('an HSM profile', () => {
   const info = (manufacturerID: string, model = '') => ({ manufacturerID, model });
 
-  it('is recognised by what the HSM says of itself', () => {
+  it('is recognised by the information that the HSM reports about itself', () => {
     expect(chooseProfile(info('SoftHSM project')).name).toBe('softhsm2');
     expect(chooseProfile(info('SafeNet', 'Luna K7')).name).toBe('thales-luna');
     expect(chooseProfile(info('nCipher Corp. Ltd')).name).toBe('entrust-nshield');

@@ -39,7 +39,7 @@ function queueWith(
 }
 
 describe('the queue of a token', () => {
-  it('hands all waiting calls to a free server as one batch, in order, each with an outcome of its own', async () => {
+  it('hands all waiting calls to a free worker as one batch, in order, each with its own result', async () => {
     const server = slowServer();
     const queue = queueWith(server.serve, 10);
     const first = queue.submit('lane', 1);
@@ -56,7 +56,7 @@ describe('the queue of a token', () => {
     expect(server.batches).toEqual([[1], [2, -1]]);
   });
 
-  it('is bounded, including the calls that run', async () => {
+  it('is bounded, including the running calls', async () => {
     const server = slowServer();
     const queue = queueWith(server.serve);
     const accepted = [1, 2, 3].map((n) => queue.submit('lane', n));
@@ -106,7 +106,7 @@ describe('the queue of a token', () => {
     expect(await after).toBe(8);
   });
 
-  it('shares waiting calls among the free servers', async () => {
+  it('distributes waiting calls among the free workers', async () => {
     const [one, other] = [slowServer(), slowServer()];
     const queue = new Queue<'lane', number, number>({ queueMax: 10, deadlineMs: 10_000 });
     queue.addLane('lane', [one.serve, other.serve], { batchMax: 2 });
@@ -120,7 +120,7 @@ describe('the queue of a token', () => {
     expect(await Promise.all(all)).toEqual([2, 4, 6, 8, 10]);
   });
 
-  it('lets a server rest after its batch, so that more calls gather', async () => {
+  it('pauses a worker after its batch, so that more calls accumulate', async () => {
     const server = slowServer();
     const rested: number[] = [];
     const queue = new Queue<'lane', number, number>({ queueMax: 10, deadlineMs: 10_000 });
@@ -149,14 +149,14 @@ describe('the queue of a token', () => {
     expect(rested).toEqual([2, 2]);
   });
 
-  it('fails a whole batch if its server fails', async () => {
+  it('fails a whole batch if its worker fails', async () => {
     const queue = queueWith(() => Promise.reject(new HoldfastError('token-unavailable', 'gone')));
     await expect(queue.submit('lane', 1)).rejects.toMatchObject({ code: 'token-unavailable' });
     await expect(queue.submit('lane', 2)).rejects.toMatchObject({ code: 'token-unavailable' });
   });
 });
 
-it('a queue estimates the wait of a new call from the calls before it and from their time so far', async () => {
+it("a queue estimates a new call's wait from the calls ahead of it and their elapsed time", async () => {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   const server = slowServer();
   const queue = queueWith(server.serve, 1, { ...limits, queueMax: 100 });

@@ -96,7 +96,7 @@ describe('a verdict', () => {
   });
 });
 
-describe("on a Luna's double", () => {
+describe('on a simulated Luna HSM', () => {
   const module = new Module(makeHsm(hsm.folder, 'luna'));
   const token = findToken(module, config);
   /** Replaces the code of each error. */
@@ -131,7 +131,7 @@ describe("on a Luna's double", () => {
   });
   afterAll(() => session.close());
 
-  test('bad shares are refused with any code, and good ones open', () => {
+  test('invalid shares are refused whatever the return code, and valid ones decrypt', () => {
     const opener = openerOf(session, suite);
     const property = fc.property(codes, (generated) => {
       code = generated;
@@ -148,19 +148,22 @@ describe("on a Luna's double", () => {
     ['unwrap a share', 'CKO_PRIVATE_KEY', (point: Uint8Array) => testCall(point, 'aes-cbc')],
     ['do one suite', 'CKM_AES_CBC_ENCRYPT_DATA', (point: Uint8Array) => testCall(point, 'aes-cbc')],
     ['unwrap a copy', 'CKM_LUNA_AES_KWP {CKA_CLASS CKO_SECRET_KEY', testCallThroughCopy],
-  ])('an HSM that can no longer %s blames no share, with any code', (_, parameters, shareFor) => {
-    const opener = openerOf(session, suite);
-    const share = shareFor(opener.point);
-    fails = (_call, given) => given.includes(parameters);
-    const property = fc.property(codes, (generated) => {
-      code = generated;
-      expect(() => opens(opener, share)).toThrow(HsmError);
-      expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(HsmError);
-    });
-    fc.assert(property, { numRuns: runs(8, 300) });
-    fails = () => false;
-    expect(opens(opener, share)).toBe(true);
-  });
+  ])(
+    'an HSM that can no longer %s does not report a share as invalid, whatever the return code',
+    (_, parameters, shareFor) => {
+      const opener = openerOf(session, suite);
+      const share = shareFor(opener.point);
+      fails = (_call, given) => given.includes(parameters);
+      const property = fc.property(codes, (generated) => {
+        code = generated;
+        expect(() => opens(opener, share)).toThrow(HsmError);
+        expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(HsmError);
+      });
+      fc.assert(property, { numRuns: runs(8, 300) });
+      fails = () => false;
+      expect(opens(opener, share)).toBe(true);
+    },
+  );
 
   test('a share that does not fit its public share is refused', () => {
     const opener = openerOf(session, suite);
@@ -175,7 +178,7 @@ describe("on a Luna's double", () => {
     expect(copyShare(opener, testCall(opener.point, 'aes-cbc'), next)).toHaveLength(40);
   });
 
-  test('an HSM that computes wrongly blames no share', () => {
+  test('an HSM that computes wrongly does not report a share as invalid', () => {
     const opener = openerOf(session, suite);
     const { readAll } = Session.prototype;
     vi.spyOn(session, 'readAll').mockImplementation((...given) =>
@@ -184,7 +187,7 @@ describe("on a Luna's double", () => {
     expect(() => opens(opener, testCall(opener.point, 'aes-cbc'))).toThrow(HsmError);
   });
 
-  test('an HSM that evaluates the test share wrongly blames no share', () => {
+  test('an HSM that evaluates the test share wrongly does not report a share as invalid', () => {
     const opener = openerOf(session, suite);
     const { unwrap } = Session.prototype;
     // Whatever opens becomes another key, so the control ends without an error, but with a wrong result.
@@ -205,7 +208,7 @@ describe("on a Luna's double", () => {
       expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(HsmError);
   });
 
-  test('a time-out in unwrapping a copy is not followed by another template', () => {
+  test('unwrapping a share copy is not retried with another template after a time-out', () => {
     const opener = openerOf(session, suite);
     const timeout = new HsmError('C_UnwrapKey', { code: P11.CKR_DEVICE_ERROR }, 'a key', 20_000);
     const unwrap = vi.spyOn(session, 'unwrap').mockImplementationOnce(() => {
@@ -215,7 +218,7 @@ describe("on a Luna's double", () => {
     expect(unwrap).toHaveBeenCalledOnce();
   });
 
-  test('a call that fails after five seconds is no refusal', () => {
+  test('a call that fails after five seconds does not count as a refusal', () => {
     const opener = openerOf(session, suite);
     let nowMs = 0;
     vi.spyOn(performance, 'now').mockImplementation(() => {
@@ -226,7 +229,7 @@ describe("on a Luna's double", () => {
     expect(() => allowed()).toThrow(HsmError);
   });
 
-  test('probes, attributes and misuse tests find the same with any code', () => {
+  test('probes, attribute checks and misuse tests give the same results whatever the return code', () => {
     const find = () => [probe(), readBack(session, NODE_KEYS.sealing), allowed()];
     const expected = find();
     const property = fc.property(codes, (generated) => {
@@ -245,7 +248,7 @@ describe("on a Luna's double", () => {
     expect(probe).toThrow(HsmError);
   });
 
-  test('counters go into no kind of object whose value comes back truncated', () => {
+  test('counters are not stored in a kind of object whose value is read back truncated', () => {
     const { read } = Session.prototype;
     const cut: number[] = [];
     vi.spyOn(session, 'read').mockImplementation((object, type, ...rest) =>
@@ -289,9 +292,10 @@ describe("on a Luna's double", () => {
       );
     });
 
-    test('the misuse shows, although a Luna signs no zeros', () => expect(allowed(weak)).toEqual(ALLOWED));
+    test('the misuse is detected, although a Luna refuses to sign zeros', () =>
+      expect(allowed(weak)).toEqual(ALLOWED));
 
-    test('no misuse counts as refused by a key that does not work', () => {
+    test('a misuse does not count as refused if the key does not work at all', () => {
       fails = (call) => call === 'C_DeriveKey';
       expect(() => allowed(weak)).toThrow(HsmError);
     });
@@ -332,7 +336,7 @@ test('a successor is unsuitable if its token refuses the test share without an e
   await expect(requireOpensCopies(token as Token)).rejects.toEqual(refused('token-unsuitable'));
 });
 
-test("bad shares leave a node's token in service, with any code", async () => {
+test("invalid shares do not take a node's token out of service, whatever the return code", async () => {
   const shim = new Shim(hsm.folder);
   const onAway = vi.fn();
   const token = await openToken({ ...hsm.config('running'), module: shim.module, workers: 1, onAway });

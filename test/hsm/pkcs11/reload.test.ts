@@ -22,7 +22,7 @@ const outside = { folder: join(hsm.folder, 'counters'), heal: false };
 beforeAll(() => void createNodeKeys({ ...config, pages: 4 }));
 afterAll(() => hsm.remove());
 
-it('does so with SoftHSM only', () => {
+it('only the SoftHSM profile reloads its module periodically', () => {
   expect(profiles.filter(({ reloadAfter }) => reloadAfter !== undefined).map(({ name }) => name)).toEqual([
     'softhsm2',
   ]);
@@ -32,7 +32,7 @@ it.each([
   ['in the token', {}],
   ['on the disk', { outside }],
 ])(
-  'loads SoftHSM again under load, and loses no call, no count and no vote: counters %s',
+  'a token reloads SoftHSM under load, and loses no call, count or vote: counters %s',
   async (name, where) => {
     const token = await openToken({ ...config, ...where, reloadAfter: 10 });
     // It only notes the call.
@@ -62,7 +62,7 @@ it.each([
 );
 
 // The last test: from here on the token has another PIN.
-it('stops, and tries no second time, if somebody changed the PIN before SoftHSM is loaded again', async () => {
+it('a token stops, without a second login attempt, if its PIN was changed before SoftHSM is reloaded', async () => {
   const token = await openToken({ ...config, outside, reloadAfter: 1 });
   const { sealed, publicShare } = sealFor(token, 7n);
   execFileSync(

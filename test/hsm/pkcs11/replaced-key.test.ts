@@ -11,7 +11,7 @@ const hsm = makeSoftHsm(['node']);
 const config = { ...hsm.config('node'), workers: 1 };
 afterAll(() => hsm.remove());
 
-test('a replaced sealing key is not taken for a token that cannot copy, and is never used', async () => {
+test('a replaced sealing key is never used, and is not misreported as a token that cannot copy shares', async () => {
   createNodeKeys({ ...config, pages: 1 });
   const token = await openToken(config);
   onTestFinished(() => token.close());

@@ -69,8 +69,8 @@ async function gives(
   expect(toHex(result)).toBe(toHex(concatBytes(...expected)));
 }
 
-describe('a token that evaluates', () => {
-  it("gives the x of k*B and of k*B'", async () => {
+describe('a token that evaluates the OPRF', () => {
+  it("returns the x coordinates of k*B and k*B'", async () => {
     const k = random();
     const { sealed } = seal(k);
     for (let i = 0; i < 50; i += 1) await gives(k, sealed, times(random()), times(random()));
@@ -143,7 +143,7 @@ describe('a token that evaluates', () => {
 });
 
 describe('a sealed share', () => {
-  it('opens like one that node:crypto sealed', async () => {
+  it('decrypts the same as one that node:crypto sealed', async () => {
     const k = random();
     expect(await token.open(sealBytes(pkcs8Of(k)), context, curve.encodePoint(times(k)))).toBe(true);
   });

@@ -29,7 +29,7 @@ const seal = (scalar: bigint) => sealFor(token, scalar);
 const slot = (n: number) => toHex(createHash('sha256').update(`slot ${n}`).digest()) as Id;
 
 describe('a token', () => {
-  it('says that SoftHSM keeps its objects on the host and protects nothing', () => {
+  it('reports that SoftHSM keeps its objects on the host and gives no hardware protection', () => {
     expect(token.description).toMatchObject({
       model: 'SoftHSM v2',
       profile: 'softhsm2',

@@ -13,7 +13,7 @@ createNodeKeys({ ...hsm.config('node'), pages: 1 });
 afterAll(() => hsm.remove());
 const PATIENT = { timeout: 120_000 };
 
-test('the token is back as soon as it has the suite in use', async () => {
+test('after a module update, the token is available again as soon as it supports the sealing suite in use', async () => {
   const module = makeHsm(hsm.folder, 'luna');
   let inUse = 'aes-cbc';
   let asked = 0;

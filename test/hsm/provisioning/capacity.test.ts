@@ -21,7 +21,7 @@ afterAll(() => hsm.remove());
 const digestOf = (text: string) => createHash('sha256').update(text).digest();
 const VOTED = { ...NEW_COUNTERS, voted: 1 };
 
-test('pages take the accounts that are promised, and a fifth of their room is left at the warning', () => {
+test('counter pages hold the promised number of accounts, and a fifth of their space is left at the warning', () => {
   const sizes = [
     fc.integer({ min: 1, max: PAGES_MAX }),
     fc.integer({ min: PAGE_BYTES_MIN, max: 32_768 }),
@@ -61,7 +61,7 @@ test.for([
   ['lunaFips', '100000', 2000, 'on disk'],
   ['nShield', '0', undefined, 'on disk'],
 ] as const)(
-  '%s with %s bytes and %s accounts has its counters %s',
+  'the HSM %s with %s bytes and %s accounts keeps its counters %s',
   async ([label, bytes, accounts, where]) => {
     const config = { ...hsm.config(label), module: makeHsm(hsm.folder, label, { PARTITION_BYTES: bytes }) };
     const creation = openCreation(config);

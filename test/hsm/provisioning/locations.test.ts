@@ -11,7 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const confOf = (softhsm: string) =>
   resolveLocation(folder, 'node-1', { softhsm }).environment['SOFTHSM2_CONF'] ?? '';
 
-test("wherever the folder is mounted, its tokens are used, and the host's file stays", () => {
+test("a SoftHSM folder's tokens are found wherever it is mounted, and the host's configuration file is unchanged", () => {
   const own = confOf('host');
   const before = readFileSync(own, 'utf8');
   let place = 'host';

@@ -97,7 +97,7 @@ it('a process that is killed before any writing call, or at any instruction, los
   for (let i = 0; i < 8; i += STRIDE) await next({ whenMs: 3 + 7 * i });
 }, 600_000);
 
-it('a torn file of the token costs no commit, and a torn file of the disk puts the node into quarantine', () => {
+it('a torn file in the token loses no commit, and a torn file on the disk puts the node into quarantine', () => {
   const store = restart();
   const start = store.read(SLOTS[0]!).voted;
   for (let n = 1; n <= 5; n += 1) store.commit(all(start + n));

@@ -53,7 +53,7 @@ function afterStart(use: (store: CounterStore) => void): void {
 }
 
 it.skipIf(!existsSync(NSS))(
-  'NSS keeps counts over starts, notices a rollback of the disk, and can be emptied',
+  'NSS keeps counts across restarts, detects a rollback of the disk, and can be emptied',
   () => {
     setPin();
     const creation = openCreation(config);

@@ -24,7 +24,7 @@ function counted(commits: number, site = new TreeSite()) {
   return { site, store, copies };
 }
 
-it('of any token and any disk from its past, a node takes the disk, and is in quarantine if that is older', () => {
+it("with any past state of token and disk, a node uses the disk's counters, and is quarantined if the disk is older", () => {
   const { copies } = counted(6);
   const at = fc.nat(6);
   fc.assert(
@@ -40,13 +40,13 @@ it('of any token and any disk from its past, a node takes the disk, and is in qu
   );
 });
 
-it('a token that has lost all its objects goes on with the disk', () => {
+it('a token that has lost all its objects continues with the counters on the disk', () => {
   const { site, store } = counted(3);
   const opened = new TreeSite(new MemoryStorage(), copyOf(site.database)).open();
   expect([heldBy(opened), opened.state.quarantined]).toEqual([heldBy(store), false]);
 });
 
-it('a process that comes back refuses counters that are older than those it has seen', () => {
+it('a process that reopens the counters refuses ones that are older than those it has seen', () => {
   const { store, copies } = counted(3);
   const comeBack = (site: TreeSite) => {
     for (const [name, { kind }] of site.storage.objects)
@@ -56,7 +56,7 @@ it('a process that comes back refuses counters that are older than those it has 
   expect(copies.map(comeBack)).toEqual(['alarm', 'alarm', 'alarm', 'accepted']);
 });
 
-it('a node that heals beside an object that cannot be read is in quarantine', () => {
+it('a node that heals while a token object is unreadable is in quarantine', () => {
   const { site } = counted(3);
   const findAll = site.storage.findAll.bind(site.storage);
   const unreadable = new HsmError('C_GetAttributeValue', { code: P11.CKR_DEVICE_ERROR });
@@ -67,7 +67,7 @@ it('a node that heals beside an object that cannot be read is in quarantine', ()
   expect(site.open({ heal: true }).state).toMatchObject({ quarantined: true, slots: 3 });
 });
 
-it('a changed or missing write in the journal is never taken for the counters', () => {
+it('a changed or missing write in the journal is never accepted as valid counters', () => {
   for (const change of [
     'DELETE FROM log WHERE number = (SELECT min(number) FROM log WHERE length(entries) > 0)',
     "UPDATE log SET entries = x'00' WHERE length(entries) > 0",
@@ -83,7 +83,7 @@ it('a changed or missing write in the journal is never taken for the counters', 
   }
 });
 
-it('any bytes in any row of the journal give the right counters, or a quarantine', () => {
+it('arbitrary bytes in any journal row result in the right counters, or in a quarantine', () => {
   const { site, store } = counted(3);
   const rows = site.database.prepare('SELECT number FROM log').all();
   const repeated = fc.nat(200).map((entries) => new Uint8Array(entries * JOURNAL_ENTRY_BYTES));
@@ -99,7 +99,7 @@ it('any bytes in any row of the journal give the right counters, or a quarantine
   );
 });
 
-it("another store's journal does not count, even under the same key", () => {
+it("another store's journal is not accepted, even under the same key", () => {
   const { site } = counted(1);
   const other = counted(3).site;
   site.database.exec('DELETE FROM log');
@@ -108,7 +108,7 @@ it("another store's journal does not count, even under the same key", () => {
   expect(refusalOf(() => site.open())).toBe('configuration');
 });
 
-it('a node that heals goes on from the latest sequence that token or disk knows', () => {
+it('a node that heals continues from the latest sequence that the token or the disk knows', () => {
   const { site, store, copies } = counted(3);
   site.open();
   const latest = site.copy().open().state.foundSequence;
@@ -138,7 +138,7 @@ it.each([true, false])(
   },
 );
 
-it('of pages and a disk from one move, the newer ones count', () => {
+it("if both the token's pages and the disk have counters after a migration, the newer ones are used", () => {
   const storage = newBank();
   count(openPages(storage, options), 0);
   const site = new TreeSite(storage.copy());

@@ -12,14 +12,14 @@ import { TreeSite } from './site.ts';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-tree-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('a second process cannot open the folder, until the first one has closed it', () => {
+it("a second process cannot open the counters' folder until the first one has closed it", () => {
   const first = openDisk(join(folder, 'counters'));
   expect(failure(() => openDisk(join(folder, 'counters')))).toMatchObject({ code: 'configuration' });
   first.close();
   openDisk(join(folder, 'counters')).close();
 });
 
-it('a damaged file is refused, and the error says how to recover', () => {
+it('a damaged counters file is refused, and the error says how to recover', () => {
   mkdirSync(join(folder, 'damaged'));
   writeFileSync(join(folder, 'damaged', 'counters.sqlite'), 'no database '.repeat(1000));
   expect(failure(() => openDisk(join(folder, 'damaged')))).toMatchObject({

@@ -114,7 +114,7 @@ describe.each([
   ['key ids', 11],
   ['pages that move to countersDir', 1],
 ])('counters in %s', (place, commits) => {
-  it('never go back when one call fails, and both the same process and a new one go on', () => {
+  it('never decrease when one call fails, and both the same process and a new one can continue', () => {
     const start = used(place);
     const whole = start.copy();
     whole.work(commits);
@@ -175,7 +175,7 @@ describe.each([
     expect([...node.module.objects.values()]).toContain(foreign);
   });
 
-  it('survive that destroyed objects return, and that objects are copied', () => {
+  it('survive if destroyed objects reappear, or if objects are copied', () => {
     const node = used(place);
     node.work(2 * commits);
     for (const object of [...node.module.destroyed, ...[...node.module.objects.values()].slice(1)])
@@ -185,7 +185,7 @@ describe.each([
   });
 });
 
-it('a kept value outlives a search that ignores its name, and a write that did not happen', () => {
+it('a stored value survives a search that ignores its name, and a write that silently did nothing', () => {
   const module = new MemoryModule({ ignores: [P11.CKA_APPLICATION] });
   const session = module.session();
   writeValue(session, 'one', Uint8Array.of(1));
@@ -219,7 +219,7 @@ it('the last journal object is neither skipped nor destroyed while it cannot be 
 });
 
 it.each(['countersDir', 'key ids'])(
-  'counters in %s survive that the token loses its newest object',
+  "counters in %s survive the loss of the token's newest object",
   (place) => {
     const node = used(place);
     node.module.objects.delete([...node.module.objects.keys()].at(-1)!);

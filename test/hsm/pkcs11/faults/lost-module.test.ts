@@ -60,7 +60,7 @@ it.each([
     /did not answer C_Sign/,
   ],
   ["its module's process is frozen", () => signalModule('SIGSTOP'), /frozen/],
-])('a token that nobody uses notices that %s', async (_, strike, why) => {
+])("an idle token's heartbeat detects that %s", async (_, strike, why) => {
   const { token, away } = await open({ heartbeatMs: 100 });
   strike();
   expect((await away).message).toMatch(why);
@@ -76,7 +76,7 @@ it('a new process does not take the token back from its next owner', async () =>
   await expect(token.counters.read(slot(0))).rejects.toThrow(/another process took this token/);
 });
 
-it('a new process that gets its PIN refused does not try it again', async () => {
+it('a new module process whose PIN is refused does not try it again', async () => {
   const { token } = await open();
   // A second login would succeed.
   shim.set({ function: 'C_Login', action: 'answer', value: CKR_PIN_INCORRECT, times: 1 });
@@ -85,13 +85,13 @@ it('a new process that gets its PIN refused does not try it again', async () => 
   await expect(token.counters.read(slot(0))).rejects.toThrow(/refused its PIN/);
 });
 
-it("a start does not repeat a login that a vendor's own code refused", async () => {
+it('a start does not repeat a login that failed with a vendor-specific code', async () => {
   // A second login would succeed.
   shim.set({ function: 'C_Login', action: 'answer', value: CKR_OF_A_VENDOR, times: 1 });
   await expect(open()).rejects.toMatchObject({ evidence: { call: 'C_Login' } });
 });
 
-it("a vendor's own code is a refused PIN only if the token has counted a wrong one", async () => {
+it('a vendor-specific error code counts as a refused PIN only if the token has counted a wrong PIN', async () => {
   // A login with the right PIN clears the token's count.
   const { token, away } = await open();
   const refusal = { function: 'C_Login', action: 'answer-after', value: 0x8000_0384, times: 1 } as const;
@@ -107,7 +107,7 @@ it("a vendor's own code is a refused PIN only if the token has counted a wrong o
   });
 });
 
-it("no later start tries a PIN that a vendor's own code refused", async () => {
+it('no later start tries a PIN that was refused with a vendor-specific code', async () => {
   await (await open()).token.close();
   const wrong = { label: 'node', pin: new Secret('000000') };
   const start = () =>
@@ -127,7 +127,7 @@ it('a login that the token counted as wrong is not repeated after a general erro
   });
 });
 
-it("a vendor's own code is no refused PIN because of an earlier wrong one", async () => {
+it('a vendor-specific error code does not count as a refused PIN just because an earlier PIN was wrong', async () => {
   await expect(open({ pin: new Secret('000000') })).rejects.toMatchObject({ code: 'pin-refused' });
   shim.set({ function: 'C_Login', action: 'answer', value: CKR_OF_A_VENDOR });
   await expect(open()).rejects.toMatchObject({ code: 'token-unavailable' });
@@ -168,7 +168,7 @@ describe.each([
   });
 });
 
-it('a PIN that was never tried, because only one try was left, is not remembered', async () => {
+it('a PIN that was never tried, because only one try was left, is not recorded as refused', async () => {
   const file = join(hsm.folder, 'refused-untried');
   const { info } = findToken(new Module(shim.module), { label: 'node' });
   const start = unlessRefused(file, { label: 'node', pin: new Secret(PIN) }, async () => {
@@ -179,7 +179,7 @@ it('a PIN that was never tried, because only one try was left, is not remembered
   expect(existsSync(file)).toBe(false);
 });
 
-it("a right PIN is not remembered if an outage ends its login after somebody else's wrong one", async () => {
+it("a correct PIN is not recorded as refused if an outage ends its login after somebody else's wrong PIN", async () => {
   const [file, pin] = [join(hsm.folder, 'refused-in-outage'), new Secret(PIN)];
   const module = new Module(shim.module);
   // A login with the right PIN clears the token's count.
@@ -200,7 +200,7 @@ it("a right PIN is not remembered if an outage ends its login after somebody els
 it.each([
   ['crashes', { action: 'abort' }, {}],
   ['never answers', SILENCE, { outside: { folder: join(hsm.folder, 'counters'), heal: false } }],
-] as const)('a write counts once if the module makes it, and then %s', async (_, fault, where) => {
+] as const)('a write counts once if the module performs it, and then %s', async (_, fault, where) => {
   const { token, away } = await open(where);
   const [pid, { voted: before }] = [modulePidOf(), await token.counters.read(slot(1))];
   shim.set({ ...fault, function: 'C_GetAttributeValue', times: 1 });

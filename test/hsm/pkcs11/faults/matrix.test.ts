@@ -136,7 +136,7 @@ async function recover(): Promise<void> {
 it.each([
   ['C_Sign', () => token.sign(element)],
   ['C_DeriveKey', () => token.evaluate(share.sealed, CONTEXT, element)],
-])('an unknown code of %s makes a token open new sessions', async (call, use) => {
+])('an unknown return code from %s makes a token open new sessions', async (call, use) => {
   shim.set({ function: call, action: 'answer', value: CKR_OF_A_VENDOR });
   await expect(use()).rejects.toMatchObject({
     code: 'token-unavailable',
@@ -148,7 +148,7 @@ it.each([
   expect(await useAll()).toEqual([]);
 });
 
-it('one invalid handle during a commit is not taken for another owner', async () => {
+it('one invalid handle during a commit is not mistaken for a takeover by another process', async () => {
   // The new object is read back first.
   shim.set({
     function: 'C_GetAttributeValue',
@@ -162,13 +162,13 @@ it('one invalid handle during a commit is not taken for another owner', async ()
   await count();
 });
 
-it('a code about the PIN ends the process only if a login returns it', async () => {
+it('a PIN-related return code ends the process only if a login returns it', async () => {
   shim.set({ function: 'C_CreateObject', action: 'answer', value: CKR_PIN_EXPIRED, times: 1 });
   await expect(count()).rejects.toThrow();
   await recover();
 });
 
-it('a start is tried again after a failed call', async () => {
+it('opening the token is retried after a failed call', async () => {
   await count();
   await token.close();
   shim.set({ function: 'C_FindObjectsInit', action: 'answer', value: CKR_OF_A_VENDOR, times: 1 });
