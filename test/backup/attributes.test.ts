@@ -149,7 +149,7 @@ test.for([
   expect((await roundTrip(newFolder(), false)).notKept).toEqual(Array(count).fill('unreadableAttributes'));
 });
 
-test('an attribute that the disk refuses is reported, also if a later one is set', async () => {
+test('an extended attribute that the disk refuses is reported, even if a later one is set', async () => {
   const attributes = new Map(['unknown.a', 'user.b'].map((name) => [name, Uint8Array.of(1)]));
   expect(await writeAttributes([{ path: newFolder(), attributes }])).toBeDefined();
 });

@@ -95,7 +95,7 @@ function inventory(at: string): Record<string, unknown> {
 }
 
 describe('a restored folder', () => {
-  it('has its permissions, times, empty files and folders, inner links, hard links, and folders that nobody may write to', async () => {
+  it('has its permissions, times, empty files and folders, internal links, hard links, and read-only folders', async () => {
     const at = (...names: string[]) => join(folder, ...names);
     writeFileSync(at('sub', 'big.bin'), systemRandom(60_000));
     writeFileSync(at('sub', 'blocks.bin'), Buffer.alloc(2 << 20, 'x'));
@@ -124,7 +124,7 @@ describe('a restored folder', () => {
   });
 
   it.each([true, false])(
-    'has holes where a file had them, even when Debian’s tar unpacks it (Perl finds them: %s)',
+    'keeps the holes of sparse files, even when Debian’s tar unpacks it (Perl finds them: %s)',
     async (perl) => {
       const file = join(folder, 'disk.img');
       truncateSync(join(folder, 'a.txt'), 300_000);
@@ -202,7 +202,7 @@ describe('a restored folder', () => {
 });
 
 describe('a backup of unusual files', () => {
-  it('keeps links as they are, wherever they lead, and a restore makes them if a device vouches for the backup', async () => {
+  it('keeps symbolic links unchanged, wherever they point, and a restore creates them if a device vouches for the backup', async () => {
     const links = {
       'sub/absolute': '/etc/passwd',
       'sub/out': '../../outside',
@@ -363,7 +363,7 @@ describe('a file that changes while it is read', () => {
 });
 
 describe('a backup', () => {
-  it('opens with age and tar alone', async () => {
+  it('can be decrypted and unpacked with age and tar alone', async () => {
     await backup();
     expect(readFileSync(join(tarred(), 'a.txt'), 'utf8')).toBe('alpha');
   });

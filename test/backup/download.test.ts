@@ -25,7 +25,7 @@ async function download(): Promise<string> {
   return file;
 }
 
-it('has the files of one version, for the CLI and for tar', async () => {
+it('a web client download contains the files of one backup version, readable by the CLI and by tar', async () => {
   const file = await download();
   execFileSync('tar', ['-xf', file, '-C', folder]);
   expect(readdirSync(join(folder, VERSION)).sort()).toEqual(VERSION_FILES.toSorted());
@@ -38,7 +38,7 @@ it('has the files of one version, for the CLI and for tar', async () => {
   }
 });
 
-it('yields the bytes that have arrived if it was interrupted, and is never written to', async () => {
+it('an interrupted web client download yields the bytes that have arrived, and is never written to', async () => {
   const file = await download();
   truncateSync(file, 2_000_000);
   const version = openTarget(file).subfolder(VERSION);
@@ -48,7 +48,7 @@ it('yields the bytes that have arrived if it was interrupted, and is never writt
   await expect(version.write('record', once(ARCHIVE))).rejects.toMatchObject({ code: 'path' });
 });
 
-it('is refused if it is not a tar file', async () => {
+it('a web client download is refused if it is not a tar file', async () => {
   writeFileSync(join(folder, 'other.tar'), ARCHIVE);
   await expect(openTarget(join(folder, 'other.tar')).listFolders()).rejects.toMatchObject({
     code: 'malformed',

@@ -120,17 +120,20 @@ describe.skipIf(process.getuid?.() !== 0)('a restore', () => {
     expect(shell(root, `rsync -naHAXci --modify-window=-1 --numeric-ids --delete src/ ${to}/`)).toBe('');
   });
 
-  it.for(['root', 'a user'])('by %s into the current folder is exact, and keeps that folder', async (who) => {
-    const root = generate(who !== 'root');
-    const before = process.cwd();
-    onTestFinished(() => process.chdir(before));
-    process.chdir(join(root, 'shared/empty'));
-    const run = () => roundTrip(root, 'shared/empty', { owners: who === 'root' });
-    expect(await (who === 'root' ? run() : asUser(run))).toEqual([]);
-    expect(shell('.', 'rsync -naHAXci --modify-window=-1 --numeric-ids --delete ../../src/ ./')).toBe('');
-  });
+  it.for(['root', 'a user'])(
+    'by %s into the current folder is exact, and does not replace that folder',
+    async (who) => {
+      const root = generate(who !== 'root');
+      const before = process.cwd();
+      onTestFinished(() => process.chdir(before));
+      process.chdir(join(root, 'shared/empty'));
+      const run = () => roundTrip(root, 'shared/empty', { owners: who === 'root' });
+      expect(await (who === 'root' ? run() : asUser(run))).toEqual([]);
+      expect(shell('.', 'rsync -naHAXci --modify-window=-1 --numeric-ids --delete ../../src/ ./')).toBe('');
+    },
+  );
 
-  it('by a user names each file whose owner, group or set-id bit it cannot give back', async () => {
+  it('by a non-root user names each file whose owner, group or set-id bit it cannot restore', async () => {
     const root = fs.mkdtempSync(join(top, 'foreign-'));
     shell(
       root,

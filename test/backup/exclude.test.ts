@@ -58,7 +58,7 @@ it.each<[string, string[]]>([
   ['/a**/y', ['app/build/y']],
   ['app/**', ['app/build/y', 'app/deep/er/z.o', 'app/src/build.ts']],
   ['[a-c].tmp', ['a.tmp']],
-])('the pattern %s leaves out %j', async (pattern, gone) => {
+])('the exclude pattern %s leaves out %j', async (pattern, gone) => {
   expect((await filesWith({ exclude: [pattern] })).files).toEqual(ALL.filter((path) => !gone.includes(path)));
 });
 

@@ -85,7 +85,7 @@ describe('the 64-digit key of a device', () => {
     expect((await generateKey64(home, yes)).recipient).not.toBe(before?.recipient);
   });
 
-  it('is at risk if it was typed once and differs from that of the backups at the target, until it is typed again', async () => {
+  it("is reported as at risk if it was typed once and differs from the target's backups' key, until it is typed again", async () => {
     expect((await backUp()).risks).toEqual([]);
     const [right, wrong] = [new DeviceHome(path('right')), new DeviceHome(path('wrong'))];
     await enterKey64(wrong, typing(TYPO));
@@ -109,7 +109,7 @@ describe('the newest version', () => {
       'changed in its recipient',
       (file) => writeFileSync(file, readFileSync(file, 'utf8').replace(/age1./, 'age1b')),
     ],
-  ])('is opened although its header file is %s', async (_, damage) => {
+  ])('is restored even if its header file is %s', async (_, damage) => {
     await backUp();
     const { version } = await backUp();
     damage(header(version));
@@ -136,7 +136,7 @@ describe('the newest version', () => {
       false,
       (version) => rmSync(path('usb', version), { recursive: true }),
     ],
-  ])('is named if it is skipped because %s', async (_, why, isLoss, damage) => {
+  ])('is reported if it is skipped because %s', async (_, why, isLoss, damage) => {
     const [older, newer] = [await backUp(), await backUp()];
     damage(newer.version);
     expect(await select()).toEqual({
@@ -145,7 +145,7 @@ describe('the newest version', () => {
     });
   });
 
-  it("is named if it has another key, and counts as a loss only if it is this device's", async () => {
+  it('is reported if it has another key, and counts as a loss only if this device made it', async () => {
     await backUp();
     const other = new DeviceHome(path('other'));
     await generateKey64(other);
@@ -161,7 +161,7 @@ describe('the newest version', () => {
 });
 
 describe('--keep', () => {
-  it('spares the last version of a subfolder that is empty now, until the person lets it go', async () => {
+  it('keeps the last version of a subfolder that is now empty, until the person agrees to remove it', async () => {
     const [first, last] = [await backUp({ keep: 2 }), await backUp({ keep: 2 })];
     empty('nas');
     expect(await backUp({ keep: 2 })).toMatchObject({
@@ -175,14 +175,14 @@ describe('--keep', () => {
     expect((await backUp({ keep: 2, dropMissing: true })).removed).toContain(last.version);
   });
 
-  it('does not spare a subfolder that was deleted', async () => {
+  it('does not keep the last version of a subfolder that was deleted', async () => {
     const first = await backUp();
     rmSync(path('src', 'nas'), { recursive: true });
     await backUp();
     expect((await backUp({ keep: 2 })).removed).toEqual([first.version]);
   });
 
-  it('watches a mount point however small it is, also if its folder vanishes or gets a stray file', () => {
+  it('protects a mount point however small it is, even if its folder vanishes or gets a stray file', () => {
     const walked = (device: bigint | undefined, files: number) => {
       const subfolders = new Subfolders();
       subfolders.enter([], 1n);
@@ -204,7 +204,7 @@ describe('--keep', () => {
     expect((await backUp({ keep: 2 })).removed).toEqual([]);
   });
 
-  it('goes on after the host name changed, but never removes what a copy of this device made elsewhere', async () => {
+  it('keeps working after the host name changed, but never removes what a clone of this device made elsewhere', async () => {
     const first = await backUp();
     cpSync(path('home'), path('clone'), { recursive: true });
     machine.name = 'clone';

@@ -88,7 +88,7 @@ it.for(eachMoment(['rm z/photo', 'sleep 0.1; mkdir a/new; touch a/new/file a/fil
   },
 );
 
-it('a backup that missed a renamed folder lets --keep remove no complete version', async () => {
+it('after a backup that missed a renamed folder, --keep removes no complete version', async () => {
   const home = new DeviceHome(path('home'));
   await enterKey64(home, async () => 'a1'.repeat(32));
   writeFileSync(path('src', 'a', 'large'), Buffer.alloc(12 << 20, 1));

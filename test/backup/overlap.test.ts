@@ -107,7 +107,7 @@ test('reading a file continues where a short read ended', async () => {
   expect(Buffer.concat(chunks).equals(DATA)).toBe(true);
 });
 
-test('the read-back of a long archive notices any change', async () => {
+test('reading a long archive back detects any change', async () => {
   writeFileSync(path, DATA);
   const store = folderTarget(join(root, 'store'));
   const header = { recipient: await x25519RecipientOf(new Secret(randomBytes(32))) };

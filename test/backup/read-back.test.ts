@@ -34,16 +34,16 @@ function opensIn(folder: string, fd: string): boolean {
   return existsSync(`/proc/self/fd/${fd}`) && readlinkSync(`/proc/self/fd/${fd}`).startsWith(folder);
 }
 
-it('a backup is read back from the disk, and not from memory', async ({ skip }) => {
+it('a backup is verified by reading it back from the disk, and not from the page cache', async ({ skip }) => {
   skip(statfsSync(root).type !== EXT4, 'other file systems may have no disk, or ignore O_DIRECT');
   const before = process.resourceUsage().fsRead;
   await writeAndRead(root);
   expect(512 * (process.resourceUsage().fsRead - before)).toBeGreaterThanOrEqual(bytes.length);
 });
 
-it('a read that O_DIRECT refuses goes through the cache', () => writeAndRead(root, 1));
+it('a read that O_DIRECT refuses falls back to the page cache', () => writeAndRead(root, 1));
 
-it('a backup has one handle on other file systems, because some upload the file once for each handle', async (context) => {
+it('a backup opens only one handle on other file systems, because some upload the file once for each handle', async (context) => {
   const folder = mounted(context, '-t', 'tmpfs', 'none');
   const handles: string[] = [];
   await folderTarget(folder).write('name', inPieces(bytes, BLOCK_BYTES), () => {
@@ -54,7 +54,7 @@ it('a backup has one handle on other file systems, because some upload the file 
 });
 
 it.for([1.5, 3])(
-  'a disk of %d blocks fails a larger backup, and keeps nothing of it',
+  'a backup that is larger than a disk of %d blocks fails, and leaves nothing behind',
   async (blocks, context) => {
     const image = join(root, `disk-${blocks}`);
     context.skip(

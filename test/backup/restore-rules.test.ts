@@ -80,9 +80,9 @@ async function backUp(): Promise<BackupRecord> {
 const restored = (record: BackupRecord | undefined, options?: RestoreOptions) =>
   restore({ from: at('store'), key, record }, at('back'), ignore, options);
 
-describe('of a backup that no device vouches for, a restore', () => {
+describe('if no device vouches for the backup, a restore', () => {
   it.runIf(isRoot).for([true, false])(
-    'gives no owner and no set-id bit, also with --owners (vouched: %s)',
+    'sets no owner and no set-id bit, even with --owners (vouched: %s)',
     async (vouched) => {
       await unpacked([entry('./shell', { uid: 7, gid: 0, mode: 0o4755 })], { owners: true, vouched });
       const { uid, mode } = lstatSync(out('shell'));
@@ -97,7 +97,7 @@ describe('of a backup that no device vouches for, a restore', () => {
     ]);
   });
 
-  it.for([false, true])('makes no link out of the folder (salvage: %s)', async (salvage) => {
+  it.for([false, true])('creates no link that points out of the folder (salvage: %s)', async (salvage) => {
     symlinkSync('/etc', at('folder/link'));
     const record = await backUp();
     expect(await restored(undefined, { salvage })).toMatchObject([{ path: 'link' }]);
@@ -128,7 +128,7 @@ it.for<[string, boolean]>([
   ['up/a', false],
   ['x/../../a', false],
   ['loop', false],
-])('a link to %s, one folder down, leads out: %s', async ([target, escapes]) => {
+])('linkEscapes for a link to %s in a subfolder returns %s', async ([target, escapes]) => {
   mkdirSync(at('folder/d/e/f'), { recursive: true });
   for (const [name, to] of Object.entries({ up: '..', absolute: '/tmp', loop: 'loop', deep: 'e/f' }))
     symlinkSync(to, at('folder/d', name));
@@ -141,7 +141,7 @@ describe('--only', () => {
     return entries.filter((one) => filter.matches(one, one.path.split('/'))).map(({ path }) => path);
   };
 
-  it('takes what is below a path, the folders above it, and the journals of a database', () => {
+  it('restores what is below a path, its parent folders, and the journals of a database', () => {
     const entries = [
       folder('a'),
       folder('b'),
@@ -223,7 +223,7 @@ describe('the journal of a restore', () => {
   });
 });
 
-describe('beside its target, a restore', () => {
+describe("in its target's parent folder, a restore", () => {
   const staging = (name: string) => at(`.holdfast-restore-${name}`);
   const dead = () => tempName().replace(/-\d+-\d+-/, '-4194304-1-');
 
@@ -261,7 +261,7 @@ describe('a salvage', () => {
   const file = () => at('store', ARCHIVE_FILE);
   const damage = (from: number, to: number) => writeFileSync(file(), readFileSync(file()).fill(0, from, to));
 
-  it('hands out no byte that is not authentic, or that lies past the end', async () => {
+  it('outputs no byte that is not authentic, or that lies past the end', async () => {
     writeFileSync(at('folder/b'), randomBytes(200_000));
     const record = await backUp();
     damage(100_000, 100_010);
@@ -287,7 +287,7 @@ describe('a salvage', () => {
   });
 });
 
-it('a folder gets its permissions last, and keeps its setgid bit', async () => {
+it('a restored folder gets its permissions last, and keeps its setgid bit', async () => {
   await unpacked([
     entry('./shared/', { kind: 'directory', mode: 0o2750 }),
     entry('./shared/a', { mode: 0o2755 }),

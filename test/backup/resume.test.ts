@@ -190,7 +190,7 @@ async function restoreWithSync(script: string, target = path('back')) {
   return restore({ from: storeWith([]), key, record }, target, ignore, { checkpointBytes: 500_000 });
 }
 
-it('a restore notices lost writes whatever the language of the user', async () => {
+it("a restore detects lost writes whatever the user's locale", async () => {
   vi.stubEnv('LC_ALL', 'de_DE.UTF-8');
   const why = 'if [ "$LC_ALL" = C ]; then echo Input/output error; else echo Eingabe-/Ausgabefehler; fi';
   await expect(restoreWithSync(`${why} >&2; exit 1`)).rejects.toMatchObject({ code: 'path' });

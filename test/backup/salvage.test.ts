@@ -83,7 +83,7 @@ const flip = (at: number) => (bytes: Buffer) =>
   Buffer.from(bytes).fill((bytes.at(at) as number) ^ 1, at, at + 1);
 const MIDDLE = 600_000;
 
-describe.each([false, true])('of an archive with compression %s,', (compress) => {
+describe.each([false, true])('in a damaged archive with compression %s,', (compress) => {
   const files = Object.fromEntries(
     Array.from({ length: 12 }, (_, i) => [`d${Math.floor(i / 3)}/f${i % 3}`, randomBytes(100_000)]),
   );
@@ -112,7 +112,7 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     ],
     ['an appended byte', (whole) => Buffer.concat([whole, Buffer.of(10)]), 0, true],
     ['a missing end', (whole) => whole.subarray(0, -200_000), 3, false],
-  ])('%s costs only the files there, which are listed', async (_, damage, lostMax, areNamed) => {
+  ])('%s loses only the files at that position, which are listed', async (_, damage, lostMax, areNamed) => {
     writeFileSync(made.file, damage(made.whole));
     const { names, lost, isSame } = await runRestore(made.source, { salvage: true });
     const gone = Object.keys(files).filter((name) => !names.includes(name));
@@ -156,7 +156,7 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     ).toBeGreaterThanOrEqual(10);
   });
 
-  it('files whose names are lost are never passed over in silence, also without a record', async () => {
+  it("files whose names are lost are still reported, even without the backup's record", async () => {
     writeFileSync(made.file, Buffer.from(made.whole).fill(0, MIDDLE - 20_000, MIDDLE + 120_000));
     const { lost } = await runRestore({ ...made.source, record: undefined }, { salvage: true });
     expect(lost).toContainEqual({
@@ -182,7 +182,7 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     ]);
   });
 
-  it('the entries of a tar file whose own header is lost are not taken for files of the backup', async () => {
+  it('the entries of a backed-up tar file whose own header is lost are not mistaken for files of the backup', async () => {
     const inner = write(
       `inner-${compress}`,
       Object.fromEntries([1, 2, 3, 4].map((i) => [`inner${i}`, randomBytes(60_000)])),

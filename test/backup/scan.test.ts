@@ -61,7 +61,7 @@ it.each<[string[], string[]]>([
   [['Photos*', '!Photos [2019]'], ['Photos 2/b']],
   [['#draft#'], ['#draft#']],
   [['x\\y'], ['x\\y']],
-])('the patterns %j leave out %j', async (patterns, gone) => {
+])('the exclude patterns %j leave out %j', async (patterns, gone) => {
   vi.stubEnv('HOME', top);
   expect(await outcomeOf(patterns)).toEqual({ gone, unused: [] });
 });
@@ -73,7 +73,7 @@ it.each([
   [['[']],
   [['data', '!data/volumes']],
   [['data/**', '!data/volumes']],
-])('the last pattern of %j is named as having no effect', async (patterns) => {
+])('the last exclude pattern of %j is reported as having no effect', async (patterns) => {
   expect((await outcomeOf(patterns)).unused).toEqual(patterns.slice(-1));
 });
 

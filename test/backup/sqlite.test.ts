@@ -115,14 +115,14 @@ it.each([
   },
 );
 
-it('an open transaction is not in the backup', async () => {
+it('a backup does not include an open SQLite transaction', async () => {
   const run = await application('PRAGMA cache_size = 5');
   await run(`BEGIN; ${insert(2000)}`);
   expect(await roundTrip(() => run('COMMIT'))).toEqual([]);
   expect(restored()).toEqual(['ok', 2000]);
 });
 
-it('a database at rest restores byte for byte, and its folder is not touched', async () => {
+it('an idle database restores byte for byte, and its folder is not touched', async () => {
   const db = new DatabaseSync(path('src', 'app.db'));
   db.exec('PRAGMA journal_mode = wal; CREATE TABLE t(x)');
   db.close();
@@ -138,14 +138,14 @@ it('a database that SQLite cannot read, such as an encrypted one, is stored with
   expect(statSync(path('back', 'app.db-wal')).size).toBe(4096);
 });
 
-it('without room for a snapshot, a commit between the files is reported', async () => {
+it("without room for a database snapshot, a commit between copying the database's files is reported", async () => {
   const run = await application('PRAGMA journal_mode = wal');
   expect(await roundTrip(() => run(COMMIT), path('nowhere'))).toEqual([
     { path: 'app.db', why: expect.stringContaining('may restore corrupt') },
   ]);
 });
 
-it('the snapshot of a killed backup is removed by the next one', async () => {
+it('the temporary database snapshot of a killed backup is removed by the next backup', async () => {
   mkdirSync(path('scratch', 'holdfast-snapshot-00000000-0-0-00'));
   await roundTrip(() => undefined);
   expect(readdirSync(path('scratch'))).toEqual([]);

@@ -50,7 +50,7 @@ async function* breaksAfter(bytes: number): AsyncGenerator<Uint8Array> {
 
 describe.each(kinds)('%s', (_, there, make) => {
   it.skipIf(!there).each([0, 1, PART_BYTES - 1, PART_BYTES, PART_BYTES + 1, 2 * PART_BYTES + 100_000])(
-    'keeps %i bytes',
+    'stores and returns %i bytes',
     async (length) => {
       const target = make();
       const bytes = Buffer.alloc(length, systemRandom(1000));

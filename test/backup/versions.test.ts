@@ -304,7 +304,7 @@ describe('a version', () => {
     });
   });
 
-  it('of an earlier release, which lies in the target itself, is listed and restored', async () => {
+  it('of an earlier release, which is stored directly in the target, is listed and restored', async () => {
     const made = await backUpWithKey64(laptop, path('letters'), path('usb'), silent);
     for (const name of ['backup.tar.age', 'holdfast-backup.json'])
       renameSync(path('usb', made.version, name), path('usb', name));

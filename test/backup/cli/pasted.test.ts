@@ -47,7 +47,7 @@ it(
 );
 
 it(
-  'a passcode still opens if it was registered with its marks, as earlier releases did',
+  'a passcode still works if it was registered with its invisible marks, as earlier releases did',
   async () => {
     const heidi = await device('heidi');
     const key = new Secret(systemRandom(32));

@@ -92,7 +92,7 @@ describe(
       expect(letter()).toBe('Dear Bob,');
     });
 
-    it('uses restic, borg, rclone and duplicity under her key, and opens what they made on a new device with her PIN', async () => {
+    it('uses restic, borg, rclone and duplicity with her key, and reads their backups on a new device with her PIN', async () => {
       mkdirSync(path('gnupg'), { mode: 0o700 });
       const tools = `export BORG_BASE_DIR=${path('borg-state')} GNUPGHOME=${path('gnupg')}; cd ${path('documents')}
         trap 'gpgconf --kill gpg-agent' EXIT
@@ -124,7 +124,7 @@ describe(
     });
 
     it(
-      'keeps her restic repository after another device took a new key, and gives it the new password',
+      'keeps her restic repository after another device switched to a new key, and gives it the new password',
       async () => {
         const [one, other] = [await device('alice-2', 'laptop'), await device('alice-2', 'desktop')];
         const restic = ['restic', '--no-cache', '-q', '-r', path('restic-2')];
@@ -172,14 +172,14 @@ describe(
       expect(out).toMatch(/^node-3 +1$.*Somebody typed a wrong passcode\./ms);
     });
 
-    it('changes her PIN without waiting, and only the new one opens', async () => {
+    it('changes her PIN without waiting, and only the new PIN works', async () => {
       await phone.json(['passcode', 'change'], { passcode: PIN, 'new-passcode': NEW_PIN });
       expect((await phone.run(restoreTo('alice'), { passcode: PIN })).code).toBe(3);
       await laptop.json(restoreTo('alice'), { passcode: NEW_PIN });
       expect(letter()).toBe('Dear Bob,');
     });
 
-    it('cannot overwrite her passcode by setting a first one again', async () => {
+    it('cannot overwrite her passcode by repeating the first-time setup of a passcode', async () => {
       expect((await laptop.run(['passcode', 'set'], { passcode: PIN })).err).toMatch(/^error: not-allowed/);
       expect(
         (await (await device('alice', 'tablet')).run(['passcode', 'set'], { passcode: PIN })).err,
@@ -279,7 +279,7 @@ describe(
       expect((await phone.run(['status'])).err).not.toContain('waits');
     });
 
-    it('deletes her account, and neither recovery method opens anything after that', async () => {
+    it('deletes her account, and neither recovery method works after that', async () => {
       const gone = await phone.json(['delete'], { passcode: '640275', 'recovery-code': code });
       expect(gone).toEqual([
         { method: 'passcode', way: 'passcode', done: true },
@@ -378,7 +378,7 @@ describe(
       await (await device('locked', 'new')).json(restoreTo('locked'), { passcode: NEW_PIN });
     });
 
-    it('a device that keeps the key never loses it to a new one', async () => {
+    it('a device that has the key saved never overwrites it with a new one', async () => {
       const [{ version }] = await keeper.json<[{ version: string }]>(['backups', path('locked-backup')]);
       await keeper.json(['passcode', 'set', '--new-key'], { passcode: PIN });
       await keeper.json(['check', path('locked-backup')]);

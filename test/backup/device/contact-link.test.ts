@@ -7,7 +7,7 @@ import { findCodes } from '../../../src/protocol/registration/recovery-code.ts';
 
 const code = generateRecoveryCode(systemRandom).reveal();
 
-it("a contact's link carries any name, fits into a list with commas, and serves as the code", () => {
+it("a contact's link can carry any name, is safe in a comma-separated list, and works as the contact's code", () => {
   const names = fc.oneof(
     fc.string({ minLength: 1 }),
     fc.string({ unit: 'binary', minLength: 1 }),

@@ -86,7 +86,7 @@ describe('the count of guesses', () => {
     },
   );
 
-  it('never excuses a guess that a node records, nor any gap in the history of a fleet without readmission', () => {
+  it('never discounts a guess that a node recorded, or any gap in the history of a fleet without readmission', () => {
     expect(counted(true, 0, 7, [[1, 7]])).toEqual({ guessesLeft: 3, guessesUsed: 7 });
     expect(counted(false, 0, 5, [])).toEqual({ guessesLeft: 5, guessesUsed: 5 });
   });

@@ -44,7 +44,7 @@ test('after a fleet was restored without a recent change, a device is not told t
     );
 });
 
-test("during a conflict, the CLI does not take the fleet's key in place of its own", async () => {
+test("during a key conflict, the CLI does not replace its own key with the fleet's", async () => {
   const { vault } = await plainAccount();
   const session = { ...vault, vault, profile: { backup: { recipient: 'own' } } as Profile };
   const found = {

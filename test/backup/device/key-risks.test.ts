@@ -92,7 +92,7 @@ it(
 );
 
 it(
-  'with a recovery code a locked passcode is a risk until a new one is set, and a weeks-long silence of the fleet is one too',
+  'with a recovery code, a locked passcode is reported as a risk until it is replaced, and so is a weeks-long outage',
   async () => {
     const laptop = await device('bob', 'laptop');
     await backUpOn(laptop);
@@ -271,7 +271,7 @@ it(
 );
 
 it(
-  'a passcode that nobody knows is never asked for, and its lock is no risk',
+  'a passcode that nobody knows is never asked for, and its lock is not reported as a risk',
   async () => {
     const home = await device('vic', 'laptop');
     const key = generateKey();

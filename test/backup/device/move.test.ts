@@ -114,7 +114,7 @@ const idOf = ({ entry }: TestFleet) => entry.fleets[0]!.fleet.id;
 describe(
   'when a fleet is being retired,',
   () => {
-    it('its people are told what to do, and after `holdfast move` their old backups open everywhere', async () => {
+    it('its users are told what to do, and after `holdfast move` their old backups can be restored everywhere', async () => {
       const home = await person('alice');
       const device = new Device(home.path);
       expect((await device.run(['status'])).err).toMatch(
@@ -157,7 +157,7 @@ describe(
       expect(await restores(carol, 'carol')).toBe('Dear Bob,');
     });
 
-    it('a move takes along a recovery code that the person does not have at hand', async () => {
+    it('a move also transfers a recovery code that the person does not have at hand', async () => {
       const before = await fleets.home('dora', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'dora');
       const code = await addRecoveryCode(before);
@@ -172,7 +172,7 @@ describe(
       expect(await restoresElsewhere('dora', fleets.profiles.after, code)).toBe('Dear Bob,');
     });
 
-    it('a passkey moves along without being asked for, and the CLI lists and removes it', async () => {
+    it('a move transfers a passkey without prompting for it, and the CLI lists and removes it', async () => {
       const before = await fleets.home('iris', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'iris');
       const authenticators = new SoftwareAuthenticator('https://vault.example');

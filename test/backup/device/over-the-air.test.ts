@@ -80,7 +80,7 @@ const learn = () => withFleetKeys(home, log, async (_, keys) => keys);
 const fleet = () => world.leaves[0]!.entry.fleets[0]!.fleet.id;
 const stale = async () => (await world.bundle({ cosignedAtMs: world.nowMs - 20 * DAY_MS })).line;
 
-it('a device learns the fleet from its nodes, and keeps what it saw where nobody else reads it', async () => {
+it("a device learns the fleet's keys from its nodes, and saves its trust state where other users cannot read it", async () => {
   expect((await learn()).entry.digest).toBe(world.leaves[0]!.entry.digest);
   expect(logged).toEqual([]);
   const kept = (readdirSync(home.path, { recursive: true }) as string[]).filter((name) =>
@@ -91,7 +91,7 @@ it('a device learns the fleet from its nodes, and keeps what it saw where nobody
   expect((await trustStoreIn(home, world.roots[0]!).load())?.bundle).toBe(served);
 });
 
-it('a device reports a bundle that does not verify, and continues with the one that it kept', async () => {
+it('a device reports a bundle that does not verify, and continues with its saved bundle', async () => {
   await learn();
   served = (await world.bundle({ cosigners: [world.witness, ...world.cosigners] })).line;
   expect((await learn()).entry.sequence).toBe(1);

@@ -53,7 +53,7 @@ describe.skipIf(!installed)('an S3 transfer', () => {
     ['SlowDown', [503, document('SlowDown')]],
     ['RequestTimeout', [400, document('RequestTimeout')]],
     ["a gateway's error page", [502, '<html><body>Bad Gateway<hr></body></html>']],
-  ])('survives eight minutes of %s, up and down', async (_, trouble) => {
+  ])('survives eight minutes of %s, in uploads and downloads', async (_, trouble) => {
     let [nowMs, untilMs] = [0, 0];
     const hit = new Set<string>();
     await using proxy = await startProxy(minio.settings.endpoint, (body, { url = '' }) => {
@@ -84,7 +84,7 @@ describe.skipIf(!installed)('an S3 transfer', () => {
     expect(troubles).toEqual([]);
   });
 
-  it('fails in the end with what the store said, and stores nothing', async () => {
+  it("fails with the store's error once its retries are used up, and stores nothing", async () => {
     await using proxy = await startProxy(minio.settings.endpoint, (body, request) =>
       isCompletion(request) ? [200, document('InternalError')] : body,
     );
@@ -212,7 +212,7 @@ describe.skipIf(!installed)('an S3 store is reached', () => {
     }
   });
 
-  it('or else the error distinguishes a wrong secret and a wrong key id from a missing bucket', async () => {
+  it('only with valid settings: the error distinguishes a wrong secret, a wrong key id and a missing bucket', async () => {
     const stranger = locationIn({ ...minio.settings, secretAccessKey: new Secret('guessed') });
     await expect(write(stranger)).rejects.toThrow(refused('configuration', /SignatureDoesNotMatch/));
     await expect(s3Target(stranger).stat('name')).rejects.toThrow(
@@ -236,7 +236,7 @@ describe.skipIf(!installed)('retention:', () => {
     expect(await s3Target(at).stat('name')).toBeUndefined();
   });
 
-  it('the lock is read back, also if the credentials may not ask the bucket', async () => {
+  it('the object lock is read back, even if the credentials may not query the bucket', async () => {
     const denied = (store: ObjectStore) =>
       startProxy(store.settings.endpoint, (body, { url }) =>
         url?.includes('object-lock') ? [403, document('AccessDenied')] : body,
@@ -267,7 +267,7 @@ describe.skipIf(!installed)('retention:', () => {
       await expectStored(locationIn(minio.settings, { endpoint: proxy.endpoint }, 'retaining'), bytes);
   });
 
-  it('a removal says if the bucket only hides the data', async () => {
+  it('a removal reports if the bucket only hides the data', async () => {
     const removal = async (at: S3Location) => {
       await write({ ...at, prefix: `${at.prefix}version/` });
       return s3Target(at).remove('version', 'name');

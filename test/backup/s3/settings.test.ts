@@ -84,12 +84,12 @@ describe('an endpoint in the configuration file', () => {
     ['a missing services section', `[default]\nservices = mine\n[services other]\ns3 =\n  ${LINE}\n`],
     ['a services section without its block', `[default]\nservices = mine\n[services mine]\n${LINE}\n`],
     ['two default sections', `[default]\n${LINE}\n[profile default]\nregion = eu-1\n`],
-  ])("never becomes Amazon's because of %s", async (_, text) => {
+  ])("never falls back to Amazon's endpoint because of %s", async (_, text) => {
     put('config', text);
     await expect(s3Settings()).rejects.toThrow(refused('configuration', /would have gone to Amazon/));
   });
 
-  it("never becomes Amazon's because of a misspelled profile, an unreadable file or a missing scheme", async () => {
+  it("never falls back to Amazon's endpoint because of a misspelled profile, an unreadable file or a missing scheme", async () => {
     put('config', `[profile work]\n${LINE}\n`);
     await expect(s3Settings({ ...process.env, AWS_PROFILE: 'wrok' })).rejects.toThrow(
       refused('configuration', /no profile wrok/),
@@ -111,7 +111,7 @@ describe('an endpoint in the configuration file', () => {
     expect((await s3Settings()).endpoint).toBeUndefined();
   });
 
-  it('stays when the store names another region', async () => {
+  it('is kept when the store names another region', async () => {
     put('config', `[default]\n${LINE}\n`);
     const replies: Reply[] = [
       [301, '<Error><Code>PermanentRedirect</Code></Error>', { 'x-amz-bucket-region': 'eu-west-1' }],
