@@ -130,7 +130,7 @@ describe('older evidence fails verification if the nodes serve', () => {
     [1, 'views: bad'],
     [2, 'newer: bad'],
     [3, 'newer: bad'],
-  ])('entry %i of another history', async (sequence, result) => {
+  ])('entry %i of a different log history', async (sequence, result) => {
     const { world, given } = await published();
     const other = new World();
     for (let i = 0; i < sequence; i += 1) await other.publish(running(RELEASE, 'otherwise'));
@@ -159,7 +159,7 @@ test('every failed check is explained without log jargon, and with a next step',
   }
 });
 
-test('the safety number is the last 60 decimal digits of the id', () => {
+test("the safety number is the last 60 decimal digits of the fleet's id", () => {
   // 2^256 - 1, by Python.
   expect(safetyNumber(toId('ff'.repeat(32))).join(' ')).toBe(
     '42357 09850 08687 90785 32699 84665 64056 40394 57584 00791 31296 39935',

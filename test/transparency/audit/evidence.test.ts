@@ -81,7 +81,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'is refused if a file derived from the bundle was changed together with its line in the list',
+    'is refused if a file derived from the bundle was changed together with its line in SHA256SUMS',
     async () => {
       for (const file of ['fleets', 'signatures', 'entry.json', 'publication.json']) {
         const here = site.copy();
@@ -115,7 +115,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'is signed by the operator, so that nobody can replace a file together with its line in the list',
+    'is signed by the operator, so that nobody can replace a file together with its line in SHA256SUMS',
     async () => {
       for (const path of ['VERIFY.txt', 'index.html', 'verify.html']) {
         const here = site.copy();
@@ -131,7 +131,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'is bad if the signature is missing, malformed, by another key, or of another publication',
+    'fails verification if the signature is missing, malformed, by another key, or of another publication',
     async () => {
       const note = (folder: string) => join(folder, 'SHA256SUMS.note');
       const gone = site.copy();
@@ -166,7 +166,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'says on its page and in VERIFY.txt if it is unsigned, and then never counts as good, nor does signed evidence with a new list',
+    'says on its page and in VERIFY.txt if it is unsigned, and then never verifies, nor does evidence with a new SHA256SUMS',
     async () => {
       const world = new PublishedWorld();
       await world.publish({ fleets: [fleetWithEvidence()] });
@@ -206,7 +206,7 @@ describe('published evidence', () => {
   });
 
   it(
-    'is refused with an extra file, a missing file, or a malicious list',
+    'is refused with an extra file, a missing file, or a malicious SHA256SUMS',
     async () => {
       const more = site.copy();
       writeFileSync(join(more, 'files', 'letter.txt'), 'trust us\n');

@@ -17,9 +17,10 @@ const named = [...sources.matchAll(/(?:finding\(\s*|const name = )['`]([a-z-]+)[
   ([, name = '']) => name,
 );
 
-it('the sources contain checks to explain', () => expect(new Set(named).size).toBeGreaterThan(12));
+it('the scan of the source code finds audit checks that need an explanation', () =>
+  expect(new Set(named).size).toBeGreaterThan(12));
 
-it.each([...new Set([...checkNames, ...named])])('the check %s is explained', (name) => {
+it.each([...new Set([...checkNames, ...named])])('the audit check %s has an explanation', (name) => {
   const { means, provesNot } = meaningOf(name)!;
   for (const sentence of [means, provesNot]) expect(sentence).toMatch(/^[A-Z].*[.]$/);
 });

@@ -178,7 +178,7 @@ describe('the published evidence of a development fleet', () => {
   );
 });
 
-describe('the audit by hand in the manual', () => {
+describe("the manual's audit with standard tools", () => {
   const document = readFileSync(join(PROJECT, 'docs/understand/verify.md'), 'utf8');
   const audit = document.slice(document.indexOf('\n## Verify by hand'));
   const script = [...audit.matchAll(/^ *```sh\n([^`]*)```$/gm)]
@@ -317,7 +317,7 @@ describe('verify --live', () => {
   );
 
   it(
-    'is good if every token freshly signs that its node serves this entry',
+    'passes if every token freshly signs that its node serves this entry',
     async () => {
       const report = await live(urls[0]!);
       expect({ code: report.code, results: results(report) }).toEqual({
@@ -332,7 +332,7 @@ describe('verify --live', () => {
   );
 
   it(
-    'cannot tell while a node is down, and accepts neither another node nor an old answer in its place',
+    'is inconclusive while a node is down, and accepts neither another node nor an old answer in its place',
     async () => {
       const old = await statementOf(1, '00'.repeat(32));
       await fleet.stop(2);
@@ -371,7 +371,7 @@ describe('verify --live', () => {
   );
 
   it(
-    'follows a newer entry, and is bad if a node reports code that the entry does not permit',
+    'follows a newer entry, and fails if a node reports code that the entry does not permit',
     async () => {
       const operator = join(fleet.folder, 'operator');
       const config = JSON.parse(readFileSync(join(operator, 'operator.json'), 'utf8')) as {

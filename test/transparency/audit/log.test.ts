@@ -101,7 +101,7 @@ describe('the comparison with cosigners', () => {
     expect(await compared(await other.checkpoint())).toEqual([1, 'bad', 'noted']);
   });
 
-  it('does not blame the log for what a cosigner makes up', async () => {
+  it('does not blame the log for a checkpoint that a cosigner has forged', async () => {
     const forged = await world.checkpoint({ log: noteKey(world.log.vkey.name, 'forged') });
     for (const junk of ['junk', forged]) expect(await compared(junk)).toEqual([0, 'noted', 'noted']);
   });
@@ -110,7 +110,7 @@ describe('the comparison with cosigners', () => {
 describe(
   'the audit of a valid log',
   () => {
-    it('is good, and shows which keys were added and what changed', async () => {
+    it('passes, and shows which keys were added and what changed', async () => {
       const report = await audit(folder);
       expect(report).toMatchObject({ code: 0, outcome: 'good' });
       expect(names(report.findings)).toEqual([
@@ -154,7 +154,7 @@ describe(
       expect(await audit(folder)).toMatchObject({ outcome: 'good' });
     });
 
-    it('is stale if nobody cosigned the log lately, and cannot tell if the log or a mirror is missing', async () => {
+    it('reports stale if nobody cosigned the log lately, and is inconclusive if the log or a mirror is missing', async () => {
       await world.writeLog(folder, { cosignedAtMs: world.nowMs - 15 * DAY_MS });
       expect(await audit(folder)).toMatchObject({ code: 3, outcome: 'stale' });
       expect(await audit('http://127.0.0.1:1')).toMatchObject({ code: 2, outcome: 'unknown' });
@@ -170,7 +170,7 @@ describe(
 );
 
 describe(
-  'the audit is bad for',
+  'the audit fails for',
   () => {
     it('a log that was rolled back since it was seen', async () => {
       const seen = join(root, `seen-${logs}`);

@@ -53,7 +53,7 @@ describe('the published pages', () => {
     return world;
   };
 
-  it('are the reviewed golden files', async () => {
+  it('match the reviewed golden files', async () => {
     const world = await fixed();
     const { files, listed } = compose({
       ...(await inputOf(world, '2026-06-15T12:00:00Z')),

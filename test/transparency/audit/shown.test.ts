@@ -36,7 +36,7 @@ it('JSON escapes control, format and bidirectional characters, in reports and in
   expect(JSON.parse(err).error.message).toContain(HIDING);
 });
 
-it('a long name cannot put a verdict at the left edge of a terminal', async () => {
+it('a long name cannot fake a verdict at the start of a terminal line', async () => {
   // Seven characters, so that one of the copies begins in each of the 30 columns.
   const namespace = 'GOOD:. '.repeat(36);
   await world.publish({ namespace, fleets: [goodFleet(3, 1, namespace)] });

@@ -51,7 +51,7 @@ async function expectOurVerdicts(accepts: (policy: string, proven: Proven) => bo
   expect(await judge(two, witness, operator, ...one)).toBe(false);
 }
 
-test('a program in Python finds the same signatures missing as we do', () =>
+test('a Python verifier finds the same signatures missing as ours does', () =>
   expectOurVerdicts((policy, { proof }) => {
     const argv = [
       '-B',

@@ -56,7 +56,7 @@ const good = async () => (await world.bundle()).line;
 describe(
   'verifying what an honest deployment publishes',
   () => {
-    it('is good, explains every check, and ends with what it does not prove', async () => {
+    it('passes, explains every check, and ends with what it does not prove', async () => {
       const report = await verify(file(await good()));
       expect(report).toMatchObject({ code: 0, outcome: 'good', wrong: [] });
       expect(names(report.findings)).toEqual([...checkNames]);
@@ -102,7 +102,7 @@ describe(
       }
     });
 
-    it('cannot tell if nothing answers', async () => {
+    it('is inconclusive if no node answers', async () => {
       expect(await verify('http://127.0.0.1:1')).toMatchObject({ code: 2, outcome: 'unknown' });
       expect(await verify(file(await good()), '--url', 'http://127.0.0.1:1')).toMatchObject({
         code: 2,
@@ -110,7 +110,7 @@ describe(
       });
     });
 
-    it('is stale if nobody cosigned the log lately', async () => {
+    it('reports stale if nobody cosigned the log lately', async () => {
       const old = await world.bundle({ cosignedAtMs: world.nowMs - 20 * DAY_MS });
       const report = await verify(file(old.line));
       expect(report).toMatchObject({ code: 3, outcome: 'stale' });

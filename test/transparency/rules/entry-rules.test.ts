@@ -49,7 +49,7 @@ function makeFleetWith(nodes: (typeof one)['nodes']): typeof one {
 const first = entry();
 const second = entry({ sequence: 2, previous: first.digest });
 
-test('entries follow each other by number and by digest', () => {
+test('each fleet entry must follow the previous one by sequence number and by digest', () => {
   expect(checkSequence(first, undefined)).toBeUndefined();
   expect(checkPrevious(first, undefined)).toBeUndefined();
   expect(checkSequence(second, first)).toBeUndefined();
@@ -82,7 +82,7 @@ describe('a key that was used in one fleet', () => {
     ['an identity key', 'identityKey', 'identityKey'],
     ['a sealing key', 'sealingKey', 'sealingKey'],
     ['a sealing key that comes back as an identity key', 'sealingKey', 'identityKey'],
-  ] as const)('cannot return in another fleet, such as %s of an entry long ago', (_, from, to) => {
+  ] as const)('cannot be reused in another fleet, such as %s of a much earlier entry', (_, from, to) => {
     const taken = one.nodes[1]![from];
     const thief = makeFleetWith(two.nodes.map((node, i) => (i === 0 ? { ...node, [to]: taken } : node)));
     const without = entry({ sequence: 2, fleets: [goodFleet(3, 151)] });
@@ -91,7 +91,7 @@ describe('a key that was used in one fleet', () => {
     );
   });
 
-  test("cannot return with the fleet's nodes in another order, because that is another fleet", () => {
+  test("cannot be reused with the fleet's nodes in another order, because that is another fleet", () => {
     const turned = makeFleetWith([...one.nodes].reverse());
     expect(checkKeys(entry({ sequence: 2, fleets: [turned] }), [first])?.message).toContain('listed twice');
   });
@@ -140,7 +140,7 @@ describe('a readmission', () => {
   const readmitting = (sequence: number, began: number, names = nodes.slice(0, 2)) =>
     entry({ sequence, fleets: [{ ...one, readmitted: { entry: began, nodes: names } }] });
 
-  test('begins in the entry that states it, and continues as it began', () => {
+  test('begins in the entry that first lists it, and continues unchanged in later entries', () => {
     const began = readmitting(2, 2);
     expect(checkReadmitted(began, first)).toBeUndefined();
     expect(checkReadmitted(readmitting(3, 2), began)).toBeUndefined();

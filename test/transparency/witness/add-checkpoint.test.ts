@@ -175,7 +175,7 @@ it(
 );
 
 it(
-  'a witness does not start with a folder that was put back, because its token remembers what it cosigned last',
+  'a witness does not start with a rolled-back folder, because its token remembers what it cosigned last',
   async () => {
     await running.stop();
     const [data, older] = [site.path('third', 'data'), site.path('older')];

@@ -48,7 +48,7 @@ test("a cosigner's long ML-DSA-44 key is accepted", () => {
   expect(read({ ...good, log: { ...good.log, witnesses } }).log?.witnesses).toMatchObject(witnesses);
 });
 
-test('keys that are left out have defaults, and a witness without a log only cosigns', () => {
+test('omitted configuration keys have defaults, and a witness without a log only cosigns', () => {
   const { log: _, witnessed: __, ...rest } = good;
   expect(read(rest)).toMatchObject({ trace: { level: 'info' }, shutdownMs: 5000, witnessed: [] });
   expect(read(rest)).not.toHaveProperty('log');

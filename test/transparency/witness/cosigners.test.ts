@@ -82,7 +82,7 @@ async function collect(how: typeof answering, limitMs = 30_000, mirror = false, 
   return { lines, text };
 }
 
-it('the log takes only the signature line of the configured key', async () => {
+it("the log takes only the configured key's signature line from a cosigner's response", async () => {
   const { lines, text } = await collect(honest(0));
   expect(lines).toHaveLength(1);
   expect(cosignatureTime({ text, signatures: lines }, key.vkey)).toBe(1000);
@@ -135,7 +135,7 @@ it.each([
   ['asks for entries that do not exist', ['5\n6\n\n']],
   ['waits for another tree', ['4\n2\n\n']],
   ['answers nonsense', ['5\n2\n']],
-])('the log stops feeding a mirror that %s', async (_, bodies) => {
+])('the log stops uploading to a mirror that %s', async (_, bodies) => {
   const unasked = { status: 500, body: '' };
   uploads = [...bodies.map((body) => ({ status: 409, body })), unasked];
   // Its answer to add-checkpoint has a cosignature, which says nothing of the entries.
@@ -149,7 +149,7 @@ it('the log reports an error if a mirror names a larger tree during the upload',
   expect(traced).toEqual(['a cosigner signed a larger tree of this log']);
 });
 
-it('the log knows that a mirror took the checkpoint, even if the upload failed', async () => {
+it('the log knows that a mirror accepted the checkpoint, even if the upload failed', async () => {
   uploads = [500, 500].map((status) => ({ status, body: '' }));
   await collect(async () => ({ status: 200, body: '' }), undefined, true, 2);
   expect(asked).toEqual([0, 5]);

@@ -54,27 +54,27 @@ const file = (path: string, attests = false) => ({
 const one = async (path: string, limits = LIMITS) =>
   [...(await fetchEvidence([file(path)], limits)).values()][0];
 
-it('fetching gives the digest of each file, and the bytes of attestations only', async () => {
+it('fetching evidence returns the digest of each file, and the bytes of attestations only', async () => {
   expect(await one('/small')).toEqual({ digest: hash(utf8('small')) });
   const both = await fetchEvidence([file('/small', true), file('/small')], LIMITS);
   expect(both.get(`${url}/small`)).toEqual({ digest: hash(utf8('small')), bytes: Buffer.from('small') });
   expect(await one('/packed')).toEqual({ digest: hash(gzipSync('small')) });
 });
 
-it('fetching stops at the number of bytes that all files together may have', async () => {
+it('fetching evidence stops at the total size limit for all files', async () => {
   expect(await one('/large')).toHaveProperty('digest');
   expect(await one('/endless')).toEqual({ problem: 'the evidence has more than 100000 bytes' });
   const two = await fetchEvidence([file('/large'), { ...file('/large'), url: `${url}/large#again` }], LIMITS);
   expect([...two.values()]).toContainEqual({ problem: 'the evidence has more than 100000 bytes' });
 });
 
-it('fetching stops when the time for all files is over, and says so', async () => {
+it('fetching evidence stops at the total time limit, and says so', async () => {
   expect(await one('/slow', { ...LIMITS, limitMs: 300 })).toEqual({
     problem: 'the time was up: 300 ms for all files',
   });
 });
 
-it('fetching reports a file that is truncated, missing or forbidden', async () => {
+it('fetching evidence reports a file that is truncated, missing or forbidden', async () => {
   expect(await one('/broken')).toHaveProperty('problem');
   expect(await one('/nowhere')).toEqual({ problem: 'the host answered 404' });
   for (const bad of [
@@ -120,14 +120,14 @@ it.each([
   'https://0x7f.1/',
   'https://2130706433/',
   'http://localhost:1/',
-])('fetching never contacts the internal address %s', async (path) => {
+])('fetching evidence never contacts the internal address %s', async (path) => {
   expect(await offline(path)).toEqual({
     problem: 'expected an address outside of this network',
     dialled: [],
   });
 });
 
-it('fetching contacts a name of the internal network only if that is allowed', async () => {
+it('fetching evidence contacts a host name of the internal network only if that is allowed', async () => {
   const name = 'https://localhost:1/';
   expect(await offline(name)).toEqual({
     problem: 'the connection failed (an address inside of this network)',
@@ -139,7 +139,7 @@ it('fetching contacts a name of the internal network only if that is allowed', a
   });
 });
 
-it('fetching follows no redirect to another host, and checks the address of each one again', async () => {
+it("fetching evidence follows no redirect to another host, and checks each redirect's address again", async () => {
   expect(await one('/inward')).toEqual({ problem: 'the host redirects to another host, or too often' });
   expect(await one('/login')).toEqual({ problem: 'expected an https URL, or http to this machine' });
 });

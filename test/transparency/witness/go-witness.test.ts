@@ -124,7 +124,7 @@ it('a Go witness does not cosign a different history, a smaller log or another k
 
 const mirrored = new World();
 
-it('a log feeds a mirror, whose cosignature counts if the roots name it', async () => {
+it('a log uploads to a mirror, whose cosignature counts if the roots name it', async () => {
   await beginSoftwareLog(join(folder, 'log'));
   const log = await openSoftwareLog(mirrored, join(folder, 'log'), undefined, fresh(true));
   const signed = await bareEntry(mirrored);

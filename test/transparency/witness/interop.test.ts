@@ -92,7 +92,7 @@ function asGoReads(keys = at.vkeys, skey = '', olds: readonly number[] = []) {
   return go.Cosigned;
 }
 
-it('Go reads the log, proves all of it, and has its own log cosigned', () => {
+it('the Go tools read the log, verify proofs for all of it, and get their own log cosigned', () => {
   expect(asGoReads(at.vkeys, own.Skey)).toEqual([1, 7, 8, 40]);
 });
 

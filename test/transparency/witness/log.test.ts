@@ -63,7 +63,7 @@ it('a log publishes the policy that it applies, and its roots', async () => {
     expect((await at.get(path)).status, path).toBe(404);
 });
 
-it('a log admits an entry, and reports the result of every item', async () => {
+it('a log admits an entry, and reports the result of every policy check', async () => {
   const signed = await at.next();
   const { status, index, items, checkpoint } = await at.submit(signed.text);
   at.world.append(signed);
@@ -147,7 +147,7 @@ it('a log has fresh cosignatures of witness, cosigner and operator', async () =>
 });
 
 describe('a log refuses', () => {
-  it('an entry that fails the policy, with 422, the first failed item and all others', async () => {
+  it('an entry that fails the policy, with 422, the first failed check and all other results', async () => {
     const signed = await at.next({ sequence: 9 });
     const { status, error, items } = await at.submit(signed.text);
     expect(status).toBe(422);

@@ -87,13 +87,13 @@ function expectRefused(signed: SignedEntry | string, item: string, message: RegE
   return failed!;
 }
 
-it('the policy admits an entry in which every item holds', async () => {
+it('the admission policy accepts an entry that passes every check', async () => {
   const judgement = evaluatePolicy((await world.sign(entry())).text, facts());
   expect(judgement.items.filter(({ result }) => result !== 'passed')).toEqual([]);
   expect(isAdmitted(judgement)).toBe(true);
 });
 
-it('the policy does not admit an entry before its evidence was fetched', async () => {
+it('the admission policy does not accept an entry before its evidence was fetched', async () => {
   const judgement = evaluatePolicy((await world.sign(entry())).text, facts({ fetched: undefined }));
   expect(judgement.items.filter(({ result }) => result === 'unchecked').map(({ item }) => item)).toEqual([
     'evidence',
@@ -102,7 +102,7 @@ it('the policy does not admit an entry before its evidence was fetched', async (
   expect([firstFailed(judgement), isAdmitted(judgement)]).toEqual([undefined, false]);
 });
 
-it('the policy reports every item that fails, not only the first', async () => {
+it('the admission policy reports every check that fails, not only the first', async () => {
   const signed = await world.sign(entry({ sequence: 7, previous: hash(utf8('x')) }));
   const { items } = evaluatePolicy(signed.text, facts({ nowMs: NOW_MS + 900 * DAY_MS }));
   expect(items.filter(({ result }) => result === 'failed').map(({ item }) => item)).toEqual([
@@ -112,7 +112,7 @@ it('the policy reports every item that fails, not only the first', async () => {
   ]);
 });
 
-describe('the form item refuses', () => {
+describe('the policy check "form" refuses', () => {
   it('text that is not a signed entry', () => {
     for (const text of ['', 'hello', '{}\n\n— a.example AAAAAAAA\n']) {
       const failed = expectRefused(text, 'form', /./);
@@ -124,11 +124,11 @@ describe('the form item refuses', () => {
         .every(({ result }) => result === 'unchecked'),
     ).toBe(true);
   });
-  it('a non-canonical form of the line', async () => {
+  it("a non-canonical encoding of the entry's JSON", async () => {
     const { text } = await world.sign(entry());
     expectRefused(text.replace('{"type"', '{ "type"'), 'form', /canonical form/);
   });
-  it('a member that this release does not know, even if clients may ignore it', async () => {
+  it('a JSON member that this release does not know, even if clients may ignore it', async () => {
     expectRefused(
       await world.sign(entry({ motto: 'later', ignorable: ['motto'] } as object)),
       'form',
@@ -137,14 +137,14 @@ describe('the form item refuses', () => {
   });
 });
 
-it('the namespace item refuses another namespace', async () => {
+it('the policy check "namespace" refuses an entry of another namespace', async () => {
   const other = openRoot(
     world.makeRoot({ namespace: 'example.org/other' }, [...world.operatorRoots, ...world.witnessRoots]),
   );
   expectRefused(await world.sign(entry()), 'namespace', /namespace differs/, facts({ root: other }));
 });
 
-describe('the release item refuses', () => {
+describe('the policy check "release" refuses', () => {
   it("too few keys, one key twice, and a stranger's key", async () => {
     const [one] = world.release;
     expectRefused(await world.sign(entry(), { release: [one!] }), 'release', /too few/);
@@ -170,7 +170,7 @@ describe('after an earlier entry,', () => {
   const withAdmitted = (overrides: Partial<PolicyContext> = {}) =>
     facts({ admitted: chain.leaves.map((leaf) => leaf.entry), ...overrides });
 
-  it('the sequence item refuses a number that is skipped or repeated, and the previous item another chain', async () => {
+  it('the check "sequence" refuses a skipped or repeated number, and the check "previous" an entry of another chain', async () => {
     await chain.publish({ fleets: [attestedFleet()] });
     expectRefused(await following({ sequence: 3 }), 'sequence', /does not follow/, withAdmitted());
     expectRefused(chain.leaves[0]!, 'sequence', /does not follow/, withAdmitted());
@@ -183,7 +183,7 @@ describe('after an earlier entry,', () => {
     expect(isAdmitted(evaluatePolicy((await following({})).text, withAdmitted()))).toBe(true);
   });
 
-  it('the sequence item refuses a first entry with another number', async () => {
+  it('the policy check "sequence" refuses a first entry with a wrong number', async () => {
     expectRefused(
       await world.sign(entry({ sequence: 2, previous: hash(utf8('x')) })),
       'sequence',
@@ -191,7 +191,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the keys item refuses a key that comes back in another fleet', async () => {
+  it('the policy check "keys" refuses a key that is reused in another fleet', async () => {
     // The private keys from 3 on belong to the second node of the previous fleet.
     expectRefused(
       await following({ fleets: [attestedFleet(3)] }),
@@ -201,7 +201,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the continuity item refuses an entry that drops a fleet or brings one back', async () => {
+  it('the policy check "continuity" refuses an entry that drops a fleet or brings one back', async () => {
     expectRefused(
       await following({ fleets: [attestedFleet(11)] }),
       'continuity',
@@ -217,7 +217,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the evidence item requires the evidence of a new fleet, and no longer that of a retired one', async () => {
+  it('the policy check "evidence" requires the evidence of a new fleet, but not that of a retired one', async () => {
     const signed = await following({ fleets: [attestedFleet(1, { state: 'retired' }), attestedFleet(11)] });
     const fetched = new Map([...served(11)]);
     expect(filesOf(signed.entry, withAdmitted().admitted).map(({ url }) => url)).not.toContain(
@@ -233,7 +233,7 @@ it.each([
   ['not begun', NOW_MS + DAY_MS, NOW_MS + 2 * DAY_MS, /not valid yet/],
   ['over', NOW_MS - 2 * DAY_MS, NOW_MS - DAY_MS, /not valid any more/],
   ['too long', NOW_MS - DAY_MS, NOW_MS + 400 * DAY_MS, /too long/],
-])('the validity item refuses an entry that is %s', async (_, from, until, message) => {
+])('the policy check "validity" refuses an entry that is %s', async (_, from, until, message) => {
   expectRefused(
     await world.sign(entry({ validFrom: isoTime(from), validUntil: isoTime(until) })),
     'validity',
@@ -241,7 +241,7 @@ it.each([
   );
 });
 
-describe('the nodes item refuses a fleet with', () => {
+describe('the policy check "nodes" refuses a fleet with', () => {
   it('a node that did not sign', async () => {
     const failed = expectRefused(
       await world.sign(entry(), { nodes: () => undefined }),
@@ -265,7 +265,7 @@ describe('absent nodes', () => {
   const next = (fleet: FleetValue) => lost.sign(lost.entry({ fleets: [fleet] }));
   const first = lost.publish({ fleets: [attestedFleet()] }).then(({ entry: { digest } }) => digest);
 
-  it('are admitted as the previous entry describes them, if a quorum is there', async () => {
+  it('are admitted as the previous entry describes them, if a quorum of nodes is present', async () => {
     expect(
       isAdmitted(evaluatePolicy((await next(without(attestedFleet(), await first, 2))).text, withAdmitted())),
     ).toBe(true);
@@ -311,7 +311,7 @@ describe('absent nodes', () => {
   });
 });
 
-describe('the evidence item refuses', () => {
+describe('the policy check "evidence" refuses', () => {
   it('a file that is different, missing, or not fetched', async () => {
     const signed = await world.sign(entry());
     const other = served().set(transcript.url, { digest: hash(utf8('other')) });
@@ -326,20 +326,23 @@ describe('the evidence item refuses', () => {
   });
 });
 
-it('the measurements item refuses a release that is not on the list', async () => {
+it('the policy check "measurements" refuses a release that is not on the list', async () => {
   const signed = await world.sign(entry());
   const known = signed.entry.fleets[0]!.measurements[0]!.digest;
   expectRefused(signed, 'measurements', /not known/, facts({ measurements: new Set([NO_ID]) }));
   expect(isAdmitted(evaluatePolicy(signed.text, facts({ measurements: new Set([known]) })))).toBe(true);
 });
 
-it.each(['region', 'operator'] as const)('the spread item refuses t nodes in one %s', async (what) => {
-  const fleet = attestedFleet();
-  const nodes = fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'one' } : node));
-  expectRefused(await world.sign(entry({ fleets: [{ ...fleet, nodes }] })), 'spread', new RegExp(what));
-});
+it.each(['region', 'operator'] as const)(
+  'the policy check "spread" refuses a threshold of nodes in one %s',
+  async (what) => {
+    const fleet = attestedFleet();
+    const nodes = fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'one' } : node));
+    expectRefused(await world.sign(entry({ fleets: [{ ...fleet, nodes }] })), 'spread', new RegExp(what));
+  },
+);
 
-describe('the attestation item refuses', () => {
+describe('the policy check "attestation" refuses', () => {
   const change = (from: (node: FleetValue['nodes'][number]) => FleetValue['nodes'][number]) => {
     const fleet = attestedFleet();
     return world.sign(
@@ -421,7 +424,7 @@ it('the policy finds a key in a file as bytes, in hex, in PEM and in JSON', () =
   }
 });
 
-it("docs/spec/transparency.md lists the policy's items in their order", () => {
+it("docs/spec/transparency.md lists the policy's checks in their order", () => {
   const document = readFileSync(join(import.meta.dirname, '../../../docs/spec/transparency.md'), 'utf8');
   const section = document.split("## The witness's admission policy")[1]!.split('\n## ')[0]!;
   const named = [...section.matchAll(/`([a-z]+)`/g)].map(([, name]) => name);

@@ -21,7 +21,7 @@ const LOG = {
   operator: { host: '127.0.0.1', port: 0, clients: ['0'.repeat(64)] },
 };
 
-it('setup creates each key once, and prints the same output on a second run', () => {
+it('witness setup creates each key once, and prints the same output on a second run', () => {
   addWitness(site, 'whole', { name: 'witness.example/w', log: LOG });
   const made = setUp(site, 'whole');
   expect(parseVkey(made.witness)).toMatchObject({ name: 'witness.example/w', type: 4 });
@@ -37,7 +37,7 @@ it('setup creates no log key for a witness without a log', () => {
   expect(setUp(site, 'cosigner')).not.toHaveProperty('log');
 });
 
-it('setup refuses to start over if the token has keys and the record is gone', () => {
+it('witness setup refuses to start over if the token has keys but the setup record is gone', () => {
   addWitness(site, 'lost', { name: 'witness.example/w', log: LOG });
   setUp(site, 'lost');
   rmSync(site.path('lost', 'data', 'log'), { recursive: true });

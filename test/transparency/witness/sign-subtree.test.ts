@@ -117,7 +117,7 @@ it('a witness signs a subtree of a checkpoint that it cosigned, with the time ze
   await expectSigned(await post('sign-subtree', await asking(8, 13, signedBy(cosigned.signatures[2]!))));
 });
 
-it('the signature of a whole tree as a subtree is never fresh, and is enough to ask for other subtrees', async () => {
+it('a signature of the whole tree as a subtree never counts as fresh, but is enough to request other subtrees', async () => {
   const whole = parseNote(
     `${cosigned.text}\n${(await post('sign-subtree', await asking(0, LEAVES.length))).text}`,
   );
@@ -125,7 +125,7 @@ it('the signature of a whole tree as a subtree is never fresh, and is enough to 
   await expectSigned(await post('sign-subtree', await asking(8, 13, whole)));
 });
 
-it('a witness answers 400 to a range that is no subtree of the checkpoint, and to an invalid request', async () => {
+it('a witness answers 400 to a range that is not a subtree of the checkpoint, and to an invalid request', async () => {
   const good = await asking(8, 13);
   const ranges = [
     '7 13',

@@ -58,7 +58,7 @@ async function play(steps: Step[]): Promise<void> {
   expect(model.standbyAgrees(), 'invariant 5').toBe(model.watching.length >= STANDBY.threshold);
 }
 
-test('a witness is never replaced before its silence is long enough, and a lost one can always be replaced', async () => {
+test('a witness is never replaced before it has been silent long enough, and a lost one can always be replaced', async () => {
   const who = fc.oneof(fc.constant(ALL), fc.subarray(ALL));
   const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), who), { maxLength: 14, size: 'max' });
   await fc.assert(
@@ -72,7 +72,9 @@ test.for<Step[0][]>([
   ['heartbeat', 'outage', 'removal', 'heartbeat', 'takeover'],
   ['heartbeat', 'a week', 'nothing', 'takeover'],
   ['misleading', 'heartbeat', 'outage', 'takeover'],
-])('the invariants hold for %s, %s, %s, %s', (actions) => play(actions.map((action) => [action, ALL])));
+])("the standby witness's invariants hold for %s, %s, %s, %s", (actions) =>
+  play(actions.map((action) => [action, ALL])),
+);
 
 const world = new World();
 const root = await standbyRoot();
@@ -85,7 +87,7 @@ for (let i = 0; i < 3; i += 1) {
 const leaves = world.leaves.map(({ text }) => text);
 const newFiles = () => new Files(mkdtempSync(join(folder, 'standby-')));
 
-test('the standby gets the log that was signed and cosigned, wherever its import is interrupted', async () => {
+test('the standby witness gets the log that was signed and cosigned, wherever its import is interrupted', async () => {
   const shuffled = fc.shuffledSubarray(submitted, { minLength: submitted.length });
   const property = fc.asyncProperty(
     shuffled,

@@ -53,7 +53,7 @@ function send(file: string, root: string, earlier?: readonly Root[]): Promise<st
 test.for([
   ['too many bytes', '€'.repeat(90_000)],
   ['a lone surrogate', '\ud800'],
-])('a witness signs no root that a heartbeat cannot carry: %s', async ([, padding]) => {
+])('a witness signs no root that would not fit into a heartbeat: %s', async ([, padding]) => {
   const { signed, signatures } = JSON.parse((await standbyRoot()).text);
   const padded = canonicalize({ signed, signatures: [{ ...signatures[0], padding }] });
   const file = partner([ROOT.log.text, ROOT.witness.text], { log });

@@ -23,11 +23,11 @@ test("a heartbeat is refused unless the log's key has signed it", async () => {
   expect(() => openHeartbeat(forged, NO_ID)).toThrow('did not sign');
 });
 
-test("a heartbeat with an earlier root does not reset the witness's silence", () => {
+test('a heartbeat with an earlier root does not reset the time for which the witness counts as silent', () => {
   expect(observe({ root, silentMs: 1 }, earlier, 2)).toEqual({ root, silentMs: 3 });
 });
 
-test('after a restart, a cosigner polls the witness before it attests a silence', async () => {
+test('after a restart, a cosigner polls the witness before it attests that the witness is silent', async () => {
   const nothing = async () => undefined;
   const watcher = new Watcher(state.watched[0]!, observation, {
     ...COSIGNERS[0]!,
