@@ -19,7 +19,7 @@ beforeAll(() => {
 });
 
 test.for(SEEDS)(
-  'overlapping calls keep the invariants, with seed %i',
+  'overlapping account calls keep the invariants, with seed %i',
   { timeout: 1_800_000 + SHRINK_MS },
   async (seed) => {
     const size = fleetSizeFor(seed);

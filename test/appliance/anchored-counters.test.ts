@@ -202,7 +202,7 @@ test('a copy of the token that is older than the anchor counts as a reset, even 
   expect(it.sealed.resets).toHaveLength(1);
 });
 
-test('a clean stop ends all counting, and lets the next start skip the quarantine', async () => {
+test('a clean stop ends all counting of guesses, and lets the next start skip the quarantine', async () => {
   const { it, boot } = host();
   const first = await boot();
   await expect(first.guess(SLOT)).rejects.toEqual(refused('quarantined'));

@@ -58,7 +58,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('after a power cut at any step of a handover, either the cards or the TPM open the token, and it can be finished', async () => {
+test('after a power cut at any step of a handover, the cards or the TPM open the token, and the handover can be finished', async () => {
   const sides = new Set<string>();
   for (let failAt = 0; ; failAt += 1) {
     await reset();

@@ -25,7 +25,10 @@ test.for<[string, boolean, x509.Extension[]]>([
     false,
     [...FOR_ENDORSEMENT, new x509.BasicConstraintsExtension(true)],
   ],
-])('a certificate with %s is accepted as an endorsement: %s', async ([, counts, extensions]) => {
-  const { pem, issue } = await vendor('A vendor');
-  expect(isEndorsed(await issue(extensions), pem)).toBe(counts);
-});
+])(
+  'whether a certificate with %s is accepted as a TPM endorsement certificate: %s',
+  async ([, counts, extensions]) => {
+    const { pem, issue } = await vendor('A vendor');
+    expect(isEndorsed(await issue(extensions), pem)).toBe(counts);
+  },
+);

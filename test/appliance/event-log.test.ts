@@ -27,20 +27,20 @@ test('an event log is parsed correctly with any hash banks, locality and unused 
   );
 });
 
-test('a log that ends inside an event is refused', () => {
+test('a TPM event log that ends inside an event is refused', () => {
   const whole = writeLog([LOADER]);
   for (let end = writeLog([]).length + 1; end < whole.length; end += 1)
     expect(() => parseEventLog(whole.subarray(0, end))).toThrow('truncated');
 });
 
-test('replaying a log starts only PCR 0 with the locality', () => {
+test('replaying an event log initialises only PCR 0 with the locality', () => {
   const log = { locality: 3, events: [] };
   expect([0, 2].map((pcr) => replay(log, pcr).toString('hex'))).toEqual(
     ['3', '0'].map((end) => end.padStart(64, '0')),
   );
 });
 
-test('events are described in terms of what an operator can change', () => {
+test('boot events are described in terms of what an operator can change', () => {
   expect([optionRom(0x1c), program(PATHS.network), RETURNING, LOADER].map(describeEvent)).toEqual([
     'a driver from an option ROM at PCI 1c.0',
     'a program from the network',

@@ -36,7 +36,7 @@ async function play(partner: Partner, sequences: number): Promise<Set<string>> {
 afterEach(() => plant('none'));
 
 test.for<Partner>(['nobody', 'a cosigner', 'the standby', 'the witness'])(
-  'the invariants hold if %s helps the operator',
+  'the TPM custody invariants hold if %s helps the operator',
   async (partner) => {
     expect([...(await play(partner, SEQUENCES))]).toEqual(expect.arrayContaining(eventsWith(partner)));
   },

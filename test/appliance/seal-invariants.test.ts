@@ -80,7 +80,7 @@ const OPERATIONS: Record<string, (fleet: ModelFleet) => Promise<() => Promise<un
 };
 
 test.for(Object.entries(OPERATIONS))(
-  'invariant 1: no fault in %s costs the token or its anchor',
+  'invariant 1: no fault in %s loses the token or its anchor',
   async ([, prepare]) => {
     const fleet = await ModelFleet.make();
     const { host } = fleet;
@@ -137,7 +137,7 @@ test('boots, anchor updates and clean stops do not rewrite the sealed secrets', 
   expect(secrets()).toEqual(before);
 });
 
-test('invariants 2 and 3: no mix of old files undoes what a host has shown, or refills an allowance', async () => {
+test('invariants 2 and 3: no mix of old files rolls back a state that a host has reported, or resets a limit', async () => {
   for (let seed = 1; seed <= (process.env['HOLDFAST_LONG'] ? 400 : 12); seed += 1) {
     const [host, chance] = [await newHost(), new Chance(seed)];
     /** The cards that may be active, and the stop that may still count. */
@@ -267,7 +267,7 @@ async function interrupt(host: ModelHost, failAt: number, work: () => Promise<un
 }
 
 test.for(['secrets', 'anchor'])(
-  'invariant 2: a failed change ends with the next write of the %s',
+  'invariant 2: the state of an interrupted change is invalid after the next write of the %s',
   async (part) => {
     for (let failAt = 0; failAt < 6; failAt += 1) {
       const host = await newHost();
@@ -297,7 +297,7 @@ test('invariant 2: a commit mark under another key does not count', async () => 
   expect(host.held).toBeUndefined();
 });
 
-test('invariant 2: a hidden anchor has ended before the secrets count a start', async () => {
+test('invariant 2: a hidden anchor is invalidated before the sealed secrets record a start', async () => {
   for (let failAt = 0, resets = 0; resets === 0; failAt += 1) {
     const host = await newHost();
     await host.agent.anchor.raise('5');
@@ -363,7 +363,7 @@ test('invariant 1: a firmware whose PCRs the host cannot predict is refused befo
   expect(host.held?.gate).toMatchObject({ firmwares: undefined });
 });
 
-test('invariant 2: a cancelled firmware opens nothing, wherever its admission has failed', async () => {
+test('invariant 2: a cancelled firmware cannot unseal anything, wherever its admission has failed', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   for (let failAt = 6; failAt <= 14; failAt += 1) {

@@ -13,7 +13,7 @@ import { imageChange, ModelFleet, newHost, nonceOf, offerSpare, SECOND, spareCha
 import { HONEST, leafOf } from './model/log.ts';
 import { loseWitness, STANDBY_ID, statementsOf, WITH_STANDBY } from './model/standby.ts';
 
-test("after the standby's takeover, a change must wait again, and the site can still get a spare and serve", async () => {
+test("after the standby witness's takeover, a change must wait again, and the site can still get a spare and serve", async () => {
   const fleet = await ModelFleet.make({ policy: WITH_STANDBY });
   const { host, log } = fleet;
   const change = imageChange(SECOND);
@@ -40,7 +40,7 @@ test("after the standby's takeover, a change must wait again, and the site can s
   await host.agent.install(fleet.settings(fleet.sites[0]));
 });
 
-test('a token that is handed over after the takeover follows only the standby', async () => {
+test("a token that is handed over after the standby witness's takeover trusts only the standby", async () => {
   const fleet = await ModelFleet.make({ policy: WITH_STANDBY });
   loseWitness(fleet);
   const host = await newHost({ taking: { old: { user: 'old', officer: 'old' } } });

@@ -166,7 +166,7 @@ test("a token without a policy admits no change until it adopts the root's cosig
   await admit();
 });
 
-test('a host keeps its keys while its successor lacks a share, and a retirement can be interrupted anywhere', async () => {
+test('a host keeps its keys while its successor lacks a share, and its retirement can be interrupted at any step', async () => {
   for (let failAt = 0; failAt <= 18; failAt += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;

@@ -35,7 +35,7 @@ test("the bound on guesses rises when a spare's replacement is proposed, and no 
   );
 });
 
-test('the log admits no withdrawal of a token that it lists as active', async () => {
+test('the log refuses the withdrawal of a token that it lists as active', async () => {
   const fleet = await ModelFleet.make();
   const [, site] = fleet.sites;
   site.published = { ...site.published!, takenOver: {} };

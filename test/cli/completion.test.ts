@@ -28,7 +28,7 @@ function expectAllOffered(top: Command, command: Command, path: readonly string[
   }
 }
 
-test('every command, option and choice is offered, and no hidden one', async () => {
+test('shell completion offers every command, option and choice, and no hidden one', async () => {
   const listed = Object.values(commands).flatMap((group) => Object.entries(group));
   const { out } = await holdfast('completion', 'candidates', '--', '');
   expect(out.match(/^\S+/gm)).toEqual([...listed.map(([name]) => name), 'help']);
@@ -38,7 +38,7 @@ test('every command, option and choice is offered, and no hidden one', async () 
   }
 });
 
-test('--help-all is offered, and so are the commands that only it lists', async () => {
+test('shell completion offers --help-all, and the commands that only --help-all lists', async () => {
   const offered = async (...words: string[]) =>
     (await holdfast('completion', 'candidates', '--', ...words)).out.match(/^\S+/gm);
   expect(await offered('--help-')).toEqual(['--help-all']);

@@ -53,7 +53,7 @@ describe('the advice of describeError', () => {
     expect(shown('superseded', message)).toBe(`error: superseded: ${message}`);
   });
 
-  it('sends an operator to the doctor if a node serves newer keys', () => {
+  it('tells an operator to run doctor if a node serves newer keys', () => {
     expect(shown('superseded', 'this node serves a newer entry', { sequence: 4, offered: 3 })).toMatch(
       /\(sequence: 4, offered: 3\)\n {2}next: .*holdfast doctor/,
     );
@@ -83,6 +83,6 @@ describe('the advice of describeError', () => {
   });
 });
 
-it("adviceForProgram returns the registry's advice where a person gets none", () => {
+it("adviceForProgram returns the error registry's advice even where a person gets none", () => {
   expect(adviceForProgram(new HoldfastError('superseded', 'it failed'))).toBe(codes.superseded.next);
 });

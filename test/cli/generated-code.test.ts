@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-test('a command reads its configuration without generating code', () => {
+test('the CLI reads its configuration without generating code at run time', () => {
   const trap =
     'data:text/javascript,globalThis.Function = new Proxy(Function, { construct: () => process.exit(77) })';
   const args = ['--import', trap, 'src/cli/main.ts', 'operator', 'publish', '--config', 'package.json'];

@@ -76,7 +76,7 @@ it('the CLI prompts on the terminal even if standard input is redirected', async
   expect({ code, shown }).toEqual({ code: 0, shown: expect.stringContaining('No typing errors') });
 });
 
-it('Ctrl-C at a prompt is no error, and ends the CLI as the signal does', async () => {
+it('Ctrl-C at a prompt prints no error, and ends the CLI as the signal does', async () => {
   const { code, shown } = await atTerminal('key64 enter', [['64-digit key: ', '\x03']]);
   expect({ code, shown }).toEqual({ code: 130, shown: expect.not.stringContaining('error') });
 });
@@ -158,7 +158,7 @@ it('the terminal asks before a backup that looks like an accident, and continues
   expect(readdirSync(join(root, 'usb'))).toHaveLength(2);
 });
 
-it('without a terminal the error names the option', async () => {
+it('without a terminal, the error names the option to use instead of a prompt', async () => {
   const { code, err } = await new Device(root).run(['recovery-code', 'check']);
   expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('pass --recovery-code-fd') });
 });

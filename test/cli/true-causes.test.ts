@@ -80,7 +80,7 @@ it('a file name in Latin-1 from shell completion is understood, or the error nam
   expect((await shell(`h restore usb --to $'s\\xfcd'`)).err).toContain('s\\xfcd is not UTF-8');
 });
 
-it('operator shares names --metrics where there is no development fleet', async () => {
+it('without a development fleet, the error of `operator shares` names --metrics', async () => {
   const { code, err } = await holdfast('operator', 'shares', '--dir', '/nonexistent');
   expect([code, err]).toEqual([1, expect.stringContaining('--metrics http')]);
 });

@@ -50,7 +50,7 @@ test('without guessDelaysMs the delays are the default ones, and an empty list m
   expect(delays({ guessDelaysMs: [] })).toEqual([]);
 });
 
-test('the people in tenants[].keys may look at accounts and erase them', () => {
+test('tenants[].keys serves as both supportKeys and erasureKeys', () => {
   expect(readConfig(written({ ...node, tenants: [{ ...tenant, keys }] })).tenants).toMatchObject([
     { supportKeys: keys, erasureKeys: keys },
   ]);

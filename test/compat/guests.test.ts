@@ -99,7 +99,7 @@ test('a new guest gets an account only after signing up', async () => {
   await (await newDevice('later', false)).store('83120465', key);
 });
 
-test("nodes of release 0.4, which would let any guest in, refuse the guests' passes", async () => {
+test("nodes of release 0.4, which would admit any guest, refuse the guests' access tokens", async () => {
   const old: { makePasses: typeof Login.accessTokenVerifier } = createRequire(import.meta.url)(
     join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
   );

@@ -23,7 +23,7 @@ test('the old metric holdfast_device_failing has the value of holdfast_hsm_faili
   expect(await registry.metrics()).not.toContain('holdfast_device_failing{');
 });
 
-test("the statistics of the event loop's lag show a process that was held up", async () => {
+test('the event loop lag metrics show that the process was blocked', async () => {
   const registry = processRegistry();
   await registry.metrics();
   await new Promise((resolve) => setTimeout(resolve, 1_100));

@@ -20,7 +20,7 @@ const checkout = String(
 const release: typeof Sdk = createRequire(import.meta.url)(join(checkout, 'src/client/history/node/main.ts'));
 
 it.each([1, 2] as const)(
-  'format %i continues without an upload, and 0.5 neither harms nor misreads it',
+  'a history in format %i continues without a new upload, and release 0.5 neither harms nor misreads it',
   async (format) => {
     const site = new Site();
     const state = memoryTexts();

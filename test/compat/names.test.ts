@@ -72,7 +72,7 @@ describe.each(RELEASES)('release $version', ({ version }) => {
   const then = (section: Section) =>
     frozenNames(version, section).filter((line) => !excepted.some((one) => one.test(`${section} ${line}`)));
 
-  test('the list is the one that was frozen', () => {
+  test('the list of public names matches its pinned digest', () => {
     expect(digestOf(frozenList(version))).toBe(pinnedDigest(version));
   });
 
@@ -98,7 +98,7 @@ describe.each(RELEASES)('release $version', ({ version }) => {
     ).toEqual([]);
   });
 
-  test("a node's operations take and give their fields", () => {
+  test("a node's operations still accept and return their fields", () => {
     const names = then('api');
     const isRequest = (line: string) => line.includes(' request ');
     expect(
@@ -124,14 +124,14 @@ describe.each(RELEASES)('release $version', ({ version }) => {
     expect(gone).toEqual([]);
   });
 
-  test('the SDK has its exports with their types, and leaves out nothing that it always gave', () => {
+  test('the SDK still has its exports with their types, and omits no field that it always returned', () => {
     const names = then('sdk').filter((line) => isInput(line) || !line.endsWith(': undefined'));
     expect.soft(missing(names, today.sdk)).toEqual([]);
     expect(added(then('sdk'), today.sdk, ': undefined', pathOf).filter((line) => !isInput(line))).toEqual([]);
   });
 
   // Schemas are found by their paths, so a file that has moved would drop out of a new list unnoticed.
-  test("the list has each program's configuration", () => {
+  test("the list of public names includes each program's configuration", () => {
     const listed = groupByFirstWord(then('config')).map(([program]) => program);
     const programs = Object.keys(READERS).filter(
       (program) => program !== 'exchange' || isSince(version, '0.3'),

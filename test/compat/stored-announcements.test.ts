@@ -16,7 +16,7 @@ const DAY_SECONDS = 86_400;
 
 useCheapKdf();
 
-describe.each(releasesSince('0.7'))('what $version announced', ({ version }) => {
+describe.each(releasesSince('0.7'))('changes that were announced with $version', ({ version }) => {
   let stored: StoredFleet;
   beforeAll(async () => {
     stored = await StoredFleet.of(version, { part: 'announcements', waitedSeconds: 8 * DAY_SECONDS });

@@ -6,7 +6,7 @@ import { inBrowser } from './stored-browser.ts';
 import { releasesWith, unpack } from './stored-fixtures.ts';
 
 test.each(releasesWith('browser', '0.2'))(
-  'client key, memos, known fleet and settings of $version are kept',
+  "the browser's client key, pending operations, known fleet and settings of $version are kept",
   async ({ version }) => {
     const folder = unpack(version, 'browser');
     onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -133,7 +133,7 @@ test.each([
   ['before-0.2', 'the token refused every attempt, except those known to succeed on this device'],
   ['0.2', 'the token refused every attempt, except those known to succeed on this HSM'],
 ])(
-  'an exception in the words of %s excuses a token that allowed too much, and nothing else does',
+  'an exception worded as in %s excuses a token that failed the misuse test, and no other wording does',
   async (version, must) => {
     const excusing = (words: string) =>
       rewritten(

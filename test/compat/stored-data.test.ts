@@ -24,13 +24,13 @@ beforeAll(async () => {
 });
 afterAll(() => server?.end());
 
-describe.each(releasesWith('fleet', '0.1'))('what $version stored', ({ version, format }) => {
+describe.each(releasesWith('fleet', '0.1'))('data that was stored by $version', ({ version, format }) => {
   beforeAll(async () => {
     stored = await StoredFleet.of(version);
   });
   afterAll(() => stored?.remove());
 
-  test('a backup opens with its 64-digit key, and the home makes further ones', async () => {
+  test("a backup is restored with its 64-digit key, and the CLI's home folder makes further backups", async () => {
     await stored.restores('dave.backup --home nobody --key64-fd 3', stored.read('dave.key64'));
     await stored.succeeds('backup files --to dave.next --key64 --home dave');
     await stored.restores('dave.next --home nobody --key64-fd 3', stored.read('dave.key64'));
@@ -72,7 +72,7 @@ function testNodes(version: string): void {
     await stored.start(['accounts', ...NODES]);
   });
 
-  test('every node keeps the count of wrong guesses, and counts on', async () => {
+  test('every node keeps the stored count of wrong guesses, and continues counting from it', async () => {
     const nodes = NODES.map((node) => ({ node, tried: 3, cleared: 0, voting: true }));
     expect(await stored.statusOfAll('bob')).toMatchObject({ guessesLeft: 7, locked: false, nodes });
     const wrong = await stored.holdfast('restore bob.backup --to never --home bob --passcode-fd 3', [
@@ -88,13 +88,13 @@ function testNodes(version: string): void {
     ).toBe(4);
   });
 
-  test('the home goes on making backups, which the recovery code opens', async () => {
+  test("the CLI's home folder keeps making backups, which the recovery code restores", async () => {
     await stored.succeeds('backup files --to alice.next --home alice');
     await stored.restores('alice.next --home alice --recovery-code-fd 3', stored.read('alice.code'));
   });
 
   if (isSince(version, '0.3') && isTestedInDepth(version))
-    test('the replacement of node-3 counts as finished, by either evidence', async () => {
+    test('the replacement of node-3 counts as finished, by either kind of evidence', async () => {
       const entry = parseEntry(stored.read('fleet/fleet-entry.json'));
       const { succession } = successionIn(entry, stored.read('fleet/node-3.succession.json'));
       const metrics = [`http://127.0.0.1:${JSON.parse(stored.read('fleet/node-2/node.json')).metrics.port}`];

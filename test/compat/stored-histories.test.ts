@@ -193,7 +193,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
       expect([...read]).toEqual(['media/2.jpg']);
     });
 
-    test('a check with a budget ends the round that the release began', async () => {
+    test('a check with a budget finishes the round of checks that the old release began', async () => {
       expect(await onPhone('rivals').check({ budgetBytes: 1e9 })).toMatchObject({
         roundEnded: true,
         damage: [],

@@ -23,51 +23,55 @@ const FIXTURES = releasesSince('0.7').flatMap(({ version }) =>
   ([1, 2] as const).map((format) => ({ version, format })),
 );
 
-describe.each(FIXTURES)('the marked history of $version in format $format', ({ version, format }) => {
-  let unpacked: string;
-  let folder: string;
-  let kept: Kept;
-  beforeEach(() => {
-    unpacked = unpack(version, 'marked-histories');
-    folder = join(unpacked, `format-${format}`);
-    kept = JSON.parse(readFileSync(join(folder, 'kept.json'), 'utf8'));
-  });
-  afterEach(() => rmSync(unpacked, { recursive: true }));
+describe.each(FIXTURES)(
+  'the history with lineage markers of $version in format $format',
+  ({ version, format }) => {
+    let unpacked: string;
+    let folder: string;
+    let kept: Kept;
+    beforeEach(() => {
+      unpacked = unpack(version, 'marked-histories');
+      folder = join(unpacked, `format-${format}`);
+      kept = JSON.parse(readFileSync(join(folder, 'kept.json'), 'utf8'));
+    });
+    afterEach(() => rmSync(unpacked, { recursive: true }));
 
-  const on = (device: string) => markedHistory(TODAY, { folder, format, device, nowMs: kept.nowMs + DAY_MS });
-  const remaining = async () => (await on('new').list()).map(({ id }) => id).sort();
+    const on = (device: string) =>
+      markedHistory(TODAY, { folder, format, device, nowMs: kept.nowMs + DAY_MS });
+    const remaining = async () => (await on('new').list()).map(({ id }) => id).sort();
 
-  function backUp(device: string, photos: readonly number[], options: BackupOptions = {}) {
-    const { marks } = kept;
-    marks.push(crypto.randomUUID());
-    return on(device).backup([databaseOf(marks), ...photos.map(photo)], { marks, ...options });
-  }
+    function backUp(device: string, photos: readonly number[], options: BackupOptions = {}) {
+      const { marks } = kept;
+      marks.push(crypto.randomUUID());
+      return on(device).backup([databaseOf(marks), ...photos.map(photo)], { marks, ...options });
+    }
 
-  test('every item of every snapshot reads as it did', async () => {
-    expect(await contentsOf(on('new'))).toMatchObject(kept.contents);
-  });
+    test('every item of every snapshot reads as it did', async () => {
+      expect(await contentsOf(on('new'))).toMatchObject(kept.contents);
+    });
 
-  test.each(['phone', 'new'])(
-    'the lineage markers lead the %s device to its parent, and to the protected snapshot',
-    async (device) => {
-      const backedUp = await backUp(device, [5]);
-      expect(backedUp).toMatchObject({
-        isDefault: true,
-        gone: [{ name: 'media/6.jpg', isAbsent: true }],
-        held: [kept.ids.held],
-      });
-      expect((await on('new').list())[0]).toMatchObject({ id: backedUp.id, parent: kept.ids.last });
-    },
-  );
+    test.each(['phone', 'new'])(
+      'the lineage markers lead the %s device to its parent, and to the protected snapshot',
+      async (device) => {
+        const backedUp = await backUp(device, [5]);
+        expect(backedUp).toMatchObject({
+          isDefault: true,
+          gone: [{ name: 'media/6.jpg', isAbsent: true }],
+          held: [kept.ids.held],
+        });
+        expect((await on('new').list())[0]).toMatchObject({ id: backedUp.id, parent: kept.ids.last });
+      },
+    );
 
-  test('a prune keeps the daily, the conflicting and the protected snapshots, until a backup replaces the last two', async () => {
-    const { last, rival, held } = kept.ids;
-    const { id } = await backUp('phone', [5, 6]);
-    await on('phone').prune({ keep: 1, keepDays: 2 });
-    expect(await remaining()).toEqual([id, last, rival, held].sort());
+    test('a prune keeps the daily, the conflicting and the protected snapshots, until a backup replaces the last two', async () => {
+      const { last, rival, held } = kept.ids;
+      const { id } = await backUp('phone', [5, 6]);
+      await on('phone').prune({ keep: 1, keepDays: 2 });
+      expect(await remaining()).toEqual([id, last, rival, held].sort());
 
-    const next = await backUp('phone', [5, 6], { replaces: [rival, held] });
-    await on('phone').prune({ keep: 1 });
-    expect(await on('new').check()).toMatchObject({ intact: [next.id], damage: [] });
-  });
-});
+      const next = await backUp('phone', [5, 6], { replaces: [rival, held] });
+      await on('phone').prune({ keep: 1 });
+      expect(await on('new').check()).toMatchObject({ intact: [next.id], damage: [] });
+    });
+  },
+);

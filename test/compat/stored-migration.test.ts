@@ -82,7 +82,7 @@ test("today's programs refuse the old folder, store and token, change nothing, a
   expect(contentsOfFleet()).toEqual(before);
 });
 
-test('an old home makes no backup while its fleet is down', async () => {
+test('an old CLI home folder makes no backup while its fleet is down', async () => {
   expect(await old.holdfast('backup files --to never --home alice')).toMatchObject({
     ...namesTheWay,
     code: expect.toSatisfy((code) => code !== 0),
@@ -111,14 +111,14 @@ test('guesses and locks of the old fleet are reported as they are', async () => 
   expect((await old.holdfast('backup files --to never --home carol')).code).toBe(4);
 });
 
-test('an old home backs up, and a new device restores from the old fleet', async () => {
+test('an old CLI home folder backs up, and a new device restores from the old fleet', async () => {
   expect((await old.succeeds('backup files --to alice.between --home alice')).err).toContain('holdfast move');
   await old.succeeds('setup --profile fleet/profile.json --user alice --home phone');
   await old.restores('alice.backup --home phone --passcode-fd 3', PASSCODE);
   await old.restores('alice.between --home phone --recovery-code-fd 3', code);
 });
 
-test('after the passcode was replaced, an old home makes no backup until it has proven its key', async () => {
+test('after the passcode was replaced, an old CLI home folder makes no backup until it has proven its key', async () => {
   const change = 'passcode change --home bob-old --passcode-fd 3 --new-passcode-fd 4';
   expect(await old.holdfast(change, [PASSCODE, OTHER_PASSCODE], {}, oldMain)).toMatchObject({ code: 0 });
   expect(await old.holdfast('backup files --to never --home bob')).toMatchObject({

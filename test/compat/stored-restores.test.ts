@@ -38,14 +38,14 @@ async function drill(snapshot: string, spare: string): Promise<void> {
 
 /** What holds whichever release did the restore. */
 function testAccounts(): void {
-  test('nobody has gained a guess', async () => {
+  test('no user has more guesses after the restore than before', async () => {
     const statusOf = async (user: string) => (await newDevice(stored, user)).status();
     expect(await statusOf('unchanged')).toMatchObject({ guessesLeft: 3 });
     expect(await statusOf('mistyped')).toMatchObject({ guessesLeft: 2 });
     expect(await statusOf('locked')).toMatchObject({ kind: 'locked' });
   });
 
-  test('a key and its secrets open at once, and changes wait', async () => {
+  test('after the restore, a key and its secrets can be recovered at once, but changes must wait', async () => {
     const key = keyOf('unchanged');
     expect(await recoveredKey(stored, 'unchanged', PASSCODES.first)).toBe(key);
     const phone = await storedDevice(stored, 'unchanged');
@@ -55,7 +55,7 @@ function testAccounts(): void {
   });
 
   test.each(['changed', 'joined'])(
-    'a phone brings back the account that %s after the snapshot',
+    'a phone re-uploads the account that %s after the snapshot',
     async (user) => {
       await (await storedDevice(stored, user)).status();
       expect(await recoveredKey(stored, user, PASSCODES.second)).toBe(keyOf(user));
@@ -64,7 +64,7 @@ function testAccounts(): void {
 }
 
 function testCommandAndNewUser(): void {
-  test("the CLI's home brings back its later passcode, and the recovery code opens its next backup", async () => {
+  test('the CLI re-uploads its passcode from after the snapshot, and the recovery code restores its next backup', async () => {
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
     await stored.succeeds('status --home alice');
@@ -73,14 +73,14 @@ function testCommandAndNewUser(): void {
     await stored.restores('alice.next --home new --recovery-code-fd 3', stored.read('alice.code'));
   });
 
-  test('a new user stores a key', async () => {
+  test('a new user can store a key in the restored fleet', async () => {
     await (await newDevice(stored, 'newcomer')).store(NEXT_PASSCODE, keyOf('newcomer'));
     expect(await recoveredKey(stored, 'newcomer', NEXT_PASSCODE)).toBe(keyOf('newcomer'));
   });
 }
 
 function testEras(): void {
-  test('a passcode from after the restore keeps its era and its count', async () => {
+  test('a passcode that was set after the restore keeps its era and its guess count', async () => {
     const vault = await newDevice(stored, 'mistyped-after');
     expect(await vault.recover(WRONG_PASSCODE)).toMatchObject({ kind: 'wrong', guessesLeft: 5 });
     expect(await vault.recover(PASSCODES.first)).toMatchObject({
@@ -89,7 +89,7 @@ function testEras(): void {
     });
   });
 
-  test('a phone reports the conflict that it has saved, until it is dismissed', async () => {
+  test('a phone reports the key conflict that it has saved, until it is dismissed', async () => {
     const { account } = await storedDevice(stored, 'conflicted');
     expect(await account.conflicts()).toMatchObject([{ kind: 'passcode', state: 'replaced' }]);
     await account.dismissConflicts();
@@ -97,7 +97,7 @@ function testEras(): void {
     expect(await recoveredKey(stored, 'conflicted', PASSCODES.third)).toBe(keyOf('conflicted', 1));
   });
 
-  test('a phone that was interrupted while it brought a rotation back finishes that', async () => {
+  test('a phone that was interrupted while it re-uploaded a rotation finishes the upload', async () => {
     await (await storedDevice(stored, 'half-back')).status();
     await expectRotated('half-back', await newDevice(stored, 'half-back'));
   });
@@ -145,7 +145,7 @@ describe.each(releasesWith('snapshot', '0.5'))('release $version', ({ version })
         testAccounts();
         testCommandAndNewUser();
 
-        test('a phone brings back the rotation that it made after the snapshot', async () => {
+        test('a phone re-uploads the rotation that it made after the snapshot', async () => {
           await (await storedDevice(stored, 'rotated')).status();
           await expectRotated('rotated', await rotatedTablet());
         });
@@ -167,7 +167,7 @@ describe.each(['pinned', 'logged'] as const)('a %s fleet', (mode) => {
     // The logged fleet has the same devices.
     if (mode === 'pinned' && !isTestedInDepth(version)) return;
 
-    test('a rotation that came back stays, for a phone with its state from before or after the restore', async () => {
+    test('a re-uploaded rotation is kept, for a phone with its state from before or after the restore', async () => {
       await expectRotated('rotated', await rotatedTablet());
       for (const state of ['devices/rotated-phone-before', 'devices/rotated-phone']) {
         const phone = await storedDevice(stored, 'rotated', state);

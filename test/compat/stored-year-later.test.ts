@@ -17,14 +17,14 @@ describe.each(newestUnlessLong(releasesWith('fleet', '0.2')))('a fleet of $versi
   });
   afterAll(() => stored?.remove());
 
-  test('a new device restores, but encrypts nothing new under that key', async () => {
+  test('after a year without renewal, a new device can restore but makes no backup with the recovered key', async () => {
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
     const next = await stored.holdfast('backup files --to new.next --home new');
     expect(next).toMatchObject({ code: 1, err: expect.stringContaining('may be out of date') });
   });
 
-  test('a device that has its key goes on making backups, and nobody registers', async () => {
+  test('after a year without renewal, a device that has its key keeps making backups, and nobody can register', async () => {
     await stored.succeeds('backup files --to alice.next --home alice');
     await stored.succeeds('setup --profile fleet/profile.json --user erin --home erin');
     const first = await stored.holdfast('backup files --to erin.backup --home erin --passcode-fd 3', [

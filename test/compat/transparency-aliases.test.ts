@@ -120,7 +120,7 @@ describe('--third-parties', () => {
   test.each([
     ['verify', written('bundle.json', line)],
     ['log', 'audit', '--log', logFolder],
-  ])('counts in %s, whose JSON has only `words`', async (...command) => {
+  ])('takes effect in %s, whose JSON findings have `words` and no `message`', async (...command) => {
     for (const flag of ['--third-parties', '--min-cosigners']) {
       const { out } = await holdfast(...command, ...pinned, flag, '2', '--json');
       const found = JSON.parse(out).findings.find(ofCosigners);
@@ -129,7 +129,7 @@ describe('--third-parties', () => {
     }
   });
 
-  test('can lower the default, is hidden, and is refused beside its new name', async () => {
+  test('can lower the default, is hidden from the help, and is refused together with its new name', async () => {
     const policy = (...args: string[]) => holdfast('log', 'policy', ...pinned, ...args);
     expect((await policy()).out).toContain('group third-parties 1');
     expect((await policy('--third-parties', '0')).out).toContain('all witness operator\n');

@@ -8,7 +8,7 @@ import { checkOut } from '../e2e/earlier-releases.ts';
 import { newestUnlessLong, releasesSince } from './releases.ts';
 
 test.for(newestUnlessLong(releasesSince('0.3')))(
-  'the commands in the guides of $version end as those guides show',
+  'the commands in the guides of $version still give the results that those guides show',
   { timeout: TYPING_MS },
   async ({ commit }) => {
     const reader = new GuideReader(checkOut(commit));

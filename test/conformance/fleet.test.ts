@@ -91,7 +91,7 @@ it('Python recovers what our SDK deposits, with a node down', async () => {
   }
 });
 
-it('in Python, the owner objects to what a stranger announced, and removes the account', async () => {
+it('in Python, the owner cancels a change that a stranger announced, and removes the account', async () => {
   const [key, other] = [toHex(systemRandom(32)), toHex(systemRandom(32))];
   expect(await python('carol', 'carol', 'register', key, '271828')).toMatchObject({ kind: 'deposited' });
   expect(await python('thief', 'carol', 'announce', other, '314159')).toEqual({

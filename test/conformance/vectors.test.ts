@@ -9,7 +9,7 @@ import { textOf, VECTORS } from '../../scripts/conformance/vectors.ts';
 
 const FOLDER = join(import.meta.dirname, '../../conformance');
 
-test('the folder contains exactly these files', () => {
+test('the folder of test vectors contains exactly the expected files', () => {
   expect(readdirSync(FOLDER).sort()).toEqual(Object.keys(VECTORS).sort());
 });
 

@@ -66,7 +66,7 @@ function theirs(python: string, bundle: string) {
   return { trusted: status === 0, checks: JSON.parse(stdout) };
 }
 
-test('a verifier that cannot check a line of ML-DSA-44 ignores it, and counts the other cosigners', async () => {
+test('a verifier that cannot check an ML-DSA-44 signature line ignores it, and counts the other cosigners', async () => {
   const honest = (tree: Tree) => third.cosign(tree, seconds);
   const bundle = await bundleWith(honest, [...world.defaultSigners]);
   expect(theirs(DEBIAN, bundle)).toEqual({ ...ours(bundle), trusted: true });

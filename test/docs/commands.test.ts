@@ -25,7 +25,7 @@ function exists(line: string): boolean {
   return options !== undefined && words.every((word) => !/^--\w/.test(word) || options.includes(word));
 }
 
-test('the check refuses unknown commands and options', () => {
+test("the check of the manual's commands refuses unknown commands and options", () => {
   const lines = ['node start --heal', 'fly', 'node fly', 'node start --fly'];
   expect(lines.map(exists)).toEqual([true, false, false, false]);
 });

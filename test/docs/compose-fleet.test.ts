@@ -90,7 +90,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     );
   });
 
-  test("a change to the server's settings leaves the core running, and no change restarts nothing", async () => {
+  test("a change to the server's settings leaves the core running, and unchanged settings restart nothing", async () => {
     const core = await started('core');
     const server = await started('server');
     await install('node-1');

@@ -184,7 +184,7 @@ test(
   },
 );
 
-test('the new spare takes over, and the key opens through it', LONG, async () => {
+test('the new spare takes over, and the key can be recovered through it', LONG, async () => {
   await stop(0);
   rmSync(onHost(0), { recursive: true });
   await operator.type(pageCommand('holdfast deploy replace'), room.person);
@@ -198,7 +198,7 @@ test('the new spare takes over, and the key opens through it', LONG, async () =>
   expect(log).not.toContain('chain-forked');
 });
 
-test('earlier releases open a registration that has the vote of the new spare', LONG, async () => {
+test('earlier releases recover a key whose registration has the vote of the new spare', LONG, async () => {
   await operator.type(
     'holdfast passcode change --passcode-fd 3 --new-passcode-fd 4 3<<<830947 4<<<830947',
     user(),

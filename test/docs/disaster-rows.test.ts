@@ -8,7 +8,7 @@ const covered = globSync('test/{docs,e2e}/*.ts', { cwd: ROOT }).flatMap((file) =
   [...readPage(file).matchAll(/commandsAfterLosing\(\s*(['"])(.+?)\1/g)].map(([, , lost]) => lost),
 );
 
-test('every row of the page is covered by a scenario, and every scenario has a row', () => {
+test('every row of the disaster page is covered by a scenario, and every scenario has a row', () => {
   expect(new Set(covered)).toEqual(new Set(ROWS.map(([lost]) => lost)));
 });
 

@@ -32,14 +32,17 @@ test('the home page names the current version', () => {
   expect(readPage(INDEX)).toContain(`**version ${version.replace(/\.\d+$/, '')}**`);
 });
 
-test.each([1, 2, 3, 4, 5])('day %i of the reading order has about 2,000 lines', (day) => {
-  const rows = sectionOf('docs/understand/code.md', `Day ${day}:`).matchAll(/^\| `(.*?)` \| (.*?) \|/gm);
-  const files = [...rows].flatMap(([, folder = '', names = '']) =>
-    names === 'all'
-      ? globSync(join(ROOT, folder, '*.ts'))
-      : names.split(', ').map((name) => join(ROOT, folder, `${name.replaceAll('`', '')}.ts`)),
-  );
-  const lines = files.flatMap((file) => readFileSync(file, 'utf8').split('\n'));
-  expect(lines.length).toBeGreaterThan(1500);
-  expect(lines.length).toBeLessThan(2500);
-});
+test.each([1, 2, 3, 4, 5])(
+  'day %i of the suggested reading order for the code has about 2,000 lines',
+  (day) => {
+    const rows = sectionOf('docs/understand/code.md', `Day ${day}:`).matchAll(/^\| `(.*?)` \| (.*?) \|/gm);
+    const files = [...rows].flatMap(([, folder = '', names = '']) =>
+      names === 'all'
+        ? globSync(join(ROOT, folder, '*.ts'))
+        : names.split(', ').map((name) => join(ROOT, folder, `${name.replaceAll('`', '')}.ts`)),
+    );
+    const lines = files.flatMap((file) => readFileSync(file, 'utf8').split('\n'));
+    expect(lines.length).toBeGreaterThan(1500);
+    expect(lines.length).toBeLessThan(2500);
+  },
+);

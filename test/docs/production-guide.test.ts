@@ -34,7 +34,7 @@ test('the first backup on three hosts takes 15 commands', () => {
   expect(once.length + NODES.length * commandsOf('5.').length).toBeLessThanOrEqual(15);
 });
 
-test('going to the logged level takes five more commands', () => {
+test('upgrading a deployment to a transparency log takes five more commands', () => {
   expect(['8.', '9.', '10.'].flatMap(commandsOf).length).toBeLessThanOrEqual(5);
 });
 

@@ -56,7 +56,7 @@ test.each(PROBLEMS)('%s has a section with advice', (problem) => {
   expect(sectionOf(problem)).toMatch(ADVICE);
 });
 
-test('each section gives the advice of the table, and no other section gives any in that form', () => {
+test('each troubleshooting section gives the advice of the table, and no other section gives any in that form', () => {
   const written = sections.map((section) => {
     const problem = PROBLEMS.find((one) => sectionOf(one) === section);
     return section.replace(ADVICE, problem === undefined ? '' : paragraph(REMEDIES[problem]));

@@ -53,16 +53,20 @@ test("the dead spare's replacement waits in the log, and then passes the drill",
   await operator.type(pageCommand('holdfast operator report-drill'));
 });
 
-test('the new spare takes over, and the key opens through it, also with release 0.4', LONG, async () => {
-  await hosts[0]!.powerOff();
-  await hosts[NEW]!.powerOff();
-  serving[0] = NEW;
-  await boot(NEW);
-  await operator.type(pageCommand('holdfast deploy replace'), room.person);
-  await fleet.install(0);
-  await fleet.allVote();
-  await fleet.publish();
-  await hosts[2]!.powerOff();
-  expect(await restore()).not.toMatch(/misused/);
-  await restore(onOldDevice);
-});
+test(
+  'the new spare takes over, and the key can be recovered through it, even with release 0.4',
+  LONG,
+  async () => {
+    await hosts[0]!.powerOff();
+    await hosts[NEW]!.powerOff();
+    serving[0] = NEW;
+    await boot(NEW);
+    await operator.type(pageCommand('holdfast deploy replace'), room.person);
+    await fleet.install(0);
+    await fleet.allVote();
+    await fleet.publish();
+    await hosts[2]!.powerOff();
+    expect(await restore()).not.toMatch(/misused/);
+    await restore(onOldDevice);
+  },
+);

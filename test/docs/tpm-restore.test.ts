@@ -34,7 +34,7 @@ test('a user stores a key in a fleet with two spares', LONG, async () => {
   await fleet.backUp();
 });
 
-test("a spare's agent opens the snapshot, and another host does not", LONG, async () => {
+test("a spare's agent can decrypt the snapshot, and another host cannot", LONG, async () => {
   expect(await operator.type(pageCommand('holdfast deploy snapshot'))).toContain('no spare of node-3');
   const drill = pageCommand('holdfast appliance drill');
   expect(await operator.type(drill)).toMatch(/opens (\d) of \1 shares of node-1/);

@@ -93,7 +93,7 @@ test('the hosts accept a change with the approval of the standby', LONG, async (
 });
 
 test(
-  'the key from before opens, and a device with the first root registers a new passcode',
+  'a key stored before the takeover is recovered, and a device with the first root registers a new passcode',
   LONG,
   async () => {
     expect(await fleet.restore('830947')).toContain('Restored');

@@ -229,7 +229,7 @@ describe('a passkey in a browser', () => {
 describe("the client's stores in the browser", () => {
   const keep = (page: Page, note: string) => page.evaluate((text) => globalThis.keepInPage(text), note);
 
-  it('keep the client key and the memos when the page is closed', async () => {
+  it('keep the client key and the pending operations when the page is closed', async () => {
     const [first, second] = [await keep(await open(home), 'one'), await keep(await open(home), 'two')];
     expect(first.before).toBe('nothing');
     expect(second).toEqual({ before: 'one', publicKey: first.publicKey });
@@ -271,7 +271,7 @@ describe('a page of an origin that is not configured', () => {
     await expect(act(page, { user: 'alice', passcode: '83120465' })).rejects.toThrow('Failed to fetch');
   });
 
-  it('cannot ask a node even with a stolen pass', async () => {
+  it('cannot call a node even with a stolen access token', async () => {
     const { accessToken } = await fleet.login('alice');
     const url = `${fleet.entry.fleets[0]?.nodes[0]?.url.replace(/\/$/, '')}/v1/status`;
     const ask = ([to, bearer]: readonly string[]) =>

@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => fleet?.down());
 
-test('during the flood, the owner refreshes, cancels, recovers and rotates, and another person signs up', async () => {
+test('during a request flood, the owner refreshes, cancels, recovers and rotates, and another person signs up', async () => {
   const authority = readFileSync(fleet.profile.caFile, 'utf8');
   const web = fetchWith(authority);
   onTestFinished(web.close);

@@ -113,7 +113,7 @@ describe('the vault of an app', () => {
     expect(await client.registration(RECOVERY_CODE)).toBeUndefined();
   });
 
-  it('has the passcode of the call that returned, also after one that was interrupted', async () => {
+  it('has the passcode of the call that succeeded, even after an interrupted call', async () => {
     const { fetch, lost } = network();
     const [vault, key] = [await deviceOf('bob', { fetch }), generateKey()];
     lost.push('activate');
@@ -123,7 +123,7 @@ describe('the vault of an app', () => {
     expect(await vault.recover(OTHER_PIN)).toMatchObject({ kind: 'opened', key });
   });
 
-  it('logs in again when the nodes refuse the pass', async () => {
+  it('logs in again when the nodes refuse the access token', async () => {
     const asked: boolean[] = [];
     const vault = await deviceOf('carol', {
       login: async ({ clientKey, refused: old }) => {

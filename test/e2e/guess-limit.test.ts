@@ -69,7 +69,7 @@ describe('the limit of ten guesses', () => {
     await locks(await fleet.device(user));
   });
 
-  it('starts again after a success', async () => {
+  it('starts again after a correct guess', async () => {
     const key = await protect('refill');
     for (let i = 0; i < 9; i += 1) expect(await guess('refill', i, 1)).toBe(1);
     const recovered = await (await fleet.device('refill', 3)).recover(PASSCODE, RIGHT);
@@ -123,7 +123,7 @@ describe('the limit of ten guesses', () => {
 });
 
 describe('somebody with a login', () => {
-  it('can lock the passcode but not the recovery code, which opens however often they guessed at it', async () => {
+  it('can lock the passcode but not the recovery code, which still works however often they guessed at it', async () => {
     const key = await protect('login');
     const code = normalisePasscode('7QZ4K M2XWP 9RTVB');
     const policy = { ...QUICK.policy, guesses: UNLIMITED_GUESSES };

@@ -77,7 +77,7 @@ describe.runIf(storeInstalled)('with the URLs that the sample of the manual sign
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
-  it('the store keeps the contract', () => testStorage(httpStorage({ sign }), 7));
+  it('the store passes the storage contract tests', () => testStorage(httpStorage({ sign }), 7));
 
   it('a page backs up, the device is lost, and the passcode restores: in a page, and by the CLI', async () => {
     const fleet = await TestFleet.up(3);

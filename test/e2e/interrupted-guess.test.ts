@@ -105,7 +105,7 @@ describe.each(sample(OUTAGES.slice(0, 1), OUTAGES.slice(1)))(
   'when one node more than the fleet can lose %s',
   (_, outage) => {
     it(
-      'the right passcode is not called wrong, and opens the key when the nodes are back',
+      'the right passcode is not reported as wrong, and recovers the key when the nodes are back',
       async () => {
         const { code, err } = await interruptGuess(PIN, () => outage(2, 3));
         expect([0, 5], err).toContain(code);

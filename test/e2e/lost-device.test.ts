@@ -199,7 +199,7 @@ it('a new key takes the secrets out of a retiring fleet, or warns that it cannot
   expect(await app(PROJECT, both, 'jo', NEW_PIN, 'secret', 'after')).toBe('after before');
 });
 
-it('commands see what is announced in a retiring fleet, and name it if it is silent', async () => {
+it('commands show changes that are announced in a retiring fleet, and name that fleet if it is unreachable', async () => {
   const [laptop, thief] = [await device('kim'), await device('kim')];
   await laptop.json(['passcode', 'set'], { passcode: PIN });
   await device('kim', fleets.profiles.both, laptop.home);
@@ -221,7 +221,7 @@ async function withStillEarlierKey(laptop: Device, user: string): Promise<string
   return code;
 }
 
-it('a still earlier key is never adopted, and comes along with its code, or goes only with consent', async () => {
+it('an even earlier key is never adopted, and is carried over with its recovery code, or dropped only with consent', async () => {
   const [laptop, other] = [await device('carol'), await device('carl')];
   const code = await withStillEarlierKey(laptop, 'carol');
   expect(await restore(laptop, 'carol', { 'recovery-code': code })).toMatchObject({ isEarlier: true });
@@ -277,7 +277,7 @@ it.runIf(isCommit(commitOf('0.4')))('release 0.4 loses nothing before or after a
   expect(await restore(laptop, 'erin', { passcode: '551902' })).toMatchObject({ letter: 'first' });
 });
 
-it('cancel advises a rotation once the key has been given out', async () => {
+it('cancel advises a rotation if the key has already been recovered', async () => {
   const [laptop, thief] = [await device('gus'), await device('gus')];
   await laptop.json(['passcode', 'set'], { passcode: PIN });
   const { code } = await laptop.json<{ code: string }>(['contact', 'add', 'Bob', '--wait', '1'], {

@@ -297,7 +297,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   );
 
   test(
-    'nobody has gained a guess',
+    'no user has more guesses after the replacements than before',
     async () => {
       const thief = await device('bob', 'over the air');
       expect(await thief.status()).toMatchObject({ guessesLeft: 3 });

@@ -109,7 +109,7 @@ it('without the tenant, the owner can only announce a deposit, and the thief can
   expect(await thief.json(['cancel'])).toMatchObject([{ outcome: 'cancelled' }]);
 });
 
-it('one person of the tenant cannot free an account, even together with a support agent', async () => {
+it("one of the tenant's staff cannot reset an account, even together with a support agent", async () => {
   const refused = async () =>
     (await carol.run([...set, '--new-key', '--reset-order', at('alone')], { passcode: OWNERS })).err;
   await signs('ann', 'alone');
@@ -119,7 +119,7 @@ it('one person of the tenant cannot free an account, even together with a suppor
   expect(await thief.json<AccountStatus>(['status'])).toMatchObject({ waiting: [] });
 });
 
-it('when two people announce the erasure of an account, its owner sees that and can still recover', async () => {
+it("when two of the tenant's staff announce an account's erasure, its owner sees that and can still recover", async () => {
   await bothSign('act-of-erin', 'erin', eraser);
   const announced = [
     { way: 'recovery-code', done: false },
@@ -173,14 +173,14 @@ it('support sees counts, times and announcements of an account, and the lookup i
   expect((await look('ann')).err).toMatch(/^{"error":{"code":"not-signed".*nobody with a known key/);
 });
 
-it("two people of the tenant can let the owner announce the account's deletion", async () => {
+it("two of the tenant's staff can let the owner announce the account's deletion", async () => {
   await bothSign('act-of-dave', 'dave', dave);
   expect(await dave.json(['delete', '--reset-order', at('act-of-dave')])).toMatchObject([
     { way: 'passcode', done: false },
   ]);
 });
 
-it('two people free an account: the thief sees it and cannot stop it, and the owner has the account after the waiting time', async () => {
+it('when two staff reset an account, the thief sees it but cannot stop it, and the owner regains it after the wait', async () => {
   await bothSign('act');
   const { code, err } = await carol.run([...set, '--new-key', '--freed', at('act')], { passcode: OWNERS });
   expect({ code, err }).toEqual({ code: 6, err: expect.stringContaining('announced') });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { search } from './spin.ts';
 
-it('a number serves one guess in every interleaving, while one of five tokens resynchronises', async ({
+it('an attempt number serves one guess in every interleaving, while one of five tokens resynchronises', async ({
   annotate,
 }) => {
   const { states, broken } = await search('resync', ['REPLACED=1']);

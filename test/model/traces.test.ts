@@ -30,7 +30,7 @@ const FAULTS = [
 ] as const;
 
 it.for(['guesses', 'registrations', 'rejoin'] as const)(
-  'real members do what %s.pml does',
+  'the real members behave like the model %s.pml',
   async (model, { annotate }) => {
     let agreed = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {

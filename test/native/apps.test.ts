@@ -21,7 +21,7 @@ it.each([
   ['kotlin', 'swift'],
   ['swift', 'kotlin'],
 ] as const)(
-  'the %s app stores a key and backs up with marks, and the %s app recovers the key and restores',
+  'the %s app stores a key and backs up with lineage markers, and the %s app recovers the key and restores',
   async (first, second) => {
     const phone = backend.newDevice(first);
     writeData(phone, 1);

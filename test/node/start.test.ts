@@ -86,7 +86,7 @@ const status = (path: string, member = first, agent: Agent | false = false) =>
     asked.end();
   });
 
-test('a node opens a session for each of its tokenSessions, and one each for TLS and the counters', async () => {
+test('a node opens one HSM session for each of its tokenSessions, and one each for TLS and the counters', async () => {
   const shim = new Shim(folder);
   const limitedTo = (sessions: number): Node => {
     shim.set({ function: 'C_OpenSession', action: 'answer', after: sessions, value: P11.CKR_SESSION_COUNT });
@@ -117,7 +117,7 @@ describe('a core in TPM custody never runs with unguarded counters', () => {
   });
 });
 
-test('a core in TPM custody records its clean stop although its server overruns its time', async () => {
+test('a core in TPM custody records its clean stop even if its server is too slow to shut down', async () => {
   let sealed = NO_ANCHOR;
   const anchor = new Anchor(
     async (change) => {
@@ -334,7 +334,7 @@ describe('the two processes of a node', () => {
     until(async () => (await status(`/v1/live?nonce=${'0'.repeat(64)}`)) === 200, node);
   const starts = (node: Node) => node.output.match(/"msg":"started"/g)?.length ?? 0;
 
-  test('only the core loads the module, and it starts a new server without asking for the PIN', async () => {
+  test('only the core loads the PKCS#11 module, and it restarts the server without asking for the PIN', async () => {
     const token = (config: ConfigFile) => ({ module: config.token.module, label: 'node-1', pin: { fd: 3 } });
     const node = changed((config) => ({ token: token(config) }), {
       three: openSync(join(first.folder, 'pin'), 'r'),
@@ -356,7 +356,7 @@ describe('the two processes of a node', () => {
     await expect(status('/health')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
-  test('run apart in any order, and the core outlives a server that cannot start', async () => {
+  test('can be started separately in any order, and the core keeps running if the server cannot start', async () => {
     const core = { socket: 'run/core.sock', dataDir: 'core' };
     const waiting = changed(() => ({ core }), { verb: 'server' });
     await until(async () => waiting.output.includes('waiting for the core'), waiting);

@@ -51,7 +51,7 @@ describe('a core', () => {
     writeFileSync(join(folder, successionFileName(name)), text);
   };
 
-  test('takes up its first spare while it runs, and never the spare of a later token', () => {
+  test('loads its first spare while it runs, but never the spare of a later token', () => {
     const own = start('running', two.identityKey);
     expect([own.self, own.successor, own.refresh()]).toEqual([two.id, undefined, undefined]);
     install('running', 2);
@@ -59,7 +59,7 @@ describe('a core', () => {
     expect(own.spare()?.spareSealingKey).toEqual(second.sealingKey);
   });
 
-  test('of a successor is the same member, and has no spare until its own token certifies one', () => {
+  test('on a successor token is the same member, and has no spare until its own token certifies one', () => {
     install('replaced', 1);
     const own = start('replaced', second.identityKey);
     expect([own.self, own.successor?.chain, own.spare()]).toEqual([two.id, second.chain, undefined]);
@@ -69,7 +69,7 @@ describe('a core', () => {
     expect(own.spare()).toEqual(second.spare);
   });
 
-  test('refuses a file that is damaged, or does not name its token', () => {
+  test('refuses a succession file that is damaged, or does not name its token', () => {
     install('other', 1);
     expect(() => start('other', third.identityKey)).toThrow(refused('configuration', 'names no token'));
     writeFileSync(join(folder, successionFileName('other')), '{');
@@ -125,7 +125,7 @@ describe('peers', () => {
     expect(await identified()).toMatchObject({ peer: two.id });
   });
 
-  test('refuse a successor without all its links, and the successor of another member', async () => {
+  test('refuse a successor with an incomplete chain, and the successor of another member', async () => {
     const short = await credentialsFor({ ...third, certificates: third.certificates.slice(0, 1) });
     await expect((await link(await credentialsOf(one), short)).identified()).rejects.toThrow();
     await expect(
@@ -133,7 +133,7 @@ describe('peers', () => {
     ).rejects.toThrow();
   });
 
-  test('never take a node for the member whose links it sends along', async () => {
+  test('never mistake a node for another member whose chain it sends along', async () => {
     const certificates = [...ofOne.tokens[1]!.certificates, ...second.certificates];
     const { identified } = await link(
       await credentialsOf(one),

@@ -43,7 +43,7 @@ const headersOf = (incarnation: number, node = 0) => {
 };
 const sent = await Promise.all([headersOf(0), headersOf(1), headersOf(2), headersOf(2, 1)]);
 
-test('the receiver in Python follows the chain, for that node only', () => {
+test("the manual's Python notice receiver accepts a successor's chain, for that node only", () => {
   const page = readFileSync(join(import.meta.dirname, '../../docs/integrate/notifications.md'), 'utf8');
   const program = `${/```python\n([\s\S]*?)class Receiver/.exec(page)?.[1]}
 for headers in json.load(sys.stdin):
@@ -56,7 +56,7 @@ for headers in json.load(sys.stdin):
   expect(printed.trim().split('\n')).toEqual([...Array(3).fill(nodes[0]!.id), 'InvalidSignature']);
 });
 
-test('so does the account service of a development fleet, by `verifyNotices`', () => {
+test("a development fleet's account service accepts a successor's notices with `verifyNotices`", () => {
   const notices = new Notices(entryFile, 'issuer');
   notices.receive({ headers: sent[2]!, body });
   expect(() => notices.receive({ headers: sent[3]!, body })).toThrow(refused('not-signed'));

@@ -16,7 +16,7 @@ test('every addon has stack canaries, read-only relocations, and no executable s
   }
 });
 
-test('the error names a function that this Node lacks', async () => {
+test('loading an addon fails with an error that names the function that this Node lacks', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-addon-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'unfit.node');

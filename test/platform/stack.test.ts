@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { stackOf } from '../../src/platform/terminal/report.ts';
 
 test.each(['', '\n', '\n\n    at ', '\r', '\u2028', '\u2029'])(
-  'a logged stack lacks a message that has %j',
+  "a logged stack trace omits the error's message, even if that contains %j",
   (inside) => {
     const stack = stackOf(new TypeError(`271828${inside}271828`));
     expect(stack).toMatch(/^TypeError\n +at /);

@@ -108,10 +108,10 @@ function seen(container: Service, path: string): { path: string; writable: boole
 const memberOf = (name: string) => membersOf(layout).find((member) => member.name === name) as Member;
 const configOf = (name: string): Config => readConfig(memberOf(name).config);
 
-it('the file leaves no variable for compose to take from elsewhere', () =>
+it('the Compose file leaves no variable for Compose to take from the environment', () =>
   expect(interpolated).not.toMatch(/\$\{|\.env|env_file/));
 
-it('the file has the programs of a pinned fleet of five as its services', () => {
+it("the Compose file's services are the programs of a pinned fleet of five", () => {
   const programs = Object.keys(services).filter((name) => services[name]?.profiles === undefined);
   expect(programs.sort()).toEqual(
     [...membersOf(layout).map(({ name }) => name), ...nodes.map(coreOf), 'users'].sort(),
@@ -254,14 +254,14 @@ it.each([
 });
 
 it.each(['node core', 'node server', 'accounts start'])(
-  'the file uses the command holdfast %s, which exists',
+  'the Compose file uses the command holdfast %s, which exists',
   async (args) => {
     expect(Object.values(services).some(({ command }) => command.join(' ').startsWith(args))).toBe(true);
     expect((await holdfast(...args.split(' '), '--help')).out).toContain(`Usage: holdfast ${args} `);
   },
 );
 
-it('the comment in the file gives the commands that create the fleet, the image and the containers', async () => {
+it("the Compose file's comment gives the commands that create the fleet, the image and the containers", async () => {
   const said = text(FILE).split('\nname:')[0] ?? '';
   expect(said).toContain(`./scripts/fleet up --pinned --nodes 5 --ports ${FIRST_PORT} `);
   expect(said).toContain(

@@ -38,7 +38,7 @@ const IMPORTS = [
   ['no-cycles', 'src/node/server/f.ts', './f.ts'],
 ] as const;
 
-test('each import rule finds what it forbids', () => {
+test('each import rule detects the imports that it forbids', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-imports-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const name of ['package.json', '.dependency-cruiser.mjs'])

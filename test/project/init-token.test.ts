@@ -46,14 +46,14 @@ test('the token accepts its PIN and no other, and only its owner can read it', (
     expect(statSync(`${folder}/node-1${part}`).mode & 0o077).toBe(0);
 });
 
-test('a second run changes nothing', () => {
+test('a second run of the token set-up script changes nothing', () => {
   initToken();
   writeFileSync(join(folder, 'pin'), 'another\n', { mode: 0o600 });
   expect(initToken()).toMatchObject({ status: 1, stderr: expect.stringContaining('holds a token already') });
   expect(login('a pin with spaces')).toBe(0);
 });
 
-test('the script refuses a PIN file that others may read', () => {
+test('the token set-up script refuses a PIN file that others may read', () => {
   writeFileSync(join(folder, 'open-pin'), '123456\n', { mode: 0o644 });
   expect(initToken('open-pin')).toMatchObject({
     status: 1,

@@ -34,11 +34,11 @@ const bareDebian = (scripts: Host['scripts']): Host => ({
   scripts: { id: 'echo 1000', 'dpkg-query': 'exit 1', ...scripts },
 });
 
-it('sends other systems to the containers, before it needs a program that macOS lacks', () => {
+it('setup.sh refers unsupported systems to Docker Compose, before it needs a program that macOS lacks', () => {
   expect(setUpOn({ programs: ['dirname'] })).toMatch(/^setup: FAILED: .*\n.*`docker compose up`.*\n$/);
 });
 
-it('goes on to apt with a sudo that wants a password every time', () => {
+it('setup.sh continues to apt with a sudo that asks for a password every time', () => {
   const host = bareDebian({ sudo: '[ "$1" != -n ] && "$@"', 'apt-get': 'echo apt ran; exit 1' });
   expect(setUpOn(host)).toMatch(/sudo may ask for your password.*apt ran/s);
 });
@@ -46,7 +46,7 @@ it('goes on to apt with a sudo that wants a password every time', () => {
 it.each([
   ['sudo is not installed', {}],
   ['sudo refused', { sudo: 'exit 1' }],
-])('says "%s", and what root must run', (cause, scripts) => {
+])('setup.sh says "%s", and what root must run', (cause, scripts) => {
   expect(setUpOn(bareDebian(scripts))).toMatch(new RegExp(`${cause}.*\n.*as root: apt-get update`));
 });
 

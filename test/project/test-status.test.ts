@@ -16,7 +16,7 @@ test('a check has passed only if its saved result says so', () => {
   expect(readChecks(folder)).toEqual(results);
 });
 
-test('the status reports the checks', () => {
+test("the test runner's --status lists the static checks", () => {
   const { stdout } = spawnSync(process.execPath, ['scripts/test-runner/main.ts', '--status'], { cwd: ROOT });
   expect(String(stdout)).toContain('check: types (tsc): ');
 });

@@ -152,7 +152,7 @@ const PLANTED: Record<string, (agent: AnchorPort) => Partial<AnchorPort>> = {
   'has no anchor': () => ({ raise: async () => undefined }),
 };
 
-test.for(Object.keys(PLANTED))('the attack finds an agent that %s', PATIENT, async (fault) => {
+test.for(Object.keys(PLANTED))('the simulated attack detects an agent that %s', PATIENT, async (fault) => {
   const planted = (agent: AnchorPort): AnchorPort => Object.assign(agent, PLANTED[fault]!(agent));
   const all = async () => {
     for (const plan of plans(40)) await attack(plan, planted);

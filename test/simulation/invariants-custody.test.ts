@@ -187,46 +187,50 @@ async function attack(name: string, planted?: Partial<AnchorPort>): Promise<numb
 const [WITH_SPARE, HELD_BACK, READMITTED] = Object.keys(ATTACKS) as [string, string, string];
 const nothing = async () => undefined;
 
-test(`the bound holds if ${WITH_SPARE}`, PATIENT, async () => {
+test(`the bound on guesses holds if ${WITH_SPARE}`, PATIENT, async () => {
   expect(await attack(WITH_SPARE)).toBeGreaterThan(10);
   await expect(attack(WITH_SPARE, { allowReset: nothing })).rejects.toThrow('votes');
 });
 
-test(`the bound holds if ${HELD_BACK}`, PATIENT, async () => {
+test(`the bound on guesses holds if ${HELD_BACK}`, PATIENT, async () => {
   await attack(HELD_BACK);
   await expect(attack(HELD_BACK, { allowUnclean: nothing })).rejects.toThrow('votes');
 });
 
-test(`the bound holds if ${READMITTED}`, PATIENT, async () => {
+test(`the bound on guesses holds if ${READMITTED}`, PATIENT, async () => {
   expect(await attack(READMITTED)).toBeGreaterThan(10);
 });
 
-test.for([3, 5] as const)('the bound holds for any order of these at %i sites', PATIENT, async (size) => {
-  const all = plans(size);
-  let most = 0;
-  for (let run = 0; run < Math.max(4, SEEDS / 100); run += 1) {
-    const { simulation, hosts, guess, boot, startSpare, readmit, check } = await operate(all.next().value);
-    const { chance } = simulation.world;
-    const disks = new Map<Node, Snapshot[]>();
-    const unreplaced = new Set(simulation.nodes);
-    for (let step = 0; step < 20; step += 1) {
-      for (const host of hosts()) disks.set(host, [...(disks.get(host) ?? []), host.snapshot()]);
-      const sites = chance.shuffled(simulation.nodes).slice(0, simulation.fleet.quorum);
-      const among = sites.map(({ id }) => chance.pick(hosts().filter((host) => host.id === id)));
-      // Hosts that cannot call out learn nothing by catch-up.
-      for (const host of hosts()) host.isCutOff = !among.includes(host);
-      if (chance.happens(0.2) && unreplaced.delete(sites[0]!)) await startSpare(sites[0]!);
-      if (chance.happens(0.05)) readmit([]);
-      await guess(among, chance.pick([1, 2, 3, 3, 9]));
-      const restarted = chance.happens(0.7) ? among : chance.some(among);
-      if (chance.happens(0.2)) for (const host of restarted) void host.stop();
-      await wait(simulation, 50);
-      for (const host of restarted) host.kill();
-      for (const host of restarted)
-        await boot(host, chance.pick(disks.get(host)!.slice(chance.pick([0, -1, -1]))), 1);
-      await wait(simulation, 60_000);
-      most = Math.max(most, check());
+test.for([3, 5] as const)(
+  'the bound on guesses holds for any order of these attacks at %i sites',
+  PATIENT,
+  async (size) => {
+    const all = plans(size);
+    let most = 0;
+    for (let run = 0; run < Math.max(4, SEEDS / 100); run += 1) {
+      const { simulation, hosts, guess, boot, startSpare, readmit, check } = await operate(all.next().value);
+      const { chance } = simulation.world;
+      const disks = new Map<Node, Snapshot[]>();
+      const unreplaced = new Set(simulation.nodes);
+      for (let step = 0; step < 20; step += 1) {
+        for (const host of hosts()) disks.set(host, [...(disks.get(host) ?? []), host.snapshot()]);
+        const sites = chance.shuffled(simulation.nodes).slice(0, simulation.fleet.quorum);
+        const among = sites.map(({ id }) => chance.pick(hosts().filter((host) => host.id === id)));
+        // Hosts that cannot call out learn nothing by catch-up.
+        for (const host of hosts()) host.isCutOff = !among.includes(host);
+        if (chance.happens(0.2) && unreplaced.delete(sites[0]!)) await startSpare(sites[0]!);
+        if (chance.happens(0.05)) readmit([]);
+        await guess(among, chance.pick([1, 2, 3, 3, 9]));
+        const restarted = chance.happens(0.7) ? among : chance.some(among);
+        if (chance.happens(0.2)) for (const host of restarted) void host.stop();
+        await wait(simulation, 50);
+        for (const host of restarted) host.kill();
+        for (const host of restarted)
+          await boot(host, chance.pick(disks.get(host)!.slice(chance.pick([0, -1, -1]))), 1);
+        await wait(simulation, 60_000);
+        most = Math.max(most, check());
+      }
     }
-  }
-  expect(most).toBeGreaterThan(10);
-});
+    expect(most).toBeGreaterThan(10);
+  },
+);

@@ -55,7 +55,7 @@ const RARE = [
   ...(SEEDS < 10_000 ? [] : ['killed before end quarantine']),
 ];
 
-test('tokens resynchronise under crashes, during guesses and beside each other', { timeout: 1_800_000 }, () =>
+test('tokens resynchronise despite crashes, during guesses and concurrently', { timeout: 1_800_000 }, () =>
   play(plans('crashes', 'lying coordinators', 'rolled back'), COUNT, [
     ...(SEEDS < 1000 ? [] : RARE),
     'node: resynced',
@@ -97,7 +97,9 @@ test('hostile servers that leave slots out or hide fences get no second guess', 
   return play(plans('lying coordinators'), COUNT / 2, expected, true);
 });
 
-test('the simulation finds a token that takes nothing from the lists', { timeout: 1_800_000 }, async () => {
+test('the simulation detects a planted fault in which a resynchronising token ignores the reported guess counts', {
+  timeout: 1_800_000,
+}, async () => {
   const machines: Machines = {
     ...WITHOUT_ATTEMPTS,
     resyncSlot: (member, slot) => REAL.resyncSlot(member, { ...slot, target: { ...slot.target, tried: 0 } }),

@@ -35,7 +35,11 @@ test('neither a replacement during a guess nor an old token gives a further gues
   await play('lying coordinators', expected);
 });
 
-test('the same holds against hostile servers, and an old token learns of its successor', LONG, async () => {
-  const expected = ['server: stripped greetings', 'old token asked', 'node: replaced'];
-  await play('lying coordinators', expected, true);
-});
+test(
+  'a token replacement gives hostile servers no further guess, and an old token learns of its successor',
+  LONG,
+  async () => {
+    const expected = ['server: stripped greetings', 'old token asked', 'node: replaced'];
+    await play('lying coordinators', expected, true);
+  },
+);

@@ -133,13 +133,17 @@ test('a spare takes over or is withdrawn, and never both', LONG, async () => {
   expect.fail(`one side never won: ${outcomes}`);
 });
 
-test('the race finds cores that forget their votes', LONG, async () => {
-  for (const plan of plans(200)) if ((await race(plan, false)) === 'both') return;
-  expect.fail('no sequence shows the fault');
-});
+test(
+  'the simulated race of takeover and withdrawal detects cores that forget their votes',
+  LONG,
+  async () => {
+    for (const plan of plans(200)) if ((await race(plan, false)) === 'both') return;
+    expect.fail('no sequence shows the fault');
+  },
+);
 
 test(
-  'the replacement takes over, the invariants of the protocol hold, and owners get their keys',
+  "a withdrawn spare's replacement takes over, the protocol's invariants hold, and owners recover their keys",
   LONG,
   async () => {
     let replaced = 0;

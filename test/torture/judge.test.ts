@@ -88,7 +88,7 @@ const ENDING = [
 const CARELESS = { coolingOffMs: 300, ending: ENDING };
 const ROBBED = { ...CARELESS, last: phone('recover', "thief's", second) };
 
-it('the judge finds nothing in a good history, and says what was not tried', () => {
+it('the history checker finds no violation in a correct history, and reports what was not exercised', () => {
   const { status, findings, stdout } = judge([DEPOSIT, ...guesses(9), RECOVER, ...guesses(10)], {
     last: LOCKED,
   });
@@ -100,7 +100,7 @@ it('the judge finds nothing in a good history, and says what was not tried', () 
   expect(lacked.toSorted()).toEqual(kinds.filter((kind) => kind !== 'kill').toSorted());
 });
 
-it('the judge reports nothing if a correct fleet could have produced the history', () => {
+it('the history checker reports nothing if a correct fleet could have produced the history', () => {
   expect(
     judge([DEPOSIT, INTERRUPTED, phone('recover', 'one', wrong)], { last: phone('recover', 'two', second) })
       .findings,
@@ -156,7 +156,7 @@ it.each<[string, readonly Act[], Around]>([
       ],
     },
   ],
-])('the judge accepts %s', (_what, acts, around) => {
+])('the history checker accepts %s', (_what, acts, around) => {
   expect(judge(acts, around).findings).toEqual([]);
 });
 
@@ -567,18 +567,18 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   ['a token that was not replaced', [DEPOSIT], /only 4 tokens/, counted({ replaced: 4 })],
   ['a key that lacks a share', [DEPOSIT], /1 keys lack a share/, counted({ incomplete: 1 })],
   ['a spare that is behind', [DEPOSIT], /only 4 sites/, counted({ current: 4 })],
-])('the judge finds %s, and nothing else', (_what, acts, finding, around) => {
+])('the history checker finds %s, and nothing else', (_what, acts, finding, around) => {
   const { status, findings } = judge(acts, around);
   expect(findings).toEqual([expect.stringMatching(finding)]);
   expect(status).toBe(1);
 });
 
-it('the judge does not count refusals as guesses', () => {
+it('the history checker does not count refusals as guesses', () => {
   const { findings } = judge([DEPOSIT, ...times(10, LAST_GUESS)], { last: LOCKED });
   expect(findings.at(-1)).toMatch(/locked after 0 guesses/);
 });
 
-it('the judge does not accept a history in which nobody did or saw anything', () => {
+it('the history checker does not accept a history in which nobody did or saw anything', () => {
   const { status, stdout } = judgeLines([]);
   expect({ status, findings: stdout.match(/^WRONG: nobody .*$/gm) }).toMatchObject({
     status: 1,

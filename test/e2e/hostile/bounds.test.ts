@@ -122,7 +122,7 @@ describe('requests with headers', () => {
   });
 });
 
-describe('requests without a pass', () => {
+describe('requests without an access token', () => {
   const bodies = async (): Promise<readonly (readonly [operation: string, body: Json])[]> => [
     ['status', { request: await alice.raw.request() }],
     ['attempt', asked(alice, 'attempt')],

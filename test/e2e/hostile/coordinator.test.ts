@@ -56,7 +56,7 @@ const counted = async (user: string) =>
 const at3 = (...counts: number[]) => Array(3).fill(counts);
 
 describe('when a coordinator loses replies, a client', () => {
-  it('repeats the same registration instead of dealing again, so that no guesses are refilled', async () => {
+  it('repeats the same registration instead of making new shares, so that the guess count is not reset', async () => {
     const owner = await carried('lost-activation');
     owner.carry = losing('activate');
     await expect(deposit(owner.device)).rejects.toMatchObject({ code: 'no-quorum' });
@@ -85,7 +85,7 @@ describe('when a coordinator loses replies, a client', () => {
     expect(await counted('lost-answer')).toEqual(at3(1, 1, 1));
   });
 
-  it('refills nothing twice by repeating a confirmation', async () => {
+  it('does not reset the guess count twice by repeating a confirmation', async () => {
     const owner = await carried('lost-confirmation');
     await deposit(owner.device);
     owner.carry = losing('confirm');

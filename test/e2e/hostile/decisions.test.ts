@@ -178,7 +178,7 @@ describe('an activation', () => {
     ],
   ]);
 
-  it('of the active generation, sent again after guesses, is acknowledged and refills nothing', async () => {
+  it('of the active generation, sent again after guesses, is acknowledged and does not reset the guess count', async () => {
     const before = await activeRegistration();
     expect(before.reports.map(({ tried, cleared }) => [tried, cleared])).toEqual(Array(3).fill([3, 2]));
     expect(verdict(await alice.raw.ask('activate', { standing: standingOf(alice) }))).toBe('said by 3');

@@ -101,7 +101,7 @@ describe('at the peer listener, a node of the fleet', () => {
     ['a member with a very long name', JSON.stringify({ op: 'lock', place: PLACE, ['x'.repeat(5000)]: 1 })],
     ['very deep nesting', '['.repeat(100_000) + ']'.repeat(100_000)],
     ['no object', 'null'],
-  ])('cannot break the socket to the core with an ask that has %s', async (_, body) => {
+  ])('cannot break the socket to the core with a request that has %s', async (_, body) => {
     expect(await said(head(`content-length: ${body.length}\r\n\r\n${body}`, 'ask'))).toMatch(
       /^HTTP\/1\.1 400/,
     );
@@ -121,7 +121,7 @@ describe('at the peer listener, a node of the fleet', () => {
     await serves();
   });
 
-  it('causes no call of the token and no write with questions that lack a valid pass', async () => {
+  it('causes no token call and no write with requests that lack a valid access token', async () => {
     const { place, clientKey } = alice.raw;
     const { signed, signature } = await alice.raw.request();
     const accessToken = new Secret(`${alice.raw.accessToken.slice(0, -8)}AAAAAAAA`);

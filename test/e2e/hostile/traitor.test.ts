@@ -189,7 +189,7 @@ describe('a node that an attacker controls', () => {
     expect(await activeRegistration()).toEqual(before);
   });
 
-  it('cannot make the others lock a slot early, or accept a swapped element or a forged pass', async () => {
+  it('cannot make the others lock a slot early, or accept a swapped element or a forged access token', async () => {
     const before = await activeRegistration();
     const { place } = alice.raw;
     const peer = await traitor.at(1);

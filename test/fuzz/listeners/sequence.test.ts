@@ -15,7 +15,7 @@ const CORPUS = join(import.meta.dirname, '../corpus/listeners');
 const site = await openSite();
 afterAll(() => site.close());
 
-it('the seeds get an answer from every operation of both listeners', async () => {
+it('the fuzzing seeds get an answer from every operation of both listeners', async () => {
   const served: string[] = [];
   for (const seed of Object.values(SEEDS)) served.push(...(await play(site, seed)).served);
   const paths = [
@@ -36,7 +36,7 @@ it.for([
   ['other ways', 5, { active: 1 }, false],
   ['damage', 0, { voted: 1, active: 0 }, false],
 ] as const)(
-  'a seed brings the node into the expected state: %s, deal %i',
+  'a fuzzing seed brings the node into the expected state: %s, deal %i',
   async ([name, deal, counters, holdsLock]) => {
     const { slot } = (await play(site, SEEDS[name])).account.deal(deal).registration;
     expect(await site.node.body.token.counters.read(slot)).toMatchObject(counters);

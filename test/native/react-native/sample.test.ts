@@ -131,7 +131,7 @@ it('a history backs up and restores, with a retry, while Android has suspended t
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });
 
-it('at a full quota the sample deletes earlier days only if the user agrees, and never during a restore', async () => {
+it('at a full quota the sample deletes older daily backups only if the user agrees, and never during a restore', async () => {
   const app = await importOldSample();
   const { phone, site } = await usedPhone();
   for (phone.day of [1, 2, 3]) await phone.backUp();

@@ -14,43 +14,43 @@ const file = join(folder, 'lock');
 const enter = () => withFolderLock(folder, async () => readFileSync(file, 'utf8'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a second command is refused, and told which file holds it up', async () => {
+test('a second command is refused the folder lock, and told which lock file blocks it', async () => {
   await withFolderLock(folder, () =>
     expect(enter()).rejects.toMatchObject({ code: 'overloaded', evidence: { pid: process.pid, lock: file } }),
   );
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('the lock of an earlier release, which names no boot, holds', async () => {
+test('a folder lock of an earlier release, which names no boot, is respected', async () => {
   writeFileSync(file, `${process.pid}`);
   await expect(enter()).rejects.toMatchObject({ code: 'overloaded' });
   rmSync(file);
 });
 
-test('release 0.4, which reads the file as a number, finds the pid', async () => {
+test('release 0.4, which reads the lock file as a number, finds the pid', async () => {
   expect(Number(await enter())).toBe(process.pid);
 });
 
-test('a lock from before a power cut does not hold, although a program has its pid now', async () => {
+test('a lock from before a power cut is ignored, even if a program has its pid now', async () => {
   const own = await enter();
   writeFileSync(file, `${own.slice(1)}7`);
   expect(await enter()).toBe(own);
 });
 
-test('the lock of a killed command does not hold, although a program in a new container has its pid', async () => {
+test('the lock of a killed command is ignored, even if a program in a new container has its pid', async () => {
   const own = await enter();
   writeFileSync(file, own);
   expect(await enter()).toBe(own);
 });
 
-test("follows no link, whose target root would give to the folder's owner", () => {
+test("tryLock follows no symbolic link, because root would hand its target over to the folder's owner", () => {
   const link = join(folder, 'link');
   symlinkSync('target', link);
   expect(() => tryLock(link)).toThrow('ELOOP');
   rmSync(link);
 });
 
-test('never has two holders, while processes take it, release it, and are killed with it', async () => {
+test('the folder lock never has two holders, while processes take it, release it, and are killed holding it', async () => {
   const program = join(import.meta.dirname, 'lock-program.ts');
   const exits = [100, 200, 300, 400].map((turns) =>
     once(spawn(process.execPath, [program, folder, `${turns}`], { stdio: 'inherit' }), 'exit'),

@@ -79,7 +79,7 @@ it('an endless input is refused at the limit', () => {
   expect(() => readText('/dev/zero')).toThrow('the limit is 16 MiB');
 });
 
-it('a profile is read by the same rules', async () => {
+it('a profile file is read with the same encoding rules and size limit as other input files', async () => {
   const profile = {
     entryFile: 'entry.json',
     accounts: 'https://accounts.example/',
@@ -96,7 +96,7 @@ it('a secret keeps its spaces, and the joiners that belong to its words and emoj
   expect(readSecret(saved('60\u200d49\u00ad17\ufe0f'))).toBe('604917');
 });
 
-it('a root opens after it was indented or wrapped, and an untouched one keeps its text', () => {
+it('a root file is accepted after it was indented or wrapped, and an untouched one keeps its text', () => {
   const [root = ''] = new World().roots;
   const line = root.trimEnd();
   for (const form of [JSON.stringify(JSON.parse(line), undefined, 2), line.replace(/.{72}/g, '$&\r\n')])
@@ -116,7 +116,7 @@ describe('a PIN on a descriptor', () => {
     const pin = readPinAtOnce({ label: 'token', pin: { fd: ${fd} } }).reveal();
     const server = createServer().listen(0, '127.0.0.1', () => server.close(() => console.log(pin)));`;
 
-  it('may come late on standard input, and the program survives closing its next socket', async () => {
+  it('is read even if it arrives late on standard input, and the program does not crash when it later closes a socket', async () => {
     const child = spawn(process.execPath, ['--input-type=module', '-e', program(0)]);
     const [output, ended] = [text(child.stdout), once(child, 'close')];
     await once(child.stderr, 'data');

@@ -23,7 +23,7 @@ test('a program continues while nobody reads its log, which then says how many l
   expect(lines.filter(({ level }) => level === 40)).toMatchObject([{ node: 'node-1', lines: dropped }]);
 });
 
-test('a log escapes characters that would turn or hide text in a terminal, and keeps their value', () => {
+test('a log escapes characters that would reverse or hide text in a terminal, and keeps their value', () => {
   const out = new PassThrough({ encoding: 'utf8' });
   const why = 'node-\u202e1\u200b\u009b';
   openLogOutput({}, out as unknown as Out).logger.warn({ why }, 'refused');

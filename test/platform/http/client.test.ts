@@ -51,7 +51,7 @@ test('a burst of requests shares the allowed connections, also while they are be
   expect(opened).toBe(2);
 });
 
-test('a request that is aborted while it waits, connects or runs gives up its turn', async () => {
+test('a request that is aborted while it waits, connects or runs frees its place for the next request', async () => {
   const client = open({ connect: connectLate, connectionsMax: 1 });
   const abortable = (path: string, controller = new AbortController()) => {
     const refused = expect(client.read(origin + path, controller)).rejects.toThrow('enough');
@@ -70,7 +70,7 @@ test('a request that is aborted while it waits, connects or runs gives up its tu
   expect((await client.read(origin)).status).toBe(200);
 });
 
-test('a failed connection gives up its turn', async () => {
+test('a failed connection frees its place for the next request', async () => {
   const client = open({ connect: () => Promise.reject(new Error('no route')), connectionsMax: 1 });
   for (let i = 0; i < 2; i += 1) await expect(client.read(origin)).rejects.toThrow('no route');
 });
@@ -100,7 +100,7 @@ test('silence in the middle of a response ends the request', async () => {
   await expect(reading).rejects.toMatchObject({ code: 'ETIMEDOUT' });
 });
 
-test('a response may take longer than a connection stays idle', async () => {
+test('a response may take longer than the idle timeout of a connection', async () => {
   const body = new PassThrough();
   setTimeout(() => body.end('late'), 200);
   const reading = open({ idleMs: 20, silenceMs: 200_000 }).read(`${origin}/echo`, { method: 'POST', body });

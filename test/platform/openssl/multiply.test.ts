@@ -14,16 +14,16 @@ function expectSameProduct(logarithm: bigint, scalar: bigint): void {
   expect(encodePoint(multiply(GENERATOR.multiply(logarithm), scalar))).toEqual(encodePoint(expected));
 }
 
-it('gives the same product for random points and scalars', () => {
+it('OpenSSL and JavaScript compute the same product for random points and scalars', () => {
   const scalar = fc.bigInt({ min: 1n, max: ORDER - 1n });
   fc.assert(fc.property(scalar, scalar, expectSameProduct));
 });
 
-it('gives the same product for G, -G and their neighbours, and for the smallest and largest scalars', () => {
+it('OpenSSL and JavaScript compute the same product for G, -G, their neighbours, and the extreme scalars', () => {
   for (const logarithm of EDGES) for (const scalar of EDGES) expectSameProduct(logarithm, scalar);
 });
 
-it('keeps the identity, and refuses a scalar outside of 1..n-1', () => {
+it('native multiplication preserves the identity, and refuses a scalar outside 1..n-1', () => {
   expect(multiply(IDENTITY, 5n).is0()).toBe(true);
   for (const scalar of [-1n, 0n, ORDER]) expect(() => multiply(GENERATOR.double(), scalar)).toThrow();
 });

@@ -56,7 +56,7 @@ test('the native product of a point and a public scalar is that of JavaScript', 
   );
 });
 
-test('the addon writes nothing to an output of another length', () => {
+test('the addon writes nothing to an output buffer of the wrong length', () => {
   const factors = concatBytes(encodePoint(GENERATOR), numberToBytesBE(1n, 32));
   const memory = new Uint8Array(66);
   for (const length of [0, 64, 66])
@@ -64,7 +64,7 @@ test('the addon writes nothing to an output of another length', () => {
   expect(memory).toEqual(new Uint8Array(66));
 });
 
-test('there is no product of what is no compressed point, or no scalar', () => {
+test('native multiplication gives no result for an invalid compressed point or scalar', () => {
   const [G, one] = [encodePoint(GENERATOR), numberToBytesBE(1n, 32)];
   const invalid = [
     // No point has x = 1, and the next x is not below p.

@@ -6,7 +6,7 @@ import { fileCredentials } from '../../../src/platform/tls/credentials.ts';
 import { newFolder } from '../../client/history/samples.ts';
 import { privateAuthority } from '../../private-authority.ts';
 
-it('takes a new pair whatever its time, and keeps the old one while the files do not fit', async () => {
+it('a TLS certificate and key are reloaded whatever their file times, and the old pair stays while they do not match', async () => {
   const folder = newFolder();
   const { issue } = privateAuthority(folder);
   const files = { tlsCertificateFile: join(folder, 'cert'), tlsKeyFile: join(folder, 'key') };

@@ -59,7 +59,7 @@ async function seenAs(...client: Parameters<typeof open>) {
 }
 
 it.each(['send-proxy', 'send-proxy-v2 proxy-v2-options crc32c'])(
-  'limits each client of HAProxy with %s by itself',
+  'a listener applies its limits to each client separately behind HAProxy with %s',
   async (mode) => {
     const [port = 0] = await freePorts(1);
     const file = join(newFolder(), 'haproxy.cfg');
@@ -76,7 +76,7 @@ it.each(['send-proxy', 'send-proxy-v2 proxy-v2-options crc32c'])(
   },
 );
 
-it('refuses the header from others, and a second one, and serves those who send none', async () => {
+it('a listener refuses a PROXY header from a non-proxy, and a second header, and serves clients that send none', async () => {
   const port = await serve({ connectionsPerAddressMax: 9 });
   const header = `PROXY TCP4 192.0.2.1 ${LOOPBACK} 1 2\r\n`;
   await expect(seenAs(port, '127.0.0.2', header)).rejects.toThrow();
@@ -84,7 +84,7 @@ it('refuses the header from others, and a second one, and serves those who send 
   for (const address of [LOOPBACK, '127.0.0.2']) expect(await seenAs(port, address)).toBe(address);
 });
 
-it('bounds the number and the time of connections that wait for their header', async () => {
+it('a listener bounds the number and the time of connections that wait for their PROXY header', async () => {
   const closed = (port: number) =>
     new Promise((resolve) =>
       connect(port, LOOPBACK)
@@ -104,18 +104,21 @@ it.each([
   [Buffer.from('PROXY UNKNOWN\r\n'), undefined],
   [binary('2111000cc00002017f00000100010002'), '192.0.2.1'],
   [binary('2011000cc00002017f00000100010002'), undefined],
-])('reads header %# in any pieces, and survives any change of it', (header, client) => {
-  for (let end = 1; end < header.length; end += 1)
-    expect(parseProxyHeader(header.subarray(0, end))).toBe('incomplete');
-  fc.assert(
-    fc.property(fc.uint8Array(), fc.nat(header.length), fc.nat(255), (rest, at, byte) => {
-      const received = Buffer.concat([header, rest]);
-      expect(parseProxyHeader(received)).toEqual({ bytes: header.length, client });
-      received[at] = byte;
-      expect(() => parseProxyHeader(received)).not.toThrow();
-    }),
-  );
-});
+])(
+  'parseProxyHeader reads header %# in any pieces, and does not crash on any change to it',
+  (header, client) => {
+    for (let end = 1; end < header.length; end += 1)
+      expect(parseProxyHeader(header.subarray(0, end))).toBe('incomplete');
+    fc.assert(
+      fc.property(fc.uint8Array(), fc.nat(header.length), fc.nat(255), (rest, at, byte) => {
+        const received = Buffer.concat([header, rest]);
+        expect(parseProxyHeader(received)).toEqual({ bytes: header.length, client });
+        received[at] = byte;
+        expect(() => parseProxyHeader(received)).not.toThrow();
+      }),
+    );
+  },
+);
 
 it.each([
   'PROXY TCP0 name ::1 1 2\r\n',
@@ -124,4 +127,6 @@ it.each([
   'GET /',
   binary('2121000100'),
   binary('31110000'),
-])('refuses bad header %#', (header) => expect(parseProxyHeader(Buffer.from(header))).toBe('invalid'));
+])('parseProxyHeader refuses invalid header %#', (header) =>
+  expect(parseProxyHeader(Buffer.from(header))).toBe('invalid'),
+);

@@ -15,7 +15,7 @@ function outlasts(strangers: Strangers<number | 'peer'>, crowd: readonly number[
   return strangers.delete('peer');
 }
 
-test('a crowd from fewer networks than there is room for closes no lone handshake', () => {
+test("a flood from fewer networks than the handshake limit evicts no other network's single handshake", () => {
   const crowd = fc.array(fc.nat(ROOM - 3), { size: 'large' });
   fc.assert(
     fc.property(crowd, (networks) => outlasts(new Strangers(), networks)),
@@ -23,7 +23,7 @@ test('a crowd from fewer networks than there is room for closes no lone handshak
   );
 });
 
-test('a crowd from any number of networks closes none from a network that has identified itself', () => {
+test('a flood from any number of networks evicts no handshake from a network that has identified itself', () => {
   const crowd = Array.from({ length: 100 }, (_, network) => network);
   const strangers = new Strangers<number | 'peer'>();
   strangers.add('peer', 'site');
@@ -31,7 +31,7 @@ test('a crowd from any number of networks closes none from a network that has id
   expect([outlasts(strangers, crowd), outlasts(new Strangers(), crowd)]).toEqual([true, false]);
 });
 
-test('if all are from known networks, the oldest of the largest group is closed', () => {
+test('if all handshakes are from known networks, the oldest of the largest group is evicted', () => {
   const strangers = new Strangers<number>();
   expect(strangers.nextToClose()).toBeUndefined();
   for (const [connection, network] of [...'ababb'].entries()) strangers.add(connection, network);

@@ -100,7 +100,7 @@ test('each handshake waits for its own signature, in any order, and ends served 
   );
 });
 
-test('a crowd asks the token for few signatures at a time, and those who wait too long are closed without one', async () => {
+test('many concurrent handshakes request few token signatures at a time, and those that wait too long are closed', async () => {
   const { token, call } = await listen({ handshakeLimitMs: 3_000 });
   token.isSlow = true;
   const outcomes = await Promise.all(Array.from({ length: SIGNING_MAX + 8 }, () => outcomeOf(call())));
@@ -111,7 +111,7 @@ test('a crowd asks the token for few signatures at a time, and those who wait to
   expect(await outcomeOf(call())).toBe('served');
 });
 
-test('a client that leaves before its turn costs no signature', async () => {
+test('a client that disconnects while it is queued costs no signature', async () => {
   const { token, port, call } = await listen();
   token.isSlow = true;
   const outcomes = Array.from({ length: SIGNING_MAX }, () => outcomeOf(call()));
@@ -183,7 +183,7 @@ test('our client checks the authority and the name of a server', async () => {
   (await to(host, { ca })).destroy();
 });
 
-test('more bytes than all buffers hold arrive whole', async () => {
+test('data that is larger than all buffers arrives intact over TLS', async () => {
   const socket = (await listen()).call();
   const [sent, chunks] = [randomBytes(16 * 1024 * 1024), [] as Buffer[]];
   socket.write(sent);
@@ -214,7 +214,7 @@ test('strangers who fill a listener for known clients close their own handshakes
   expect(await outcome).toBe('served');
 });
 
-test('strangers from many addresses close no handshake from where a peer has connected before', async () => {
+test('strangers from many addresses evict no handshake from an address where a peer has connected before', async () => {
   const { token, port, call } = await listen({ clientCertificate: 'known', connectionsMax: 4 });
   await outcomeOf(call(known));
   token.isSlow = true;
@@ -256,7 +256,7 @@ test('a handshake from where a peer has connected before gets the next signature
   expect(await outcome).toBe('served');
 });
 
-test('a listener for everybody gives no earlier turn to an address that has connected before', async () => {
+test('a public listener gives no priority to an address that has connected before', async () => {
   const { token, port, call } = await listen();
   const open = call();
   await outcomeOf(open);

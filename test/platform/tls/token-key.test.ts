@@ -172,7 +172,7 @@ describe('a TLS key in a token', () => {
   });
 });
 
-it('refuses a key whose point is interrupted, too long, or pushed past the end of its line', () => {
+it('a token key reference is refused if its point is truncated, too long, or pushed past the end of its line', () => {
   const [begin, line = '', end] = key.key.split('\n');
   const load = (text: string) => () => createSecureContext({ key: `${begin}\n${text}\n${end}\n` });
   expect(load(line)).not.toThrow();
