@@ -112,7 +112,7 @@ it('the admission policy reports every check that fails, not only the first', as
   ]);
 });
 
-describe('the policy check "form" refuses', () => {
+describe('the "form" check refuses', () => {
   it('text that is not a signed entry', () => {
     for (const text of ['', 'hello', '{}\n\n— a.example AAAAAAAA\n']) {
       const failed = expectRefused(text, 'form', /./);
@@ -137,14 +137,14 @@ describe('the policy check "form" refuses', () => {
   });
 });
 
-it('the policy check "namespace" refuses an entry of another namespace', async () => {
+it('the "namespace" check refuses an entry of another namespace', async () => {
   const other = openRoot(
     world.makeRoot({ namespace: 'example.org/other' }, [...world.operatorRoots, ...world.witnessRoots]),
   );
   expectRefused(await world.sign(entry()), 'namespace', /namespace differs/, facts({ root: other }));
 });
 
-describe('the policy check "release" refuses', () => {
+describe('the "release" check refuses', () => {
   it("too few keys, one key twice, and a stranger's key", async () => {
     const [one] = world.release;
     expectRefused(await world.sign(entry(), { release: [one!] }), 'release', /too few/);
@@ -170,7 +170,7 @@ describe('after an earlier entry,', () => {
   const withAdmitted = (overrides: Partial<PolicyContext> = {}) =>
     facts({ admitted: chain.leaves.map((leaf) => leaf.entry), ...overrides });
 
-  it('the check "sequence" refuses a skipped or repeated number, and the check "previous" an entry of another chain', async () => {
+  it('the "sequence" check refuses a skipped or repeated number, and the "previous" check an entry of another chain', async () => {
     await chain.publish({ fleets: [attestedFleet()] });
     expectRefused(await following({ sequence: 3 }), 'sequence', /does not follow/, withAdmitted());
     expectRefused(chain.leaves[0]!, 'sequence', /does not follow/, withAdmitted());
@@ -183,7 +183,7 @@ describe('after an earlier entry,', () => {
     expect(isAdmitted(evaluatePolicy((await following({})).text, withAdmitted()))).toBe(true);
   });
 
-  it('the policy check "sequence" refuses a first entry with a wrong number', async () => {
+  it('the "sequence" check refuses a first entry with a wrong number', async () => {
     expectRefused(
       await world.sign(entry({ sequence: 2, previous: hash(utf8('x')) })),
       'sequence',
@@ -191,7 +191,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the policy check "keys" refuses a key that is reused in another fleet', async () => {
+  it('the "keys" check refuses a key that is reused in another fleet', async () => {
     // The private keys from 3 on belong to the second node of the previous fleet.
     expectRefused(
       await following({ fleets: [attestedFleet(3)] }),
@@ -201,7 +201,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the policy check "continuity" refuses an entry that drops a fleet or brings one back', async () => {
+  it('the "continuity" check refuses an entry that drops a fleet or brings one back', async () => {
     expectRefused(
       await following({ fleets: [attestedFleet(11)] }),
       'continuity',
@@ -217,7 +217,7 @@ describe('after an earlier entry,', () => {
     );
   });
 
-  it('the policy check "evidence" requires the evidence of a new fleet, but not that of a retired one', async () => {
+  it('the "evidence" check requires the evidence of a new fleet, but not that of a retired one', async () => {
     const signed = await following({ fleets: [attestedFleet(1, { state: 'retired' }), attestedFleet(11)] });
     const fetched = new Map([...served(11)]);
     expect(filesOf(signed.entry, withAdmitted().admitted).map(({ url }) => url)).not.toContain(
@@ -233,7 +233,7 @@ it.each([
   ['not begun', NOW_MS + DAY_MS, NOW_MS + 2 * DAY_MS, /not valid yet/],
   ['over', NOW_MS - 2 * DAY_MS, NOW_MS - DAY_MS, /not valid any more/],
   ['too long', NOW_MS - DAY_MS, NOW_MS + 400 * DAY_MS, /too long/],
-])('the policy check "validity" refuses an entry that is %s', async (_, from, until, message) => {
+])('the "validity" check refuses an entry that is %s', async (_, from, until, message) => {
   expectRefused(
     await world.sign(entry({ validFrom: isoTime(from), validUntil: isoTime(until) })),
     'validity',
@@ -241,7 +241,7 @@ it.each([
   );
 });
 
-describe('the policy check "nodes" refuses a fleet with', () => {
+describe('the "nodes" check refuses a fleet with', () => {
   it('a node that did not sign', async () => {
     const failed = expectRefused(
       await world.sign(entry(), { nodes: () => undefined }),
@@ -311,7 +311,7 @@ describe('absent nodes', () => {
   });
 });
 
-describe('the policy check "evidence" refuses', () => {
+describe('the "evidence" check refuses', () => {
   it('a file that is different, missing, or not fetched', async () => {
     const signed = await world.sign(entry());
     const other = served().set(transcript.url, { digest: hash(utf8('other')) });
@@ -326,23 +326,20 @@ describe('the policy check "evidence" refuses', () => {
   });
 });
 
-it('the policy check "measurements" refuses a release that is not on the list', async () => {
+it('the "measurements" check refuses a release that is not on the list', async () => {
   const signed = await world.sign(entry());
   const known = signed.entry.fleets[0]!.measurements[0]!.digest;
   expectRefused(signed, 'measurements', /not known/, facts({ measurements: new Set([NO_ID]) }));
   expect(isAdmitted(evaluatePolicy(signed.text, facts({ measurements: new Set([known]) })))).toBe(true);
 });
 
-it.each(['region', 'operator'] as const)(
-  'the policy check "spread" refuses a threshold of nodes in one %s',
-  async (what) => {
-    const fleet = attestedFleet();
-    const nodes = fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'one' } : node));
-    expectRefused(await world.sign(entry({ fleets: [{ ...fleet, nodes }] })), 'spread', new RegExp(what));
-  },
-);
+it.each(['region', 'operator'] as const)('the "spread" check refuses t nodes in one %s', async (what) => {
+  const fleet = attestedFleet();
+  const nodes = fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'one' } : node));
+  expectRefused(await world.sign(entry({ fleets: [{ ...fleet, nodes }] })), 'spread', new RegExp(what));
+});
 
-describe('the policy check "attestation" refuses', () => {
+describe('the "attestation" check refuses', () => {
   const change = (from: (node: FleetValue['nodes'][number]) => FleetValue['nodes'][number]) => {
     const fleet = attestedFleet();
     return world.sign(
