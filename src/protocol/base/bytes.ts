@@ -36,8 +36,8 @@ export function idFromBytes(bytes: Uint8Array): Id {
 
 /** Reads the 32 bytes from `start` on, without a copy. The caller has checked that they exist. */
 export function idAt(bytes: Uint8Array, start: number): Id {
-  // `toHex` appends byte by byte. Such a string takes ten times the memory, and is copied when it is first
-  // compared.
+  // Build the string in one call. `toHex` appends byte by byte, and its result takes ten times the memory and
+  // is copied when it is first compared.
   for (let i = 0; i < 32; i += 1) {
     const byte = bytes[start + i] as number;
     digitsOfId[2 * i] = DIGITS.charCodeAt(byte >> 4);
@@ -52,7 +52,10 @@ export function idToBytes(id: Id): Uint8Array {
 
 const decoder = strictDecoder();
 
-/** React Native has no `TextDecoder`, and some of its polyfills refuse `fatal`. URIs are decoded as strictly. */
+/**
+ * Returns a decoder that throws on invalid UTF-8. React Native has no `TextDecoder`, and some of its
+ * polyfills refuse `fatal`. There it uses `decodeURIComponent`, which is just as strict.
+ */
 function strictDecoder(): { decode(bytes: Uint8Array): string } {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -90,7 +93,7 @@ const NO_LETTER = 255;
 const SIXES = new Uint8Array(128).fill(NO_LETTER);
 for (const [six, letter] of LETTERS.entries()) SIXES[letter] = six;
 
-/** Memory for the letters of short values. To allocate it takes longer than to fill it. */
+/** A reusable buffer for encoding short values, because allocating one takes longer than filling it. */
 const SCRATCH = new Uint8Array(4096);
 
 export interface Base64url {
@@ -103,7 +106,7 @@ let native: Base64url | undefined;
 /** For shorter values, a call of native code costs more than it saves. */
 const NATIVE_LENGTH_MIN = 128;
 
-/** Leaves long values to a faster implementation, for the whole process. */
+/** Installs a faster base64url implementation for long values, for the whole process. */
 export function setBase64url(faster: Base64url): void {
   native = faster;
 }
@@ -121,7 +124,7 @@ export function toBase64url(bytes: Uint8Array): string {
   }
   if (bits > 0) letters[at] = LETTERS[(held << (6 - bits)) & 63] as number;
   const text = decoder.decode(letters);
-  // The value may be a secret.
+  // Wipe the buffer, because the value may be a secret.
   letters.fill(0);
   return text;
 }

@@ -17,7 +17,8 @@ interface CodeEntry {
   readonly forPerson?: string | undefined;
 }
 
-// The mark lets bundlers drop the registry from a page that does not read it.
+// Makes an entry of the registry. The annotation lets bundlers drop the registry from a page that does not
+// read it.
 const entry = /* @__NO_SIDE_EFFECTS__ */ (http: number, next: string, forPerson?: string): CodeEntry => ({
   http,
   next,
@@ -249,7 +250,10 @@ export const codes = {
 export type Code = keyof typeof codes | never;
 export type Evidence = Readonly<Record<string, string | number | boolean>>;
 
-/** What fits into an error response (codec/client-api.ts). A message may quote outside data of any length. */
+/**
+ * Length limits that let an error fit into an error response (codec/client-api.ts). Without them, a message
+ * could quote outside data of any length.
+ */
 const MESSAGE_LENGTH_MAX = 1024;
 const EVIDENCE_LENGTH_MAX = 512;
 
@@ -298,7 +302,10 @@ export function fail(code: Code, message: string, evidence?: Evidence, cause?: u
   throw new HoldfastError(code, message, evidence, cause);
 }
 
-/** Throws if a condition is false that only a bug in this program can break. */
+/**
+ * Throws if `condition` is false. Use it only for conditions that nothing but a bug in this program can
+ * break.
+ */
 export function assert(condition: unknown, what: string): asserts condition {
   if (!condition) throw new Error(`bug: ${what}`);
 }

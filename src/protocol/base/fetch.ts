@@ -49,7 +49,7 @@ export function whyFetchFailed(error: unknown): string {
   const { code } = cause as { code?: string };
   if (code === 'CERT_NOT_YET_VALID' || code === 'CERT_HAS_EXPIRED')
     return `its TLS ${cause.message}, or the clock of this device is wrong`;
-  // If a name has several addresses, the error of all of them has a code and no message.
+  // If a host has several addresses and all fail, the combined error has a code and no message.
   return `${message}: ${cause.message || code}`;
 }
 

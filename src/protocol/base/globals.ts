@@ -1,4 +1,7 @@
-/** Names a global that the platform lacks. Its use would look like an outage, which an app retries for ever. */
+/**
+ * Reports a global that the platform lacks. Otherwise its use would look like an outage, which an app retries
+ * for ever.
+ */
 import { fail } from './errors.ts';
 
 /**

@@ -1,7 +1,10 @@
-/** Tells fleet keys that nobody has renewed from keys that could be an attack. Both are refused, but with different words. */
+/**
+ * Distinguishes fleet keys that are merely out of date from keys that could be an attack. Both are refused,
+ * but with different messages.
+ */
 import { type Evidence, HoldfastError } from './errors.ts';
 
-/** Whether a check that did not pass says only that a date has passed, or that some cosigners have yet to sign. */
+/** Whether a failed check means only that something has expired, or that some cosigners have yet to sign. */
 export function isLapse({ name, evidence }: { readonly name: string; readonly evidence: Evidence }): boolean {
   if (name === 'third-parties') return Number(evidence['got']) > 0;
   return (
@@ -11,6 +14,6 @@ export function isLapse({ name, evidence }: { readonly name: string; readonly ev
   );
 }
 
-/** Whether fleet keys were refused only for a lapse. */
+/** Whether fleet keys were refused only because they are out of date (`isLapse`). */
 export const isOutOfDate = (error: unknown): boolean =>
   error instanceof HoldfastError && error.code === 'untrusted-bundle' && error.evidence['outOfDate'] === true;

@@ -8,7 +8,8 @@ interface Entry<K, V> {
 /**
  * A bounded cache. When it is full, it drops the value that was not used for the longest time.
  *
- * A list keeps the order of use. A Map has an order too, but passes over all deleted keys to find its first.
+ * A linked list keeps the order of use. A Map is ordered too, but must skip all deleted keys to find its
+ * first key.
  */
 export class LruCache<K, V> {
   readonly #entries = new Map<K, Entry<K, V>>();

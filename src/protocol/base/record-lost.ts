@@ -1,12 +1,18 @@
 /** The error for a status whose record the nodes have lost, as the SDK and apps raise and handle it. */
 import { fail, HoldfastError } from './errors.ts';
 
-/** @throws `record-lost` if no guess can be made for that reason */
+/**
+ * Returns the status unchanged.
+ * @throws `record-lost` if the nodes have lost the record, so that no guess can be made
+ */
 export function requireRecord<T extends { readonly lost?: true }>(status: T): T {
   return status.lost ? fail('record-lost', RECORD_LOST) : status;
 }
 
-/** For callers that go on without a registration if its record is lost. @throws every other error */
+/**
+ * Turns a `record-lost` error into undefined, for callers that can continue without the registration.
+ * @throws every other error
+ */
 export function unlessLost(error: unknown): undefined {
   if (error instanceof HoldfastError && error.code === 'record-lost') return undefined;
   throw error;

@@ -36,7 +36,7 @@ const OF_TROUBLES = {
   'account-service-away': 'Repair the account service, or the network path to it.',
   'notices-wait': "Repair the tenant's service. The node keeps the notices until then.",
   'notice-lost': 'Ask the tenant why its service did not accept the notice.',
-  // Only until the server has started. The last one also while its database fails.
+  // These occur only until the server has started. `waits-for-store` also occurs while its database fails.
   'waits-for-core': 'Start the core, or read its log.',
   'waits-for-token': 'Correct what the message names. Custodians are needed only after that.',
   'waits-for-custodians': 'Call the custodians. Each runs "holdfast custodian give" on the host.',
@@ -96,15 +96,18 @@ export const remedyFor = (name: string): string | undefined =>
 export const EXPIRIES = {
   tls: { problem: 'certificate-ends', warnDays: 30 },
   database: { problem: 'database-certificate-ends', warnDays: 30 },
-  // Every client needs the next one.
+  // Warn early, because every client needs the next certificate authority.
   authority: { problem: 'authority-ends', warnDays: 180 },
-  // They last 14 days, so the daily renewal has failed twice by then.
+  // Cosignatures last 14 days, so with 12 days left the daily renewal has failed twice.
   cosignatures: { problem: 'bundle-old', warnDays: 12 },
-  // Time to call the custodians, and for a root also the witness.
+  // Leaves time to call the custodians, and for a root also the witness.
   entry: { problem: 'entry-ends', warnDays: 60 },
   root: { problem: 'root-ends', warnDays: 90 },
 } as const satisfies Record<string, { problem: Problem; warnDays: number }>;
 
-/** A certificate warns no earlier than at half its life, because ACME renews it after a third. */
+/**
+ * Returns how long before an expiry the warning begins. That is at most half of a certificate's lifetime,
+ * because ACME renews it after a third.
+ */
 export const warningMs = (what: keyof typeof EXPIRIES, lifeMs = Infinity): number =>
   Math.min(EXPIRIES[what].warnDays * 86_400_000, lifeMs / 2);

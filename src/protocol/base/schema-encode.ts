@@ -1,6 +1,6 @@
 /**
- * Turns values back into JSON by their schemas (schema.ts). valibot only reads, so a schema that changes what
- * it reads is a `codec`, which knows the way back.
+ * Turns values back into JSON by their schemas (schema.ts). valibot only decodes, so a schema that transforms
+ * its input must be a `codec`, which can also reverse the transformation.
  */
 import * as v from 'valibot';
 import { assert } from './errors.ts';
@@ -43,8 +43,9 @@ export function oneOf<const O extends v.UnionOptions>(
 }
 
 /**
- * @returns a value for `JSON.stringify`, with members in the order of the schema. Its types and bounds are
- *   unchecked. A member that a strict object does not know would get lost, and that is a bug of the caller.
+ * Encodes a value by its schema, without checking types or bounds. A member that a strict object does not
+ * know would get lost, so that throws as a bug of the caller.
+ * @returns a value for `JSON.stringify`, with members in the order of the schema
  */
 export function encode<T>(schema: v.GenericSchema<unknown, T>, value: T): unknown {
   const { encode: own, entries, item, wrapped, key, options } = schema as SchemaTree;

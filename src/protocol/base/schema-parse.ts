@@ -1,6 +1,6 @@
 /**
- * Reads JSON values by their schemas (schema.ts), and words what is wrong. The messages of valibot quote the
- * value, which may be secret. These name only its type.
+ * Validates JSON values by their schemas (schema.ts), and writes the error messages. valibot's own messages
+ * quote the value, which may be secret. These name only its type.
  */
 import * as v from 'valibot';
 import { type Evidence, fail } from './errors.ts';
@@ -32,7 +32,7 @@ function message(issue: Issue): string {
   if (type === 'union') return 'Invalid input: it has none of the allowed forms';
   if (issue.kind === 'schema')
     return `Invalid input: expected ${expected?.toLowerCase()}, received ${typeOf(input)}`;
-  // What remains are bounds.
+  // All remaining issues are about a minimum or a maximum.
   const isBig = type === 'length' ? Number(issue.received) > Number(requirement) : type.startsWith('max');
   const bound =
     typeof input === 'number'
@@ -57,7 +57,7 @@ export function describeIssue(issue: Issue, whole = 'the whole'): string {
   return `${(isUnknownMember(issue) ? keys.slice(0, -1) : keys).join('.') || whole}: ${issue.message}`;
 }
 
-/** Splits an issue into its place and its cause. The cause lists all unknown members of an object. */
+/** Splits an issue into its path and its message. The message lists all unknown members of an object. */
 export function explain(issue: Issue): { readonly path: readonly unknown[]; readonly message: string } {
   const path = issue.path?.map(({ key }) => key) ?? [];
   if (!isUnknownMember(issue)) return { path, message: issue.message };
@@ -66,7 +66,10 @@ export function explain(issue: Issue): { readonly path: readonly unknown[]; read
   return { path: path.slice(0, -1), message };
 }
 
-/** Strict, for what programs wrote. For people's files see text/json.ts. @throws `malformed` */
+/**
+ * Parses JSON strictly, for text that programs wrote. For files that people edit, see text/json.ts.
+ * @throws `malformed`
+ */
 export function parseJson(text: string, what: string, evidence?: Evidence): unknown {
   try {
     return JSON.parse(text);
@@ -86,7 +89,7 @@ export function decodeJson<T>(
   return read.success ? read.output : fail('malformed', `${what}: ${describeIssue(read.issues[0], whole)}`);
 }
 
-/** As `decodeJson`, for callers who treat a wrong form like a string that is no JSON. @throws SyntaxError */
+/** As `decodeJson`, for callers that treat a schema violation like invalid JSON. @throws SyntaxError */
 export function parse<T>(schema: v.GenericSchema<unknown, T>, value: unknown): T {
   const read = v.safeParse(schema, value, FIRST);
   if (read.success) return read.output;

@@ -40,8 +40,8 @@ export { type Renamed, renamed, renameMembers } from './schema-rename.ts';
 export type Schema<T = unknown, Json = unknown> = v.GenericSchema<Json, T>;
 
 /**
- * Returns `schema` with one more refusal before it. A pipe would hide its members from `encode`, and be
- * slower.
+ * Wraps `schema` so that it first rejects the values that match `isRefused`. A valibot pipe would hide the
+ * schema's members from `encode`, and be slower.
  */
 function refusing<S extends v.GenericSchema>(
   schema: S,
@@ -55,7 +55,7 @@ function refusing<S extends v.GenericSchema>(
   };
 }
 
-/** valibot takes an array for an object. So `[]` would be a second spelling of `{}`. */
+/** Makes an object schema reject arrays. valibot accepts them, so `[]` would be a second spelling of `{}`. */
 function withoutArrays<S extends v.GenericSchema>(schema: S): S {
   return refusing(schema, Array.isArray, 'Invalid input: expected object, received array');
 }
@@ -76,7 +76,10 @@ export function strictObject<const E extends v.ObjectEntries>(
   return { ...strict, '~run': run };
 }
 
-/** Goes straight to the option whose literal matches. valibot would make an issue for each one before it. */
+/**
+ * A discriminated union that looks up the matching option directly. valibot would first create an issue for
+ * each earlier option.
+ */
 export function variant<const K extends string, const O extends v.VariantOptions<K>>(
   key: K,
   options: O,
@@ -106,7 +109,7 @@ export function looseObject<const E extends v.ObjectEntries>(entries: E): v.Loos
   return withoutArrays(v.looseObject(entries));
 }
 
-/** Refuses the names of members that valibot would drop unchecked. */
+/** A record that rejects reserved keys such as `__proto__`, which valibot would drop unchecked. */
 export function record<K extends v.GenericSchema<string, string>, V extends Schema>(
   key: K,
   value: V,
@@ -174,7 +177,7 @@ export function httpsUrl(max?: number): v.GenericSchema<string> {
   return v.pipe(url(max), v.regex(/^https:/i, 'Invalid URL: expected https'));
 }
 
-/** UTC with seconds, which is one canonical spelling. */
+/** An ISO time in UTC with whole seconds, so that each time has only one spelling. */
 export function isoTime(): v.GenericSchema<string> {
   // `toJSON` gives null if there is no such time, and the next month for February 30.
   const isCanonical = (time: string) =>

@@ -45,12 +45,12 @@ export const EVENTS_LENGTH_MAX = 192 * 1024;
  * CORS, and nodes of earlier releases ignore it.
  */
 export const ACCEPTS_CHAINS = 'application/json; chains=1';
-/** The same for a client that also follows the withdrawal of a spare. */
+/** The `Accept` header of a client that also understands the withdrawal of a spare. */
 export const ACCEPTS_WITHDRAWALS: string = `${ACCEPTS_CHAINS}; withdrawals=1`;
 
 /**
- * The recovery method, for the account that the access token names, and the client key, whose thumbprint the
- * access token names.
+ * Identifies the caller together with the access token: a recovery method of the token's account, and the
+ * client key whose thumbprint is in the token.
  */
 const caller = { way: recoveryMethodId, clientKey: point };
 /** Adds a client/request statement, which the client key signs. */
@@ -67,8 +67,8 @@ export const requestBody = <const E extends Members>(
   v.renamed(WIRE_NAMES, v.strictObject(members));
 
 /**
- * The requests of clients. `activate`, `confirm` and `cancel` carry statements that prove themselves, so they
- * need no signed request.
+ * The requests of clients. `activate`, `confirm` and `cancel` carry statements with their own signatures, so
+ * they need no signed request.
  */
 export const requests = {
   status: requestBody(authorised),
@@ -86,8 +86,8 @@ export const requests = {
   }),
   activate: requestBody({ ...caller, standing: provenRegistration, copies: v.exactOptional(copies) }),
   /**
-   * `shown`: statuses that let members follow a number that they have not counted (docs/spec/protocol.md, "Choosing
-   * numbers").
+   * `shown`: signed statuses which prove that other members have counted the previous attempt number
+   * (docs/spec/protocol.md, "Choosing numbers").
    */
   attempt: requestBody({ ...authorised, element: checked, shown: v.exactOptional(votes) }),
   confirm: requestBody({ ...caller, confirmed }),
@@ -119,11 +119,16 @@ const refusalJson = v.strictObject({
   refused: codeName,
   message: v.text(1024),
   evidence: v.exactOptional(evidence),
-  /** For an attempt: the node's signed refusal. Without it a client gives up no attempt number. */
+  /**
+   * For an attempt: the node's signed refusal. A client abandons an attempt number only for a signed refusal.
+   */
   statement: v.exactOptional(signedStatement),
 });
 
-/** Puts an unknown code into the evidence. The protocol then only knows that the node refused. */
+/**
+ * Reads a refusal. An unknown error code becomes `unrecognised`, and the original code goes into the
+ * evidence.
+ */
 function readRefusal({ refused, ...rest }: v.Output<typeof refusalJson>): Refusal {
   return isKnown(refused)
     ? { refused, ...rest }
@@ -170,11 +175,14 @@ const envelopeJson = v.object({
   standing: v.exactOptional(provenRegistration),
   /** For `status`: the lock's certificate of that registration, if there is one. */
   lock: v.exactOptional(votes),
-  /** For `status`: that registration's copies for spares, with which a device brings it back after a restore. */
+  /**
+   * For `status`: that registration's share copies for spare tokens. A device needs them to upload the
+   * registration again after a restore.
+   */
   copies: v.exactOptional(copies),
   /** For `status`: the coordinator's `node/restored`, if the fleet was restored from a snapshot. */
   restored: v.exactOptional(signedStatement),
-  /** For the `status` of a passcode: its `node/imported`, if it has imported that snapshot. */
+  /** For the `status` of a passcode: the coordinator's `node/imported`, if it has imported the snapshot. */
   imported: v.exactOptional(signedStatement),
   /** For `status`: the `node/spare` of each member that has a spare. */
   spares: v.exactOptional(votes),

@@ -28,7 +28,7 @@ export const drillShare = v.strictObject({
 });
 export type DrillShare = v.Output<typeof drillShare>;
 
-/** The last line. It shows that the file is complete. */
+/** The last line of the file, with the number of shares. It shows that the file is complete. */
 export const drillEnd = v.strictObject({ shares: v.int(0) });
 
 /** @returns undefined if the slot has no share of this member any more */

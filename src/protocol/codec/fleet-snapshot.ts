@@ -43,7 +43,10 @@ const part = v.strictObject({ key: sealedSnapshotKey, signed: signedStatement })
 export const snapshotParts = v.list(part, 1, NODES_MAX);
 export type SnapshotPart = v.Output<typeof part>;
 
-/** It has the entry's line, so that the file can be checked without any other. */
+/**
+ * The first line of a snapshot. It includes the fleet entry, so that the file can be checked without any
+ * other.
+ */
 const snapshotManifest = v.strictObject({
   format: v.literal(SNAPSHOT_FORMAT),
   entry: v.string(),
@@ -72,14 +75,14 @@ export function encodeManifest(
 export const isSnapshot = (firstLine: string): boolean =>
   firstLine.startsWith(`{"format":"${SNAPSHOT_FORMAT}"`);
 
-/** The digest of a part is a hash chain over its key and its pages. */
+/** Starts the digest of a part, which is a hash chain over its key and its pages. */
 export const firstPartDigest = (key: SealedSnapshotKey): Id => hash(utf8(encodeText(sealedSnapshotKey, key)));
 export const nextPartDigest = (before: Id, next: string): Id => hash(utf8(before + next));
 
 const count = v.int(0, 0xffff_ffff);
 const lostSlot = v.strictObject({ slot: id, generation: count, wrongGuesses: count });
 
-/** What a page has of one slot. */
+/** The data of one slot in a page. */
 export type PageItem = Proof & { readonly lost?: LostSlot };
 export const pageItems: v.Schema<readonly PageItem[]> = v.array(
   v.renamed(WIRE_NAMES, v.strictObject({ ...proofParts, lost: v.exactOptional(lostSlot) })),
@@ -87,7 +90,10 @@ export const pageItems: v.Schema<readonly PageItem[]> = v.array(
 
 export interface VerifiedPart extends SnapshotPart, Message<'node/partial-snapshot'> {}
 
-/** It does not look at the pages. @throws `malformed`, and the errors of `verifyNodeStatement` */
+/**
+ * Verifies the signature and the key of a part, but not its pages.
+ * @throws `malformed`, and the errors of `verifyNodeStatement`
+ */
 export function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): VerifiedPart {
   const statement =
     typeOf(given.signed.bytes) === 'node/partial-snapshot'
@@ -98,7 +104,10 @@ export function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): V
   return { ...given, ...statement };
 }
 
-/** Any n-q+1 nodes together have every acknowledged record, so the n-q+1 that lack least decide. */
+/**
+ * Estimates how many records the snapshot lacks. Any n-q+1 nodes together have every acknowledged record, so
+ * only the n-q+1 nodes that lack the fewest count.
+ */
 function lostRecordsOf(fleet: Fleet, parts: readonly VerifiedPart[]): number {
   const byNode = new Map(parts.map(({ signer, lost }) => [signer, lost]));
   return Math.max(...[...byNode.values()].sort((a, b) => a - b).slice(0, weakQuorum(fleet)));
@@ -109,9 +118,9 @@ export interface FleetSnapshot {
   readonly parts: readonly VerifiedPart[];
   /** When its earliest part began, in milliseconds since 1970. */
   readonly takenMs: number;
-  /** About how many records it lacks. It is 0 only if it lacks none. */
+  /** About how many records the snapshot lacks. It is 0 only if none is missing. */
   readonly lostRecords: number;
-  /** The tokens that open every part. */
+  /** The HSM tokens that can decrypt every part. */
   readonly recipients: SealedSnapshotKey['recipients'];
 }
 
@@ -119,7 +128,7 @@ export interface FleetSnapshot {
 export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], verify: Verify): FleetSnapshot {
   const verified = given.map((unverified) => verifyPart(fleet, unverified, verify));
   const nodes = new Set(verified.map(({ signer }) => signer)).size;
-  // Fewer could all have missed a registration that a quorum acknowledged.
+  // Fewer than n-q+1 nodes could all have missed a registration that a quorum acknowledged.
   if (nodes < weakQuorum(fleet))
     fail('no-quorum', `a snapshot needs the records of ${weakQuorum(fleet)} different nodes`, { nodes });
   return {
@@ -143,7 +152,7 @@ export interface SnapshotFile extends FleetSnapshot {
   readonly entryFleet: EntryFleet;
   /** The latest readmission that its nodes reported, if any. It is not signed. */
   readonly readmitted?: number | undefined;
-  /** It throws `malformed` at the end of a part that is damaged, so read it to its end. */
+  /** Read all pages: the iterator throws `malformed` only at the end of a damaged part. */
   readonly pages: AsyncIterable<SnapshotPage>;
 }
 

@@ -22,7 +22,7 @@ export const readiness = v.strictObject({
    */
   troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
   membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),
-  /** Number of nodes heard of lately, with this one. The node needs a quorum. */
+  /** Number of nodes that were recently reachable, including this one. The node needs a quorum. */
   inReach: v.int(),
   quorum: v.int(),
   /**

@@ -1,4 +1,4 @@
-/** The JSON of what only nodes exchange. Apps load values.ts, and need none of this. */
+/** The JSON schemas of values that only nodes exchange. They are not in values.ts, which apps load. */
 import * as v from '../base/schema.ts';
 import type { Certified, Proof } from '../quorum/record.ts';
 import type { HelloReply } from '../quorum/requests.ts';
@@ -30,7 +30,7 @@ export const helloReply: v.Schema<HelloReply> = v.codec(
 
 const certified: v.Schema<Certified> = v.strictObject({ votes });
 
-/** Under their names in JSON, so an object of them needs `v.renamed`. */
+/** The parts of a slot's proof under their JSON names. Wrap an object of them in `v.renamed`. */
 export const proofParts = {
   standing: v.exactOptional(provenRegistration),
   attempt: v.exactOptional(certified),

@@ -15,13 +15,13 @@ export interface NodeState {
   readonly troubles?: readonly string[] | undefined;
   /** Why its metrics could not be read. Its numbers are then missing. */
   readonly metricsFault?: string | undefined;
-  /** Whether its token takes new accounts. */
+  /** Whether the node's HSM token has room for new accounts. */
   readonly hasRoom?: boolean | undefined;
   /** Number of changes at other nodes that it has not learnt yet. */
   readonly behind?: number | undefined;
 }
 
-/** These troubles say themselves why a node is not ready. */
+/** Whether this trouble already explains why a node is not ready. */
 const explainsOutage = (name: string): boolean =>
   ['deaf', 'disk-full', 'certificate-expired', 'shares-lost'].includes(name) || name.startsWith('waits-for-');
 

@@ -45,7 +45,7 @@ const BUNDLE_LENGTH_MAX = 256 * 1024;
 const caller = { pass: v.text(ACCESS_TOKEN_LENGTH_MAX), way: recoveryMethodId, clientKey: point };
 const authorised = { ...caller, request: signedStatement };
 
-/** From these each node finds out for itself who calls. */
+/** The credentials from which each node identifies the caller by itself. */
 export const credentials = requestBody(caller);
 
 /**
@@ -90,7 +90,7 @@ const attempt = v.int(0, 0xffff_ffff);
 export const summary = v.strictObject({ attempt, confirmed: attempt, acks: v.boolean(), rest: binary(16) });
 const change = v.strictObject({ cursor, slot: id, proof, summary: v.exactOptional(summary) });
 
-/** Maximum number of holdings in one page of an inventory. */
+/** Maximum number of slots in one page of an inventory. */
 const HOLDINGS_MAX = 1000;
 const recipients: v.Schema<readonly number[]> = v.pipe(
   v.array(v.int(0, 0xffff_ffff)),
@@ -121,7 +121,7 @@ export const peerOperations = {
     request: v.strictObject({ place, cancelled }),
     reply: v.oneOf([recorded, refusal], (value) => (value === true ? recorded : refusal)),
   },
-  /** Brings a proof to a node that is behind. */
+  /** Sends a slot's proof to a node that is behind. */
   teach: { request: v.strictObject({ proof }), reply: v.strictObject({}) },
   proof: { request: v.strictObject({ slot: id }), reply: v.strictObject({ proof: v.exactOptional(proof) }) },
   changes: {
@@ -137,7 +137,7 @@ export const peerOperations = {
     }),
   },
   /**
-   * What this member holds of each slot, in the order of the slots. The operator counts shares with it
+   * Lists the state of this member's share in each slot, ordered by slot. The operator counts shares with it
    * (monitoring/share-counts.ts).
    */
   inventory: {
@@ -152,12 +152,14 @@ export const peerOperations = {
     request: v.strictObject({ hello: signedStatement, page: v.int(0, 0xffff_ffff) }),
     reply: v.oneOf([countersPage, noPage], (value) => ('obstacle' in value ? noPage : countersPage)),
   },
-  /** Returns the bundle that the peer serves, unless it is the named one. The bundle proves itself. */
+  /**
+   * Returns the bundle that the peer serves, unless its digest is `have`. The bundle carries its own proofs.
+   */
   bundle: {
     request: v.strictObject({ have: id }),
     reply: v.strictObject({ bundle: v.exactOptional(v.text(BUNDLE_LENGTH_MAX)) }),
   },
-  /** Brings all `node/spare` statements that the sender knows, and any withdrawals. */
+  /** Sends all `node/spare` statements that the sender knows, and any withdrawals of spares. */
   spares: {
     request: v.strictObject({ spares: votes, withdrawals: v.exactOptional(withdrawals) }),
     reply: v.strictObject({}),

@@ -27,7 +27,7 @@ const deposit = v.strictObject({
   replaces: v.exactOptional(v.union([id, v.picklist(['unused', 'lost'])])),
 });
 
-/** Fleets of format version 1 take a plain point. */
+/** A blinded element with its check, or a plain point for fleets of format version 1. */
 const element = v.pipe(
   binary(CHECKED_BYTES),
   v.check(({ length }) => length === CHECKED_BYTES || length === POINT, 'expected a blinded element'),
@@ -69,8 +69,9 @@ export const pendingSchema = v.strictObject({
 });
 
 /**
- * A record of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
- * dropped. With votes only the activation is left, which every operation sends.
+ * Pending operations as release 0.1 saved them. Their deposit cannot be continued. If it has no votes, it was
+ * never activated and is dropped. If it has votes, only the activation remains, which every operation
+ * resends.
  */
 export const unversionedPendingSchema: v.Schema<PendingOperations> = v.pipe(
   v.strictObject({ ...pendingSchema.entries, deposit: v.exactOptional(v.object(deposit.entries)) }),

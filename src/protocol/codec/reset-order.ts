@@ -48,7 +48,7 @@ interface ResetParameters {
   readonly user: string;
   /** The key that `readClaim` returned. */
   readonly owner: Uint8Array;
-  /** The time before which it must be announced, in seconds since 1970. */
+  /** The deadline for announcing the reset, in seconds since 1970. */
   readonly until: number;
 }
 

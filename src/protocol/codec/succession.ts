@@ -1,7 +1,8 @@
 /**
- * The succession file of a member: all that its tokens have certified. Each ceremony that makes a spare adds
- * a step. The file holds no secret and is the same for the active token and for its spare, because a token
- * finds its own incarnation by its identity key (docs/spec/formats.md, "Succession file").
+ * The succession file of a member: the statements by which each of its HSM tokens certified the next. Each
+ * ceremony that makes a spare adds a step. The file holds no secret and is the same for the active token and
+ * for its spare, because a token finds its own incarnation by its identity key (docs/spec/formats.md,
+ * "Succession file").
  */
 
 import { concatBytes, equalBytes, type Id } from '../base/bytes.ts';
@@ -47,11 +48,11 @@ export interface Incarnation {
   readonly incarnation: number;
   readonly identityKey: Uint8Array;
   readonly sealingKey: Uint8Array;
-  /** Goes with its statements. Undefined for incarnation 0. */
+  /** The chain of keys that is attached to this token's statements. Undefined for incarnation 0. */
   readonly chain: Uint8Array | undefined;
-  /** What follows its TLS certificate, in PEM. */
+  /** The certificates that follow this token's TLS certificate in its chain, in PEM. */
   readonly certificates: readonly string[];
-  /** Undefined for incarnation 0, which the entry describes. */
+  /** The kind of HSM token. Undefined for incarnation 0, which the fleet entry describes. */
   readonly token: SuccessionStep['token'] | undefined;
   /** Its own `node/spare`. Undefined for the last incarnation. */
   readonly spare: Spare | undefined;
@@ -66,9 +67,9 @@ export interface Succession {
   readonly fleet: Fleet;
   readonly node: Id;
   readonly steps: readonly SuccessionStep[];
-  /** One more than `steps`. */
+  /** The member's tokens, oldest first. There is one more than there are `steps`. */
   readonly incarnations: readonly Incarnation[];
-  /** Of all steps, oldest first. */
+  /** The withdrawn spares of all steps, oldest first. */
   readonly withdrawn: readonly WithdrawnSpare[];
 }
 
@@ -87,7 +88,7 @@ export function verifySuccession(
 ): Succession {
   const member = nodeOf(fleet, node) ?? fail('wrong-fleet', 'the succession is of no node of this fleet');
   const { identityKey, sealingKey } = member;
-  // A file is judged by itself, and not by the chains that this program has seen.
+  // Verify the file on its own, ignoring the successor chains that this program has already seen.
   const alone = withoutSuccessors(fleet);
   const incarnations: Incarnation[] = [];
   const withdrawn = steps
@@ -126,7 +127,10 @@ export function verifySuccession(
   return succession;
 }
 
-/** Each replacement is the next spare to be withdrawn, or the token that the file has in that place. */
+/**
+ * Checks the order of the withdrawals. Each must name as its replacement the next withdrawn spare of that
+ * incarnation, or else the token that the file lists for that incarnation.
+ */
 function requireWithdrawalsInOrder({ node, withdrawn, incarnations }: Succession): void {
   for (const [i, { site, ordinal, spareIncarnation, replacement }] of withdrawn.entries()) {
     const later = withdrawn[i + 1];
@@ -159,7 +163,10 @@ export function incarnationWith(succession: Succession, identityKey: Uint8Array)
   return succession.incarnations.find((incarnation) => equalBytes(incarnation.identityKey, identityKey));
 }
 
-/** Makes `fleet` refuse chains that leave the tokens of this succession, or lead to a withdrawn spare. */
+/**
+ * Makes `fleet` refuse key chains that differ from the tokens of this succession, or lead to a withdrawn
+ * spare.
+ */
 export function pinSuccession(fleet: Fleet, { node, incarnations, withdrawn }: Succession): void {
   for (const spare of withdrawn) fleet.successors.noteWithdrawn(node, spare);
   const keys = incarnations.slice(1).map(({ identityKey }) => identityKey);

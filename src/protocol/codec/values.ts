@@ -86,7 +86,7 @@ export const withdrawals: v.Schema<readonly (readonly Signed[])[]> = v.pipe(
   v.maxLength(WITHDRAWALS_MAX * NODES_MAX),
 );
 
-/** node/owners statements: as many as needed from each other fleet, at most four each. */
+/** `node/owners` statements from the other fleets: as many as are needed, at most four from each. */
 export const owners: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
 
 export const recoveryMethodId = v.strictObject({
@@ -122,5 +122,5 @@ export const confirmed: v.Schema<Confirmed> = v.strictObject({
 
 export const cancelled: v.Schema<Cancelled> = v.strictObject({ by: place, cancel: statement });
 
-/** The depositor's statement, and two of each member (quorum/copies.ts). */
+/** Signed share copies for spares: the depositor's statement, and two of each member (quorum/copies.ts). */
 export const copies: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX + 1));

@@ -88,8 +88,8 @@ export async function dealRegistration(
 }
 
 /**
- * Deals an existing registration again, for another fleet or with new shares for this one. The passcode stays
- * the same, and is not needed.
+ * Splits the OPRF key of an existing registration into shares again, for another fleet or with new shares for
+ * this one. The passcode stays the same, and is not needed.
  * @param backupKey 32 bytes; opens the keys that the registration keeps
  * @throws `not-allowed` if the registration was not made with this backup key
  */

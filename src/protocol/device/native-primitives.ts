@@ -1,6 +1,7 @@
 /**
- * Puts a platform's P-256 and SHA-256 in the place of the JavaScript ones. It asks only for what CryptoKit, Java and
- * OpenSSL all have. Signing stays here, because theirs takes random nonces, and unlock.ts promises RFC 6979.
+ * Replaces the JavaScript P-256 and SHA-256 with a platform's native ones. It needs only functions that
+ * CryptoKit, Java and OpenSSL all have. Signing stays in JavaScript, because those libraries use random
+ * nonces, and unlock.ts promises the deterministic ones of RFC 6979.
  */
 import '../base/text-encoder.ts';
 import { ecdsa } from '@noble/curves/abstract/weierstrass.js';
@@ -20,10 +21,13 @@ import { setSigner } from '../registration/unlock.ts';
 import { setHash, type Verify } from '../statements/signed.ts';
 import { checkVaultPrimitives, isAccepted, type VaultPrimitives } from './primitive-vectors.ts';
 
-/** Enough for the nodes of several fleets, and the keys of an account. */
+/** Size of the cache of decompressed public keys: enough for several fleets and one account. */
 const CACHED_KEYS_MAX = 256;
 
-/** The library's ECDSA multiplies the base point of the class that it is given. */
+/**
+ * Makes signing use the native multiplication. @noble/curves multiplies the base point of the class that its
+ * ECDSA is given.
+ */
 class SigningPoint extends p256.Point {
   static override get BASE(): Point {
     return new SigningPoint(GENERATOR.X, GENERATOR.Y, GENERATOR.Z);
@@ -34,7 +38,10 @@ class SigningPoint extends p256.Point {
   }
 }
 
-/** Decompressing a key takes longer than the native verification. */
+/**
+ * Returns a native signature verifier. It caches decompressed keys, because decompressing one takes longer
+ * than the verification.
+ */
 function verifyWith(native: VaultPrimitives): Verify {
   const points = new Map<string, Uint8Array>();
   return (publicKey, bytes, signature) => {

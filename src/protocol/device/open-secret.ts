@@ -53,6 +53,7 @@ export function ownerFrom(scalar: Secret<Uint8Array>): Owner {
 }
 
 /**
+ * Blinds the input for a guess.
  * @param previousBlind the blind of an earlier guess: the result then has the same bytes
  * @returns the blind, and the element with its check, 162 bytes
  */
@@ -69,8 +70,8 @@ export function blindInput(
 }
 
 /**
- * Opens the secret with any t correct answers. Each answer proves itself, so the result also names the nodes
- * that gave a wrong one.
+ * Opens the secret with any t correct answers. Each answer can be verified on its own, so the result also
+ * names the nodes that gave a wrong one.
  */
 export async function openRegistration(
   fleet: Fleet,

@@ -1,6 +1,6 @@
 /**
- * Known answers for a platform's P-256 and SHA-256. With a wrong primitive, the right passcode would look wrong, or a
- * forged answer genuine.
+ * Known-answer tests for a platform's P-256 and SHA-256. With a faulty primitive, the right passcode would
+ * look wrong, or a forged answer would look genuine.
  */
 import { numberToBytesBE } from '@noble/curves/utils.js';
 import { concatBytes, hexToBytes } from '@noble/hashes/utils.js';
@@ -18,13 +18,16 @@ export interface VaultPrimitives {
   readonly sha256: (data: Uint8Array) => Uint8Array;
   /** Multiplies the base point. */
   readonly publicKey: (scalar: Uint8Array) => Uint8Array;
-  /** Gives the x of the product, in 32 bytes. Throws for a point that is not on the curve. */
+  /** Returns the x coordinate of scalar * point, in 32 bytes. Throws for a point that is not on the curve. */
   readonly ecdh: (scalar: Uint8Array, point: Uint8Array) => Uint8Array;
   /** ECDSA with SHA-256. The signature is r and s, of 32 bytes each, and s may be high. */
   readonly verify: (point: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
 }
 
-/** Some bridges take the whole buffer of a view. */
+/**
+ * Returns the bytes as a view into a larger buffer, to catch native bridges that wrongly read the whole
+ * buffer.
+ */
 const inLargerBuffer = (bytes: Uint8Array): Uint8Array =>
   concatBytes(Uint8Array.of(1), bytes, Uint8Array.of(1)).subarray(1, -1);
 const bytesOf = (...hex: readonly string[]): Uint8Array => inLargerBuffer(hexToBytes(hex.join('')));
@@ -33,7 +36,8 @@ const MESSAGE = inLargerBuffer(Uint8Array.from({ length: 70 }, (_, at) => (at * 
 const DIGEST = 'ac96e38b94ad2259b3a7a98d62a4506419396fbcdffb960d59c35ee1d25dd062';
 const EMPTY_DIGEST = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 
-// Conversions from big integers and to DER fail at a high first bit, and at a first byte of zero.
+// These vectors include a high first bit and a leading zero byte, where conversions from big integers and to
+// DER tend to fail.
 const SCALAR = bytesOf('bdc1f6ed016210c167195ef4b915c950e51d15a35943f2d01f416ce2199eafe7');
 const PUBLIC_KEY = bytesOf(
   '04',
@@ -51,14 +55,17 @@ const S = 0x5507b23cedd30238bf32f97d87d9a5f7a1ac9c9ee2cd7c8f28637ace2fd9a0a6n;
 
 const ONE = bytesOf('00'.repeat(31), '01');
 
-/** Arithmetic on x alone takes each for the point itself. */
+/** Changes y so that the point is off the curve. An ECDH that uses only x would not notice. */
 const offCurve = (point: Uint8Array): Uint8Array => point.map((byte, at) => (at === 64 ? byte ^ 2 : byte));
 const ZEROS = bytesOf('04', '00'.repeat(64));
 
 const signatureOf = (r: bigint, s: bigint): Uint8Array =>
   inLargerBuffer(concatBytes(numberToBytesBE(r, 32), numberToBytesBE(s, 32)));
 
-/** Libraries throw for some bad signatures. A promise, or any other value but `true`, accepts nothing. */
+/**
+ * Whether the native `verify` returns exactly `true`. Any other value, such as a promise, is a rejection. So
+ * is an exception, which libraries throw for some bad signatures.
+ */
 export function isAccepted(
   native: VaultPrimitives,
   ...input: Parameters<VaultPrimitives['verify']>

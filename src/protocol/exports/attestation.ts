@@ -1,4 +1,4 @@
-/** Quotes of appliances, and the changes that wait for hosts in TPM custody. */
+/** TPM quotes of appliances, and the changes that hosts in TPM custody accept only after a waiting time. */
 
 export {
   BOOT_EVENTS_MAX,

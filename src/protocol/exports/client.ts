@@ -1,4 +1,7 @@
-/** A device's side of the protocol: the machines that deposit and recover, and the cryptography for their effects. */
+/**
+ * A device's side of the protocol: the state machines that deposit and recover, and the cryptography that
+ * they need.
+ */
 
 export { pendingSchema, unversionedPendingSchema } from '../codec/pending-operations.ts';
 export { dealAgain, dealRegistration, dealTombstone } from '../device/make-registration.ts';

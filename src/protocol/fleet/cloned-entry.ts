@@ -1,10 +1,10 @@
-/** An app may pass an entry that came through `structuredClone`, as from a worker or IndexedDB. */
+/** Repairs a fleet entry that an app has passed through `structuredClone`, as from a worker or IndexedDB. */
 import { SuccessorKeys } from '../statements/successor-keys.ts';
 import type { EntryFleet, FleetEntry } from './entry.ts';
 import { pinTokens } from './entry-successions.ts';
 import { withoutSuccessors } from './fleet.ts';
 
-/** A clone has lost the `successors` of its fleets. This gives them those that the entry names. */
+/** Rebuilds each fleet's `successors` from the tokens that the entry lists, because cloning loses them. */
 export function reviveEntry(entry: FleetEntry): FleetEntry {
   return { ...entry, fleets: entry.fleets.map(reviveFleet) };
 }

@@ -16,7 +16,10 @@ export const id = v.custom<Id>(
   'expected 64 lower-case hex digits',
 );
 
-/** Checking a point takes a square root, and the entries of a log repeat the same keys. */
+/**
+ * Caches the points that were found valid. Checking one takes a square root, and the entries of a log repeat
+ * the same keys.
+ */
 const validPoints = new LruCache<string, unknown>(256);
 
 /** 33 bytes in compressed SEC 1 are 44 characters of unpadded base64url, without stray bits. */
@@ -89,7 +92,7 @@ const successionState = {
   readmitted: v.optional(v.int(1)),
 };
 
-/** The later tokens of a node. */
+/** The HSM tokens of a node after its first: its successors and its spare. */
 export const succession = v.strictObject({
   node: id,
   /** Incarnations 1, 2... The last is the spare. `link` is the signature of the one before (chain.ts). */
@@ -114,14 +117,17 @@ export const succession = v.strictObject({
       WITHDRAWALS_MAX,
     ),
   ),
-  /** The sealing keys of all spares for which a replacement has ever waited at the gate. */
+  /** The sealing keys of all spares whose replacement has ever been proposed at the gate of TPM custody. */
   replaceable: v.optional(v.list(point, 1, WITHDRAWALS_MAX)),
   ...successionState,
-  /** The last token is active, and has no spare yet. Its state is then in here (entry-successions.ts). */
+  /**
+   * Set if the last token is active and has no spare yet. It then holds that token's state
+   * (entry-successions.ts).
+   */
   takenOver: v.optional(v.strictObject(successionState)),
 });
 
-/** These tokens import this fleet snapshot, by the entry with this number (docs/spec/restore.md). */
+/** A restore: the entry with the number `entry` tells the listed tokens to import the fleet snapshot. */
 export const restored = v.strictObject({
   entry: v.int(1),
   snapshot: id,
@@ -130,8 +136,8 @@ export const restored = v.strictObject({
 export type Restored = v.Output<typeof restored>;
 
 /**
- * How somebody may still use a token that an image has taken: with a PIN that could not be changed or is short, as
- * its security officer, or through a copy or clone.
+ * How somebody may still use an HSM token after its handover to a TPM: with a PIN that could not be changed
+ * or is short, as its security officer, or through a copy or clone.
  */
 export const residualAccess = v.array(v.picklist(['pin', 'officer', 'copies']));
 
@@ -154,18 +160,18 @@ export const custody = v.strictObject({
 const vkeyText = v.pipe(v.string(), v.regex(/^[^\p{C}\s]+$/u));
 const keyText = v.pipe(v.string(), v.regex(/^[\w-]{44}$/));
 
-/** What a host in TPM custody judges changes by (docs/spec/custody.md). */
+/** The policy by which a host in TPM custody accepts or refuses changes (docs/spec/custody.md). */
 export const custodyPolicy = v.strictObject({
   version: v.int(1),
-  /** Of the log in which changes wait. */
+  /** The origin of the log in which changes must wait. */
   origin: word,
   cosigners: v.list(vkeyText, 1, 32),
-  /** How many of them must attest the waiting time. */
+  /** How many cosigners must attest that the waiting time has passed. */
   threshold: v.int(1, 32),
-  /** The SHA-256 of each root certificate under which the TPM of a spare may be. */
+  /** The SHA-256 of each root certificate that may certify the TPM of a spare. */
   vendorRoots: v.list(id, 0, 256),
   releaseKey: vkeyText,
-  /** Whether TPMs had the fleet's tokens before they had a policy. */
+  /** Whether the fleet's tokens were already in TPM custody before there was a policy. */
   isAdopted: v.boolean(),
   /** The TUF key id of the standby witness's root key (docs/spec/standby.md). */
   standby: v.exactOptional(id),
@@ -180,7 +186,7 @@ export const BOOT_EVENTS_MAX = 32;
 /** All that a host measures before its image. `boot` has the digests that it extends PCR 4 by. */
 export const firmwareDigests = v.strictObject({ pcr0: id, pcr2: id, boot: v.list(id, 0, BOOT_EVENTS_MAX) });
 
-/** For the host of the token with this key. */
+/** A proposed firmware change for the host of the token that has `sealingKey`. */
 export const firmwareChange = v.strictObject({
   kind: v.literal('firmware'),
   sealingKey: keyText,
@@ -189,9 +195,9 @@ export const firmwareChange = v.strictObject({
 
 export const spareChange = v.strictObject({
   kind: v.literal('spare'),
-  /** The identity key of the token that is to certify it. */
+  /** The identity key of the token that is to certify the new spare. */
   certifier: keyText,
-  /** The sealing key of the spare that is to be withdrawn for it, if there is one. */
+  /** The sealing key of the spare that the new one replaces, if there is one. */
   replaces: v.exactOptional(keyText),
   identityKey: keyText,
   sealingKey: keyText,

@@ -22,8 +22,9 @@ export function incarnationInForce({ tokens, takenOver }: EntrySuccession | Publ
 }
 
 /**
- * Earlier releases take the last token for the spare. So while that token is active, they are told that the node
- * is absent, and the true members are in `takenOver`. This puts those in their place.
+ * Returns the succession with the fields of `takenOver` moved to the top level. Earlier releases assume that
+ * the last token is the spare. So while that token is active, the entry tells them that the node is absent,
+ * and keeps the real state in `takenOver`.
  */
 export function withTakeover<T extends EntrySuccession | PublishedSuccession>(succession: T): T {
   const { destroyed: _, absent: __, readmitted: ___, ...lasting } = succession;
@@ -80,7 +81,7 @@ export function requireSuccessions(
   }
 }
 
-/** Makes `fleet` refuse chains that leave the tokens which an entry names for it. */
+/** Makes `fleet` refuse key chains that differ from the tokens that the entry lists. */
 export function pinTokens(fleet: Fleet, { successions = [] }: Pick<Members, 'successions'>): void {
   for (const succession of successions) {
     const { node, tokens, withdrawn = [] } = succession;

@@ -110,17 +110,19 @@ const fleet = v.strictObject({
   successions: v.optional(v.pipe(v.array(succession), v.minLength(1), v.maxLength(7))),
   /** The tokens and spares that are in the custody of a TPM. */
   custody: v.optional(v.list(custody, 1)),
-  /** Images to which those TPMs may pass their PINs, once the log has listed them for long enough. */
+  /**
+   * Images to which the TPMs in `custody` may pass their PINs, once the log has listed them for long enough.
+   */
   waiting: v.optional(v.list(id, 1, 16)),
-  /** Spares and policies that wait in the same way (trust/changes.ts). */
+  /** Proposed changes, such as spares and policies, that must also wait in the log (trust/changes.ts). */
   proposed: v.optional(v.list(proposedChange, 1, 16)),
-  /** The policy that those TPMs have sealed. */
+  /** The policy that the TPMs in `custody` have sealed. */
   policy: v.optional(custodyPolicy),
 });
 
 const entry = v.strictObject({
   type: v.literal(ENTRY_TYPE),
-  /** As in roots. Letters of other scripts can look like the ones that people know. */
+  /** Printable ASCII only, as in roots, because letters of other scripts can look like Latin ones. */
   namespace: v.pipe(v.string(), v.regex(/^[\x20-\x7e]{1,255}$/)),
   sequence: v.int(1),
   previous: id,
@@ -140,14 +142,14 @@ const entry = v.strictObject({
   ),
 });
 
-/** A fleet as the JSON spells it. */
+/** A fleet in its JSON form, before parsing. */
 export type FleetInput = v.Input<typeof fleet>;
 export type EntryNode = v.Output<typeof node>;
 export type EntryCustody = v.Output<typeof custody>;
-/** The same as the JSON spells it. */
+/** `EntryCustody` in its JSON form, before parsing. */
 export type PublishedCustody = v.Input<typeof custody>;
 export type EntrySuccession = v.Output<typeof succession>;
-/** A succession as the JSON spells it. */
+/** A succession in its JSON form, before parsing. */
 export type PublishedSuccession = v.Input<typeof succession>;
 
 export interface EntryFleet extends Omit<v.Output<typeof fleet>, 'id' | 'quorum' | 'threshold'> {
@@ -165,7 +167,7 @@ export interface FleetEntry extends Omit<v.Output<typeof entry>, 'type' | 'previ
   readonly line: string;
   /** SHA-256 of the line, in hex. */
   readonly digest: Id;
-  /** The fleets, including those that are being left. */
+  /** The fleets, including those that are being retired. */
   readonly fleets: readonly EntryFleet[];
   /** Members of a later release that this one does not know, and that the entry allows it to ignore. */
   readonly ignored: readonly string[];
@@ -286,10 +288,7 @@ function knownSuite(name: string): SealingSuite {
   );
 }
 
-/**
- * What the entry says of a node, as the line spells it. Two entries say the same of a node if these texts are
- * equal.
- */
+/** Returns a node's JSON text in the entry, so that two entries can be compared by string equality. */
 export function nodeText({ line }: Pick<FleetEntry, 'line'>, wanted: Id): string | undefined {
   const { fleets } = JSON.parse(line) as { readonly fleets: readonly FleetInput[] };
   const found = fleets.flatMap(({ nodes }) => nodes).find((node) => node.id === wanted);

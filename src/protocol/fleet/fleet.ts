@@ -84,7 +84,10 @@ export function makeFleet(
   };
 }
 
-/** Returns the fleet as a verifier sees it who knows of no successor. What it learns does not reach `fleet`. */
+/**
+ * Returns a copy of the fleet that knows no successor tokens. What is learned through the copy does not
+ * change `fleet`.
+ */
 export function withoutSuccessors(fleet: Fleet): Fleet {
   return { ...fleet, successors: new SuccessorKeys() };
 }

@@ -1,7 +1,7 @@
 /**
- * In which fleet an account begins, if an operator has several that take new accounts. The entry gives each
- * fleet a weight, and every client computes the same fleet from it. Each unit of weight is one draw, and the
- * lowest draw wins:
+ * Chooses the fleet in which a new account is created, if an operator has several that take new accounts. The
+ * entry gives each fleet a weight, and every client computes the same fleet from it. Each unit of weight is
+ * one draw, and the lowest draw wins:
  *
  *   draw = SHA-256( u8 length | "holdfast/v1/home" | 32 account id | 32 fleet id | u8 number of the draw, from 0 )
  *
@@ -14,7 +14,7 @@ import { domainTag } from '../statements/field.ts';
 import { hash } from '../statements/signed.ts';
 import type { EntryFleet } from './entry.ts';
 
-/** What decides where an account begins. */
+/** The properties of a fleet that decide whether a new account is created there. */
 export type Choice = Pick<EntryFleet, 'state' | 'weight'> & {
   readonly fleet: Pick<EntryFleet['fleet'], 'id'>;
 };

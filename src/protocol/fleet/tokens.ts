@@ -28,7 +28,10 @@ export function withdrawnOf(
   return successionOf(fleet, node)?.withdrawn ?? [];
 }
 
-/** A site may have certified a replacement that once waited, without any entry saying so. */
+/**
+ * Returns how many spares a node may have withdrawn. A site may have certified a proposed replacement without
+ * any entry saying so, so those count too.
+ */
 export function possibleWithdrawalsOf(fleet: EntryFleet, node: EntryNode): number {
   const { withdrawn = [], replaceable = [] } = successionOf(fleet, node) ?? {};
   return new Set([...withdrawn.map(({ sealingKey }) => sealingKey), ...replaceable].map(toBase64url)).size;
@@ -52,8 +55,8 @@ export function replacementsOf(fleet: Pick<EntryFleet, 'successions'>, node: Pic
 }
 
 /**
- * Whether the active token does not sign the entry. `absent` speaks of first tokens only, so that earlier
- * releases take a replaced node for a dead one.
+ * Whether the node's active token does not sign the entry. The fleet's `absent` list refers to first tokens
+ * only, so that earlier releases treat a replaced node as a dead one.
  */
 export function isAbsent(fleet: EntryFleet, node: Pick<EntryNode, 'id'>): boolean {
   return replacementsOf(fleet, node) > 0

@@ -1,9 +1,9 @@
 /**
- * How the fleet entry grows (docs/spec/formats.md, "Fleet entry"). An entry of a later release may have members
- * that this release does not know. This release refuses the entry, unless `ignorable` names them. With
- * `ignorable` the author states that ignoring a member misleads nobody. (Attack on the opposite rule, which
- * ignores all that is not marked critical: the author forgets the mark, and older clients seal keys to a
- * fleet against what the new member says of it.)
+ * Forward compatibility of the fleet entry (docs/spec/formats.md, "Fleet entry"). An entry of a later release
+ * may have members that this release does not know. This release refuses the entry, unless `ignorable` names
+ * them. With `ignorable` the author states that ignoring a member misleads nobody. (Attack on the opposite
+ * rule, which ignores all that is not marked critical: the author forgets the mark, and older clients seal
+ * keys to a fleet against what the new member says of it.)
  */
 import { fail } from '../base/errors.ts';
 import type { Schema } from '../base/schema.ts';
@@ -26,8 +26,8 @@ export function readIgnoring<T>(
   value: unknown,
 ): T & { readonly ignored: readonly string[] } {
   const names = new Set<string>();
-  // The first round deletes all unknown members. (Attack: with a round for each, an unsigned entry takes a
-  // second.)
+  // The first pass deletes all unknown members. (Attack: with one pass for each member, an unsigned entry
+  // would take a second to parse.)
   for (;;) {
     const read = examine(schema, value);
     if (read.success) return { ...read.output, ignored: [...names] };

@@ -1,7 +1,7 @@
 /**
- * A blinded element with a check, so that each node's answer proves itself. A token cannot prove which share
- * it used, because the proof of RFC 9497, section 2.2.1, needs arithmetic on the key. But it can multiply
- * twice:
+ * A blinded element with a check, so that the client can verify each node's answer on its own. A token cannot
+ * prove which share it used, because the proof of RFC 9497, section 2.2.1, needs arithmetic on the key. But
+ * it can multiply twice:
  *
  *   client: B  = b * H(passcode)          as in oprf.ts
  *           B' = a * B + r * G            a, r random; with a proof that the client knows them

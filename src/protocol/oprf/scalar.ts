@@ -12,11 +12,16 @@ import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 
-/** Written out, so that the threads that call the HSM token need not load the curve. */
+/**
+ * The group order n. It is a literal, so that the threads that call the HSM token need not load the curve.
+ */
 export const ORDER: bigint = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 const SCALAR_BYTES = 32;
 
-/** 128 bits more than n, where FIPS 186-5 asks for 64. So the bias of the reduction is below 2^-128. */
+/**
+ * The seed has 128 bits more than n, where FIPS 186-5 asks for 64. So the bias of the reduction is below
+ * 2^-128.
+ */
 export const SCALAR_SEED_BYTES = 48;
 
 /** @throws `malformed` unless `bytes` has 32 bytes, big-endian, in 1..n-1 */
@@ -69,7 +74,7 @@ export function invertSecret(a: bigint): bigint {
   return invertCt(a, ORDER);
 }
 
-/** Runs in variable time, so use it for public values such as share numbers only. */
+/** Inverts a scalar in variable time, so use it only for public values such as share numbers. */
 export function invertScalar(a: bigint): bigint {
   return invert(a, ORDER);
 }

@@ -1,6 +1,6 @@
 /**
- * The steps of WebAuthn Level 3, section 7.2, but for the signature. Nodes take them for every assertion, and
- * a client before it adds a passkey.
+ * The checks of WebAuthn Level 3, section 7.2, except the signature's. Nodes run them for every assertion,
+ * and a client runs them before it adds a passkey.
  */
 
 import { concatBytes, fromUtf8, idAt, idToBytes, toBase64url, utf8 } from '../base/bytes.ts';
@@ -42,7 +42,7 @@ export function checkAssertion(
   return { signCount: u32.read(new Reader(assertion.authenticatorData.subarray(COUNTER_AT))) };
 }
 
-/** Tells whether the data has flags, and these say that the authenticator did not check who uses it. */
+/** Tells whether the authenticator data has a flags byte in which the "user verified" flag is clear. */
 export const isUserUnverified = (authenticatorData: Uint8Array): boolean =>
   ((authenticatorData[FLAGS_AT] ?? USER_VERIFIED) & USER_VERIFIED) === 0;
 

@@ -20,7 +20,7 @@ import type { Member } from './requests.ts';
 interface StoredCopy extends Copy {
   /** The incarnation that opens it. */
   readonly recipient: number;
-  /** Only a member's own copies are tried before they are signed. */
+  /** Whether a member signed the copy, not the depositor. Only members test a copy before they sign it. */
   readonly byMember: boolean;
 }
 
@@ -46,7 +46,8 @@ export function copiesIn(statements: readonly Signed[] = []): readonly StoredCop
 
 /**
  * Chooses what to keep: the depositor's statement, and those of each member's two latest incarnations, which
- * are for its active token and its spare. Of two that compete, that for the later spare stays, or else the first.
+ * are for its active token and its spare. If a member has two for one incarnation, it keeps the one for the
+ * later spare, or else the first.
  * @throws `malformed`
  */
 export function selectCopies(statements: readonly Signed[]): readonly Signed[] {
@@ -65,8 +66,8 @@ export function selectCopies(statements: readonly Signed[]): readonly Signed[] {
 }
 
 /**
- * Whether a known copy for a token that has taken over is in the place of this one.
- * (Attack: a replaced token invents withdrawals, so that a false copy displaces the one that its successor needs.)
+ * Whether this copy would displace a stored copy for a token that has already taken over. (Attack: a replaced
+ * token invents withdrawals, so that a false copy displaces the one that its successor needs.)
  */
 function competesWithCopyInUse(
   member: Pick<Member, 'fleet' | 'self' | 'chain' | 'verify'>,
@@ -99,7 +100,8 @@ export function mergeCopies(
   const share = registration.shares[shareIndex(member.fleet, member.self) - 1];
   // A tombstone has no shares, and a sender that has erased them has no copies.
   if (received.length === 0 || share === undefined || 'hash' in share) return stored;
-  // (Attack: an old token invents successors, whose copies displace the one that this token needs.)
+  // Ignore copies that claim to be signed by a later incarnation of this member. (Attack: an old token
+  // invents successors, whose copies displace the one that this token needs.)
   const isLaterSelf = (signed: Signed) =>
     isByMember(signed) &&
     readMemberCopy(signed).signer === member.self &&

@@ -28,19 +28,22 @@ export interface Counters {
    */
   readonly locked: boolean;
   /**
-   * Mark of the guess for which this member voted under the number `tried` (effects.ts), unsigned 64-bit; 0
-   * if it voted for none.
+   * A 64-bit MAC (the effect `mark` in effects.ts) of the guess for which this member voted under the number
+   * `tried`; 0 if it voted for none.
    */
   readonly guess: bigint;
 }
 
 /**
- * Stored in place of a guess's mark if a resynchronisation took `tried` from so few reports that all of them may be
- * lies (resync/merge.ts).
+ * Stored in `guess` if a resynchronisation took `tried` from so few reports that all of them may be lies
+ * (resync/merge.ts).
  */
 export const UNPROVEN = 1n;
 
-/** Stored there if a readmission has skipped all numbers since the last success (member/readmission.ts). */
+/**
+ * Stored in `guess` if a readmission has skipped all attempt numbers since the last success
+ * (member/readmission.ts).
+ */
 export const ALL_SKIPPED = 2n;
 
 /** Counters of an unknown slot. */
@@ -91,7 +94,7 @@ export function afterActivation(counters: Counters, generation: number): Counter
  */
 interface Guess {
   readonly element: ProvenElement;
-  /** Tells guesses apart (effects.ts). */
+  /** A MAC that distinguishes this guess from others (the effect `mark` in effects.ts). */
   readonly mark: bigint;
 }
 
@@ -110,8 +113,8 @@ export function afterConfirmation(counters: Counters, attempt: number): Counters
 }
 
 /**
- * Returns the counters after a success that a quorum acknowledged. It ends this member's own lock statement,
- * because no lock's certificate can exist for these counters any more.
+ * Returns the counters after a success that a quorum acknowledged. It clears `locked`, because no lock
+ * certificate can exist for these counters any more.
  */
 export function afterUnlock(counters: Counters, attempt: number): Counters {
   return { ...afterConfirmation(counters, attempt), locked: false };
@@ -135,8 +138,8 @@ export function mayVote(counters: Counters, attempt: number, guesses: number): b
 }
 
 /**
- * Answering counts an attempt as well. Tells whether a certified attempt may be answered: only until this
- * member has counted a later one, unless nobody can guess the secret.
+ * Tells whether a certified attempt may be answered: only until this member has counted a later one, unless
+ * nobody can guess the secret. (Answering counts the attempt as well.)
  */
 export function mayAnswer(counters: Counters, attempt: number, guesses: number): boolean {
   return (counters.tried <= attempt || !isGuessable(guesses)) && attempt <= counters.cleared + guesses;
@@ -151,9 +154,9 @@ export function mustCount({ tried, cleared }: Counters, attempt: number, guesses
 }
 
 /**
- * Returns the counters with the vote that the record shows. A power cut can take a vote from the token and
- * leave it on the disk. If the member trusted the token alone, it could vote a second time under one generation, or
- * accept a cancellation of a registration that it has voted for.
+ * Returns the counters with `voted` raised to the vote in the stored record. After a power cut, a vote can be
+ * on the disk but missing from the token. If the member trusted the token alone, it could vote a second time
+ * under one generation, or accept a cancellation of a registration that it has voted for.
  */
 export function withVote(counters: Counters, { registerVote }: Pick<SlotRecord, 'registerVote'>): Counters {
   if (registerVote === undefined) return counters;

@@ -34,7 +34,9 @@ export interface SlotState {
   readonly sinceCountedMs: number;
   /** True if the token has room for another slot. */
   readonly hasRoom: boolean;
-  /** True if the room that is left is only for accounts that exist, here or in another fleet. */
+  /**
+   * True if the token's remaining room is reserved for accounts that already exist, here or in another fleet.
+   */
   readonly isInReserve?: boolean;
 }
 
@@ -50,7 +52,7 @@ interface Effects {
    * the token. Without a key, a client could find two guesses with the same mark.
    */
   mark: { slot: Id; element: Id; result: bigint };
-  /** Returns how many accounts of this tenant the store has ever had a passcode of. */
+  /** Returns how many of this tenant's accounts have ever had a passcode in this store. */
   accounts: { tenant: string; result: number };
   /**
    * Counts a request against the device's rate limit, for recovery codes and passkeys, which never lock. Returns how many
@@ -90,7 +92,7 @@ interface Effects {
   lastSequence: { node: Id; result: bigint };
   /** Stores the highest sequence of each, with the statement that proves it. Resumes once this is durable. */
   saveEvidence: { evidence: readonly Evidence[]; result: undefined };
-  /** Returns all these statements. */
+  /** Returns all statements that `saveEvidence` has stored. */
   memory: { result: readonly Signed[] };
 }
 

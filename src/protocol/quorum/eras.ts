@@ -8,16 +8,22 @@
 const ERA_LENGTH = 2 ** 20;
 /** Eras use only the lower half of all generations, so that no fleet entry can leave a slot without a next one. */
 const ERA_MAX = 2047;
-/** The highest number of a readmission that is believed without a signature. A lie then leaves half of the eras. */
+/**
+ * The highest readmission number that is accepted without a signature. So a lie can use up only half of the
+ * eras.
+ */
 export const REPORTED_ERA_MAX = 1023;
 
 /** A client that is about to deposit sends this as the generation of its status request. Earlier releases ignore it. */
 export const FOR_DEPOSIT = 0xffff_ffff;
 
-/** The number of the fleet entry that began the readmission; 0 for none. */
+/** Returns a generation's era: the number of the fleet entry that began the readmission, or 0 for none. */
 export const eraOf = (generation: number): number => Math.floor(generation / ERA_LENGTH);
 
-/** The serial number keeps counting across eras, so that a device can see that a restore has lost a change. */
+/**
+ * Returns a generation's serial number. It keeps counting across eras, so that a device can see that a
+ * restore has lost a change.
+ */
 export const serialOf = (generation: number): number => generation % ERA_LENGTH;
 
 /** Moves a generation up to an era, unless it is there or beyond. */

@@ -12,7 +12,10 @@ import { type Certificate, isByLaterTokens, type SiteToken, sideOfRestore } from
 export interface RecordVersion extends Certificate {
   readonly generation: number;
   readonly isPasscode: boolean;
-  /** It is a removal, or it is locked. The earlier keys are no way into an account, so they never count. */
+  /**
+   * Whether the record is a removal, or is locked. Never true for `key-history`, which is not a recovery
+   * method.
+   */
   readonly isClosed: boolean;
 }
 
@@ -20,11 +23,14 @@ export interface Contest {
   readonly candidate: RecordVersion;
   /** Absent if the slot is empty. */
   readonly inForce: RecordVersion | undefined;
-  /** The latest restore. Without it, the candidate counts as from before. */
+  /** The latest restore. If it is absent, the candidate is treated as older than the restore. */
   readonly restore?: { readonly tokens: readonly SiteToken[] } | undefined;
   /** The records in all slots of the account. */
   readonly account?: readonly RecordVersion[];
-  /** Only at a returning node, which may not know the restore: those of them that the other nodes have too. */
+  /**
+   * The records in `account` that the other nodes have too. Only for a returning node, which may not know of
+   * the restore.
+   */
   readonly agreed?: readonly Certificate[];
   /** Set if the owner may rely on the restored key by now. */
   readonly isHoldOver?: boolean;
@@ -35,17 +41,20 @@ export type Precedence = 'wins' | 'outdated' | 'overruled' | 'too-late';
 
 export function precedenceOf(contest: Contest): Precedence {
   const { candidate, inForce, restore, account = [], agreed = [], isHoldOver = false } = contest;
-  // Tokens follow each other in time. Generations do not, because a restored fleet uses them again.
+  // Compare the voters' incarnations first, because they show the order in time. Generations do not: a
+  // restored fleet reuses them.
   const current = inForce === undefined ? agreed : [inForce, ...agreed];
   if (current.some((record) => isByLaterTokens(record, candidate))) return 'overruled';
   if (candidate.generation <= (inForce?.generation ?? 0)) return 'outdated';
 
   if (restore !== undefined) {
     if (sideOfRestore(restore, candidate) !== 'before') return 'wins';
-    // Attack: the owner rotates the key. The thief writes higher generations in the old fleet, and sends them.
+    // Refuse a record from before the restore if the account has one from after it. (Attack: the owner
+    // rotates the key. The thief writes higher generations in the old fleet, and sends them.)
     if (account.some((record) => sideOfRestore(restore, record) === 'after')) return 'overruled';
   }
-  // Recovering a key changes nothing in its account, so only the time tells that it may be in use again.
+  // Recovering a key changes no record, so only the elapsed time (`isHoldOver`) tells that the key may be in
+  // use again.
   if (!isHoldOver || !candidate.isClosed || inForce === undefined || inForce.isClosed) return 'wins';
   const hasPasscode = account.some(({ isPasscode, isClosed }) => isPasscode && !isClosed);
   return candidate.isPasscode || !hasPasscode ? 'too-late' : 'wins';
@@ -68,7 +77,10 @@ export function storedVersion(fleet: Fleet, proof: Proof | undefined): RecordVer
   return proven && versionOf(proven, registrationOf(proven, fleet), proof.lock !== undefined);
 }
 
-/** For a record of which only a token's counters are known. @returns undefined for an empty slot */
+/**
+ * Returns the version of a record of which only the token's counters are known.
+ * @returns undefined for an empty slot
+ */
 export function countedVersion(generation: number, isClosed = false): RecordVersion | undefined {
   return generation === 0 ? undefined : { votes: [], generation, isPasscode: false, isClosed };
 }

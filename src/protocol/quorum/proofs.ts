@@ -51,7 +51,7 @@ export function verifyProvenRegistration(
   );
   const activation = verifyByUnlockKey('unlock/activate', proven.activation, registration, member);
   if (!matches(activation, { slot, generation, digest })) {
-    // Any depositor can sign this, so it is no alarm.
+    // Any depositor can sign such an activation, so it is `malformed` and not an `alarm`.
     return fail('malformed', 'an unlock key activated another registration than its own');
   }
   return registration;

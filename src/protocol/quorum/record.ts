@@ -25,8 +25,8 @@ export interface Certified {
 export interface Confirmed extends Certified {
   readonly confirm: Signed;
   /**
-   * node/confirmation-ack statements of a quorum. A member that alone stated a lock accepts the confirmation
-   * only with them.
+   * `node/confirmation-ack` statements of a quorum. A member that has signed a lock statement accepts the
+   * confirmation only with them.
    */
   readonly acks?: readonly Signed[];
 }
@@ -54,13 +54,13 @@ export interface Announcement {
   readonly generation: number;
   readonly waited: WaitProgress;
   /**
-   * Identifies the owner keys that can object (`objectorsId` in member/authority.ts). Missing in records of
-   * earlier releases.
+   * Identifies the owner keys that can cancel it (`objectorsId` in member/authority.ts). Missing in records
+   * of earlier releases.
    */
   readonly objectors?: Id;
   /**
-   * The wait at the time of the announcement, if it can expire. Otherwise a recovery method with a longer wait would
-   * make an expired announcement valid again, unseen.
+   * The waiting time when the change was announced, stored if announcements can expire. Otherwise a recovery
+   * method with a longer wait would make an expired announcement valid again, unnoticed.
    */
   readonly waitMs?: number;
 }
@@ -86,7 +86,7 @@ export interface Proof {
   readonly copies?: readonly Signed[];
 }
 
-/** What a token counts of a slot whose record is lost. */
+/** The token's counters of a slot whose record is lost. */
 export interface LostSlot {
   readonly slot: Id;
   readonly generation: number;
@@ -98,9 +98,9 @@ export interface Change {
   /** A safe integer above 0. It rises with every change at this member. */
   readonly cursor: number;
   readonly slot: Id;
-  /** Empty in a brief page. */
+  /** Empty if the page was requested with `brief`. */
   readonly proof: Proof;
-  /** Only in a brief page. */
+  /** Present only if the page was requested with `brief`. */
   readonly summary?: Summary;
 }
 
@@ -134,8 +134,8 @@ export interface SlotRecord extends Proof {
   /** Owner key of the registration that `registerVote` is for. Missing for a deletion. */
   readonly votedOwner?: Uint8Array;
   /**
-   * Set if the owner hands the account over to another backup key with that registration: the owner keys that
-   * it has then, and the time since the vote (`successorKeys` in member/authority.ts).
+   * Set if the voted registration hands the account over to another backup key. It has the account's owner
+   * keys after that, and the time since the vote (`successorKeys` in member/authority.ts).
    */
   readonly heirs?: { readonly owners: readonly Uint8Array[]; readonly waited: WaitProgress };
   readonly attemptVote?: Signed;
@@ -252,7 +252,7 @@ export interface AccountEvent extends SlotEvent {
   readonly slot: Id;
   /** For an announcement: when its wait ends at the earliest, or has ended, by this member's clock. */
   readonly readyTime?: number;
-  /** For an announcement: it has expired, and would wait anew. */
+  /** For an announcement: it has expired, so sending it again would restart its wait. */
   readonly expired?: true;
 }
 

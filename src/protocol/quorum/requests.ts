@@ -134,7 +134,7 @@ export interface TenantRules {
   readonly guessDelaysMs: readonly number[];
 }
 
-/** What resynchronisations have left in a member's token (resync/limits.ts). */
+/** The limits on voting that resynchronisations have stored in a member's token (resync/limits.ts). */
 export interface Limits {
   /** An earlier token of this member may have voted for any registration up to this generation. */
   readonly floor: number;
@@ -151,7 +151,7 @@ export interface Member extends TenantRules {
   /** The other fleets of the namespace that may hold keys, from the active fleet entry. */
   readonly elsewhere: readonly Fleet[];
   readonly self: Id;
-  /** Goes with each statement, if this member's token is a successor. */
+  /** The chain of keys that is attached to each statement, if this member's token is a successor. */
   readonly chain?: Uint8Array | undefined;
   readonly verify: Verify;
   /**
@@ -169,8 +169,8 @@ export interface Member extends TenantRules {
   readonly lockDelayMs: number;
   readonly limits?: Limits | undefined;
   /**
-   * The latest readmission that the token has recorded, and the latest of which the others know that it has
-   * (member/readmission.ts). Each is the number of a fleet entry.
+   * `recorded`: the latest readmission that the token has recorded. `announced`: the latest that the other
+   * members know it has recorded (member/readmission.ts). Each is the number of a fleet entry.
    */
   readonly readmission?: { readonly recorded: number; readonly announced: number };
   /** For a token that a restore names. `passedMs` counts from its first vote (member/restored.ts). */

@@ -22,7 +22,10 @@ export function votersOf(
   }));
 }
 
-/** When a certificate got its votes. That is unknown if no restored site voted for it. */
+/**
+ * Tells whether a certificate got its votes before or after a restore. That is unknown if no restored site
+ * voted for it.
+ */
 export function sideOfRestore(
   { tokens }: { readonly tokens: readonly SiteToken[] },
   certificate: Certificate,
@@ -36,7 +39,7 @@ export function sideOfRestore(
   return areLater.includes(true) ? 'after' : 'before';
 }
 
-/** Tells whether a token voted for one certificate whose predecessor voted for the other. */
+/** Tells whether some site voted for `certificate` with a later token than it used for `other`. */
 export function isByLaterTokens(certificate: Certificate, other: Certificate, type?: VoteType): boolean {
   const others = votersOf(other, type);
   return votersOf(certificate, type).some((voter) =>

@@ -1,7 +1,7 @@
 /**
  * Reads what a member's own statements prove about its votes and starts, and compares the epochs of sequences
- * (docs/spec/protocol.md, "Rollback"). Members remember this evidence (member/rollback.ts). Coordinators use it to
- * sort out votes from before a restart, and to detect a rollback.
+ * (docs/spec/protocol.md, "Rollback"). Members remember this evidence (member/rollback.ts). Coordinators use
+ * it to discard votes from before a restart, and to detect a rollback.
  */
 import { concatBytes, type Id, idToBytes, startsWith, utf8 } from '../base/bytes.ts';
 import { decodeMessage, type MessageType, typeOf } from '../statements/message.ts';

@@ -14,7 +14,7 @@ function sequencesIn(fleet: Fleet, { votes }: Certificate): readonly (bigint | u
   return fleet.nodes.map(({ id }) => decoded.find(({ signer }) => signer === id)?.sequence);
 }
 
-/** Adds a verified certificate of the snapshot. */
+/** Returns `latest` raised to the sequences in one more verified certificate of the snapshot. */
 export function withVotes(fleet: Fleet, latest: SnapshotVotes, certificate: Certificate): SnapshotVotes {
   return sequencesIn(fleet, certificate).map((sequence = 0n, site) => {
     const known = latest[site] ?? 0n;

@@ -32,7 +32,8 @@ export function readWithdrawal([own]: WithdrawalVotes): Withdrawal {
 /** @throws as `verifyCertificate` */
 export function verifyWithdrawal(fleet: Fleet, votes: WithdrawalVotes, verify: Verify): Withdrawal {
   const withdrawal = readWithdrawal(votes);
-  // Without the known chains: a voter may itself be a replacement, by a certificate that comes later.
+  // Verify without the known key chains: a voter may itself be a replacement whose own certificate comes
+  // later.
   const read = verifyCertificate('node/withdrawal', votes, {}, withoutSuccessors(fleet), verify);
   if (!read.every(({ signer: _, ...vote }) => matches(withdrawal, vote)))
     fail('not-certified', 'the votes are for different withdrawals');
@@ -75,7 +76,7 @@ export function mergeWithdrawals(
       const later = ofSite.filter((withdrawal) => withdrawal.ordinal > ordinal);
       if (!applyWithdrawal(fleet, verifyWithdrawal(fleet, votes, verify), later.length > 0)) return;
       merged = [...merged, votes];
-      // An old entry may have pinned this spare again since.
+      // Apply the later withdrawals again, because an old entry may have pinned their spares since.
       for (const laterWithdrawal of later) applyWithdrawal(fleet, laterWithdrawal);
     });
   return merged;

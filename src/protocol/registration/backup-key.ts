@@ -16,7 +16,7 @@ export function secretOf(key: Key): Secret<Uint8Array> {
   return fail('malformed', 'a key has 64 hex digits or 32 bytes: make one with generateKey()');
 }
 
-/** It does not ask for the class, because an app may have two copies of the SDK. */
+/** Recognises a `Secret` without `instanceof`, because an app may have two copies of the SDK. */
 const isSecret = (value: unknown): value is Secret<Key> =>
   typeof (value as Secret<Key>)?.reveal === 'function';
 

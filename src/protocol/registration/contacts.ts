@@ -38,7 +38,10 @@ export interface ContactList {
   readonly contacts: readonly { readonly name: string; readonly publicKey: Uint8Array }[];
 }
 
-/** Returns the codes in a message. If it has none, the end of its link, so that the error names the mistake there. */
+/**
+ * Returns the codes in a message. If there are none, it returns the text after the last slash, so that the
+ * error names the typo in a link's code.
+ */
 function codesIn(message: string): readonly string[] {
   const codes = findCodes(message);
   return codes.length > 0 ? codes : [message.slice(message.lastIndexOf('/') + 1)];

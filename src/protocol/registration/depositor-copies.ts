@@ -1,6 +1,6 @@
 /**
- * The depositor's copies for all spare tokens (copy.ts). It knows each key-encryption key, so it can do this
- * for a site that is down.
+ * Makes the depositor's share copies for all spare tokens (copy.ts). The depositor knows each key-encryption
+ * key, so it can do this even for a site that is down.
  */
 import { aeskwp } from '@noble/ciphers/aes.js';
 import type { Random } from '../base/ports.ts';

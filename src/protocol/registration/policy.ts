@@ -19,7 +19,10 @@ const YEAR_SECONDS = 365 * 86_400;
 /** The waiting times that a tenant allows, unless it sets others. People choose up to a month. */
 export const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
 
-/** How long after its wait an announcement expires in a new fleet: a person on a long holiday can still finish. */
+/**
+ * How long after its waiting time an announcement expires in a new fleet. It is long enough for a user who is
+ * on a long holiday.
+ */
 export const RECOMMENDED_EXPIRY_SECONDS = 30 * 86_400;
 
 function within(name: string, got: number, min: number, max: number): void {
@@ -30,7 +33,7 @@ function within(name: string, got: number, min: number, max: number): void {
 export interface Policy {
   /** Number of wrong guesses after which the registration is locked. At most 10 for a passcode. */
   readonly guesses: number;
-  /** How long a replacement that the owner key did not approve waits, so that the owner can object. */
+  /** How long a replacement that the owner key did not approve waits, so that the owner can cancel it. */
   readonly coolingOffSeconds: number;
   /** How long nodes keep the shares after a lock. */
   readonly graceSeconds: number;

@@ -60,7 +60,8 @@ export function generateRecoveryCode(random: Random): Secret<string> {
 }
 
 /**
- * Spells a recovery code, or a part of one, without checking it. Use it to ask for one group of a new code.
+ * Normalises a recovery code, or a part of one, without checking it. Use it to ask for one group of a new
+ * code.
  * @param typed as the person typed it
  * @returns digits and capital letters alone, as `generateRecoveryCode` writes them
  * @example
@@ -71,7 +72,9 @@ export function canonicalCode(typed: string): string {
 }
 
 const SYMBOL = `[${ALPHABET}]`;
-/** Also the quote marks and indentation of a wrapped mail. */
+/**
+ * What may stand between the parts of a code, including the quote marks and indentation of a wrapped mail.
+ */
 const SEPARATOR = '[^0-9A-Z]{0,12}';
 
 const symbolsOf = (text: string): number[] => [...text].map((character) => ALPHABET.indexOf(character));
@@ -81,13 +84,19 @@ const isCode = (text: string): boolean => syndromesOf(symbolsOf(text)).every((va
 const groupedRuns = (typed: string): readonly string[] =>
   runsOf(asSymbols(typed), `${SYMBOL}{${GROUP}}`, SEPARATOR, SYMBOLS / GROUP);
 
-/** Returns the correct codes in a message or a link. Words pass the check by chance, so codes in groups come first. */
+/**
+ * Returns the valid codes in a message or a link. It prefers codes that are written in groups, because
+ * ordinary words can pass the checksum by chance.
+ */
 export function findCodes(typed: string): readonly string[] {
   const grouped = groupedRuns(typed).filter(isCode);
   return grouped.length > 0 ? grouped : runsOf(asSymbols(typed), SYMBOL, SEPARATOR, SYMBOLS).filter(isCode);
 }
 
-/** Returns the code in a string, or else what was meant as one, so that the error names the mistake in it. */
+/**
+ * Returns the valid code in a string, or else the part that looks most like one, so that the error can name
+ * the typo in it.
+ */
 function codeIn(typed: string): string {
   const [code, another] = findCodes(typed);
   if (another !== undefined) fail('malformed', 'this text has more than one code: give one at a time');

@@ -57,7 +57,7 @@ import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
 import type { RecoveryMethodId } from './slot.ts';
 import { checkMethod, isDataSlot, slotAddress, slotId } from './slot.ts';
 
-/** The length of `credential` in the slots that carry data, and in all others. */
+/** The maximum length of `credential` in the slots that carry data, and in all others. */
 const DATA_BYTES_MAX = 5120;
 const CREDENTIAL_BYTES_MAX = 2048;
 
@@ -296,6 +296,9 @@ export function dropShares(registration: Registration, fleet: Fleet, keep?: numb
   return parseRegistration(encodeRegistration(coreOf(registration), shares), fleet);
 }
 
-/** Tells a removal from the other reasons for a tombstone, which name a fleet. */
+/**
+ * Tells whether a registration is the tombstone of a plain deletion. Other tombstones name a fleet in
+ * `credential`.
+ */
 export const isRemoval = (registration: Registration | undefined): boolean =>
   registration?.core.tombstone === true && registration.core.credential.length === 0;

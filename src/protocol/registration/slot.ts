@@ -51,7 +51,10 @@ export const RECOVERY_CODE: RecoveryMethodId = { kind: 'recovery-code', name: ne
 
 /** The recovery method with the help of recovery contacts. Nodes answer there only after a waiting time. */
 export const CONTACTS: RecoveryMethodId = { kind: 'contacts', name: new Uint8Array() };
-/** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a recovery method. */
+/**
+ * The slot with the app's own secrets. It cannot recover the key, but is moved and deleted like a recovery
+ * method.
+ */
 export const SECRETS: RecoveryMethodId = { kind: 'secrets', name: new Uint8Array() };
 /**
  * The slot with the account's earlier backup keys. It is not among `ALL_METHODS`, and gives no authority: clients
@@ -97,7 +100,7 @@ export function accountId(namespace: string, issuer: string, subject: string): I
   return tagged('holdfast/v1/account', identity.write({ namespace, issuer, subject }));
 }
 
-/** A node needs the id of a slot a dozen times for one request. */
+/** Caches slot ids, because a node needs each a dozen times for one request. */
 const slotIds = new LruCache<string, Id>(1024);
 
 export function slotId(address: SlotAddress): Id {

@@ -17,7 +17,10 @@ import type { SuccessorKeys } from './successor-keys.ts';
 const KEY_BYTES = 33;
 export const LINK_BYTES = KEY_BYTES + 64;
 export const INCARNATION_MAX = 15;
-/** For each site, over all its incarnations. Each withdrawn spare may still have the site's shares. */
+/**
+ * Maximum number of withdrawn spares of a site, over all its incarnations. Each of them may still have the
+ * site's shares.
+ */
 export const WITHDRAWALS_MAX = 3;
 
 /** The top byte of a commit sequence is the incarnation of its token. */

@@ -27,7 +27,8 @@ export class Reader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    // `slice` of a Buffer does not copy, so values would change with the memory that they were read from.
+    // View a Buffer as a plain Uint8Array. A Buffer's `slice` does not copy, so values would change with the
+    // memory that they were read from.
     this.#bytes =
       bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }

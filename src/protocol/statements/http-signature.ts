@@ -12,7 +12,7 @@ import { fail } from '../base/errors.ts';
 import { hash } from './signed.ts';
 
 export const HTTP_ALGORITHM = 'ecdsa-p256-sha256';
-/** Has the chain of a node whose token was replaced (chain.ts), in base64url. */
+/** The header that carries the key chain of a node whose token was replaced (chain.ts), in base64url. */
 export const CHAIN_HEADER = 'holdfast-chain';
 
 /** One signature, in the canonical spelling of RFC 8941 (section 4.1). */
@@ -20,7 +20,7 @@ const INPUT = /^([a-z*][\w*.-]*)=(\(([^)]*)\)(;.*))$/;
 /** 64 bytes, r||s. */
 const SIGNATURE = /^([a-z*][\w*.-]*)=:([A-Za-z0-9+/]{85}[AQgw])={0,2}:$/;
 
-/** Returns the header with this name in lower case. */
+/** Returns the value of a header, given its name in lower case. */
 export type HeaderOf = (name: string) => string | undefined;
 
 export const contentDigest = (body: Uint8Array): string => `sha-256=:${toBase64(idToBytes(hash(body)))}:`;
@@ -38,7 +38,8 @@ export interface HttpSignature {
 }
 
 /**
- * Checks all of a request's signature but the key: the caller verifies `signature` over `base`.
+ * Checks everything about a request's signature that needs no key. The caller verifies `signature` over
+ * `base`.
  * @throws `not-signed`
  */
 export function readHttpSignature(header: HeaderOf, body: Uint8Array, nowMs: number): HttpSignature {

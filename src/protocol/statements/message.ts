@@ -184,11 +184,15 @@ const shapes = {
   /** A successor in TPM custody votes, and lacks this many shares that an earlier token of its node had. */
   'node/takeover': { incarnation: u32, lacking: u32 },
   /**
-   * The member's part of a snapshot (codec/fleet-snapshot.ts), begun at `time` (seconds since 1970). `first` and `last` are
-   * the ends of its hash chain. Some spare cannot open `incomplete` registrations, and too few `unrestorable` ones.
+   * The member's part of a snapshot (codec/fleet-snapshot.ts), begun at `time` (seconds since 1970). `first`
+   * and `last` are the ends of its hash chain. `incomplete` counts the registrations that some spare cannot
+   * open, and `unrestorable` those that too few spares can open.
    */
   'node/snapshot': snapshot,
-  /** The same for a part that lacks `lost` records. Of these, it does not even have the slots of `unnamed`. */
+  /**
+   * Like `node/snapshot`, for a part that lacks `lost` records. For `unnamed` of these, even the slot is
+   * unknown.
+   */
   'node/partial-snapshot': { ...snapshot, lost: u32, unnamed: u32 },
   /** The member's spare has opened this fleet snapshot, taken at `time`. It signs with its own key, without a chain. */
   'node/drilled': { snapshot: id, time: u64, opened: u32, lacking: u32 },
@@ -200,7 +204,9 @@ const shapes = {
   'node/destroyed': { incarnation: u32, sealingKey: point },
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */
   'node/copy': copy,
-  /** The same, once the member has withdrawn this many spares. It displaces the copies for those. */
+  /**
+   * Like `node/copy`, after the member has withdrawn `withdrawals` spares. It displaces the copies for those.
+   */
   'node/recopy': { ...copy, withdrawals: u32 },
   /**
    * A vote to withdraw the spare of `site` with these keys, in favour of the identity key `replacement`

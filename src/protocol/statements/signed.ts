@@ -60,8 +60,8 @@ export function verifySigned<T extends MessageType>(
   // Two fleets may share an operator, or even nodes. Without this check, anybody could replay a statement of one
   // fleet in the other.
   if (message.fleet !== fleet) fail('wrong-fleet', `expected a ${type} of this fleet`);
-  // The signature does not cover the chain. A hostile server could add one to a stored statement, and clients of
-  // earlier releases could then no longer parse that statement.
+  // Refuse a chain here, because the signature does not cover it. A hostile server could add one to a stored
+  // statement, which clients of earlier releases could then no longer parse.
   if (chain !== undefined) fail('malformed', `this ${type} must have no chain`);
   const key = keyOf(message.signer);
   if (key === undefined) fail('not-signed', `the signer of this ${type} is not authorised here`);

@@ -39,14 +39,15 @@ export class SuccessorKeys {
   readonly #inForce = new Map<Id, number>();
   /** Both keys of each withdrawn spare, by `nameOf`. */
   readonly #withdrawn = new Set<string>();
-  /** The last key of each accepted chain. A browser needs 2 ms to verify a link. */
+  /** Caches the last key of each accepted chain, because a browser needs 2 ms to verify a link. */
   readonly #accepted = new LruCache<string, Uint8Array>(CACHE_SIZE);
   readonly #listeners: { onFork?: (fork: Fork) => void } = {};
 
   constructor() {
-    // An app may keep a fleet entry in reactive state. Vue wraps all but frozen objects in a proxy, which has no
-    // private fields. React Native's compiler turns private fields into properties, which this freezes too. So all
-    // fields must be `readonly`: an assignment would be silently lost there.
+    // Freeze the instance, because an app may keep a fleet entry in reactive state. Vue wraps all but frozen
+    // objects in a proxy, which has no private fields. React Native's compiler turns private fields into
+    // properties, which this freezes too. So all fields must be `readonly`: an assignment would be silently
+    // lost there.
     Object.freeze(this);
   }
 

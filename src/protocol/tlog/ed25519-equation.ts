@@ -1,6 +1,6 @@
 /**
- * The second rule of ed25519.ts, in JavaScript. It is a file of its own so that a page loads the curve only
- * where WebCrypto has no Ed25519.
+ * Checks Ed25519's verification equation in JavaScript (the second rule of ed25519.ts). It is a separate
+ * file, so that a page loads the curve only where WebCrypto has no Ed25519.
  */
 import '../base/text-encoder.ts';
 import { ed25519 } from '@noble/curves/ed25519.js';
@@ -10,7 +10,7 @@ import { concatBytes } from '../base/bytes.ts';
 import { L, POINT_BYTES } from './ed25519-points.ts';
 
 /**
- * `ed25519.verify` does not serve, because it multiplies by the cofactor.
+ * Checks [S]B = R + [k]A. `ed25519.verify` cannot be used, because it multiplies by the cofactor.
  * @throws unless the key and the signature are well-formed
  */
 export function holdsEquation(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {

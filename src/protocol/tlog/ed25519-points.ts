@@ -1,4 +1,7 @@
-/** The first rule of ed25519.ts. It needs neither the curve's code nor SHA-512. */
+/**
+ * Checks that an Ed25519 key and signature are well-formed (the first rule of ed25519.ts). This needs neither
+ * the curve's code nor SHA-512.
+ */
 import { mod, pow } from '@noble/curves/abstract/modular.js';
 import { bytesToNumberLE } from '@noble/curves/utils.js';
 

@@ -15,12 +15,15 @@ export type VerifyBytes = (key: Uint8Array, message: Uint8Array, signature: Uint
 
 let equation: VerifyBytes = holdsEquation;
 
-/** Replaces the second rule's arithmetic by a faster one with the same results. It gets well-formed input only. */
+/**
+ * Replaces the check of the verification equation by a faster one with the same results. It gets only
+ * well-formed input.
+ */
 export function setEd25519Equation(faster: VerifyBytes): void {
   equation = faster;
 }
 
-/** Verifies by both rules. */
+/** Verifies a signature: first its encoding, then the equation. */
 export function verifyEd25519(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
   return isWellFormed(key, signature) && equation(key, message, signature);
 }

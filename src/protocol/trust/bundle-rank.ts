@@ -43,7 +43,10 @@ export function rankOf(
   return { sequence: entry.sequence, entry: entry.digest, marks };
 }
 
-/** If two entries have the same sequence, the history is split, and neither is newer. */
+/**
+ * Whether `one` is newer than `other`. If two different entries have the same sequence, the history has
+ * forked, and neither is newer.
+ */
 export function isNewer(one: Rank, other: Rank): boolean {
   if (one.sequence !== other.sequence) return one.sequence > other.sequence;
   if (one.entry !== other.entry) return false;

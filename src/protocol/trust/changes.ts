@@ -1,6 +1,6 @@
 /**
- * The changes that widen who can reach the secrets of a fleet in TPM custody (docs/spec/custody.md, "The gate").
- * Entries list them, the witness approves them, and hosts accept them when they have waited.
+ * The changes that give more parties access to the secrets of a fleet in TPM custody (docs/spec/custody.md,
+ * "The gate"). Entries list them, the witness approves them, and hosts accept them after a waiting time.
  */
 import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, utf8 } from '../base/bytes.ts';
@@ -21,13 +21,15 @@ const changeSchema = v.variant('kind', [
   spareChange,
   policyChange,
   firmwareChange,
-  // It widens nobody's reach. So the witness approves it, but it does not wait, and no entry lists it.
+  // An extra start gives nobody more access. So the witness approves it, but it does not wait, and no entry
+  // lists it.
   v.strictObject({
     kind: v.literal('extra-start'),
     sealingKey: spareChange.entries.sealingKey,
     number: v.int(1),
   }),
-  // This does not wait either, and is for fleets in any custody (docs/spec/restore.md).
+  // A restore has no waiting time either, and also applies to fleets outside TPM custody
+  // (docs/spec/restore.md).
   v.strictObject({ kind: v.literal('restore'), snapshot: id, tokens: restored.entries.tokens }),
 ]);
 export type Change = v.Output<typeof changeSchema>;
@@ -45,7 +47,10 @@ const digestOf = (value: object): Id => hash(utf8(canonicalize(value)));
 export const changeId = (fleet: Id, change: Change): Id => digestOf({ fleet, change });
 export const policyDigest = (policy: CustodyPolicy): Id => digestOf(policy);
 
-/** Images have a member of their own, because hosts of release 0.4 look for them there. */
+/**
+ * Returns all changes that a fleet lists. Images are in a separate field, `waiting`, because hosts of release
+ * 0.4 look for them there.
+ */
 export function changesOf({
   waiting = [],
   proposed = [],
@@ -57,17 +62,23 @@ export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
   return fleets.flatMap((fleet) => changesOf(fleet).map((change) => changeId(fleet.fleet.id, change)));
 }
 
-/** What a log's key signs before the text of its checkpoint. The second line is no number, so it is no checkpoint. */
+/**
+ * Returns the prefix that a log's key signs together with its checkpoint. The second line is not a number, so
+ * the signed text cannot pass for a checkpoint.
+ */
 export const headPrefix = (nonce: Id, change: Id): string =>
   `holdfast/head/v1\nnonce ${nonce}\nchange ${change}\n`;
 
 /** The files of an image's folder from which `holdfast appliance build` makes it again. */
 export const IMAGE_SOURCES = ['image.json', 'packages.lock', 'release.tar'] as const;
 
-/** The `about` of such a file in an entry's evidence. */
+/** Returns the `about` label of one of the `IMAGE_SOURCES` in an entry's evidence. */
 export const imageEvidence = (image: Id, file: string): string => `${file} of the image ${image}`;
 
-/** A host's position belongs to one log, an adoption is never forgotten, and only a takeover changes the witness. */
+/**
+ * Whether `next` may replace `before`. The version must rise, and three things must stay: the log, because a
+ * host's position belongs to one log; `isAdopted`; and the witness, which only a takeover changes.
+ */
 export function isNextPolicy(before: CustodyPolicy, next: CustodyPolicy): boolean {
   return (
     next.version > before.version &&
@@ -77,7 +88,10 @@ export function isNextPolicy(before: CustodyPolicy, next: CustodyPolicy): boolea
   );
 }
 
-/** The policy once this standby is the witness. Hosts reach it without the gate, so its version stays. */
+/**
+ * Returns the policy after this standby has become the witness. Hosts adopt it without the gate, so the
+ * version stays the same.
+ */
 export function withSuccessor(policy: CustodyPolicy, successor: Id): CustodyPolicy {
   const { standby, successors = [], ...rest } = policy;
   if (successors.includes(successor)) return policy;

@@ -4,7 +4,7 @@ import { custodyOf, type EntryFleet, type EntryNode } from '../fleet/entry.ts';
 import { successionOf, tokensOf, withdrawnOf } from '../fleet/tokens.ts';
 import type { RuleResult } from './entry-rules.ts';
 
-/** How long an image waits by default, and at least if the custody is demanded. */
+/** The default waiting time of a new image, and the minimum where TPM custody is required. */
 export const WAIT_SECONDS = 7 * 86_400;
 
 /** The custody of each token of a node that is not destroyed; undefined where people have the PIN. */
@@ -27,9 +27,10 @@ export function checkTpmCustody(fleet: EntryFleet): RuleResult {
 }
 
 /**
- * For a fleet that takes registrations. Anybody can write a custody into an entry, so a root that demands it names
- * the fleets. (Attack: the operator publishes a new fleet with false hosts, and retires the old one.)
- * @param isDemanded whether the client demands it, whatever the root does
+ * Checks that a fleet which takes registrations is in TPM custody, if the root or the client requires that.
+ * Anybody can claim custody in an entry, so a root that requires it names the fleets. (Attack: the operator
+ * publishes a new fleet with false hosts, and retires the old one.)
+ * @param isDemanded whether the client requires TPM custody, whatever the root says
  */
 export function checkCustody(
   fleet: EntryFleet,
@@ -44,12 +45,15 @@ export function checkCustody(
   };
 }
 
-/** How often a host lets its token vote again after it may have forgotten votes, in days of running. */
+/**
+ * How often a host lets its token vote again after the token may have forgotten votes: at most `times` in
+ * `days` days of running.
+ */
 export const ALLOWANCES = {
   'unclean starts': { times: 6, days: 30 },
-  /** Those of them without a resynchronisation. */
+  /** Unclean starts without a resynchronisation. */
   'unverified starts': { times: 2, days: 30 },
-  /** One more of both, if the witness approves it. */
+  /** One more unclean or unverified start, if the witness approves it. */
   'extra starts': { times: 1, days: 30 },
   'counter resets': { times: 1, days: 180 },
 } as const;

@@ -16,10 +16,10 @@ export type RuleResult = Violation | undefined;
 export const violation = (message: string, evidence: Evidence): Violation => ({ message, evidence });
 
 /**
- * `nodes`, within one entry: at least a quorum of an active fleet's nodes signs now. (Attack: somebody with
- * the entry-signing keys and old signatures of the nodes publishes a fleet that is gone or compromised, and
- * people register there.) In a retiring fleet any number may be absent, because nobody registers there, and
- * people who recover have its keys from their backups.
+ * The rule `nodes` for a single entry: at least a quorum of an active fleet's nodes must sign this entry.
+ * (Attack: somebody with the entry-signing keys and old signatures of the nodes publishes a fleet that is
+ * gone or compromised, and people register there.) In a retiring fleet any number may be absent, because
+ * nobody registers there, and people who recover have its keys from their backups.
  */
 export function checkPresent(listed: EntryFleet): RuleResult {
   const { fleet, nodes, state } = listed;

@@ -9,12 +9,14 @@ import { hash } from '../statements/signed.ts';
 
 export type Firmware = v.Output<typeof firmwareDigests>;
 
-/** The events of the TCG's PC Client Platform Firmware Profile that stand for no code. */
+/** The digests of the events that measure no code, from the TCG's PC Client Platform Firmware Profile. */
 const calling = (): Id => hash(utf8('Calling EFI Application from Boot Option'));
 const returning = (): Id => hash(utf8('Returning from EFI Application from Boot Option'));
 const separator = (): Id => hash(new Uint8Array(4));
 
-/** What that profile measures before an image. An image's measurement is computed with these. */
+/**
+ * The events that the TCG profile measures before an image. An image's measurement is computed with these.
+ */
 export const standardBoot = (): Id[] => [calling(), separator()];
 
 export const isStandardBoot = (boot: readonly Id[]): boolean => boot.join() === standardBoot().join();
@@ -25,13 +27,16 @@ const hashOfAll = (digests: readonly Id[]): Id => hash(concatBytes(...digests.ma
 export const extended = (digests: readonly Id[]): Id =>
   digests.reduce((pcr, digest) => hashOfAll([pcr, digest]), NO_ID);
 
-/** With the standard events it is the one of release 0.4. */
+/**
+ * Returns the id of a firmware. With the standard boot events, it equals the id that release 0.4 computes.
+ */
 export const firmwareId = ({ pcr0, pcr2, boot }: Firmware): Id =>
   hashOfAll(isStandardBoot(boot) ? [pcr0, pcr2] : [pcr0, pcr2, extended(boot)]);
 
 /**
- * The programs that ran before the image. It goes by digests, because nothing signs what a log calls an event. (Attack:
- * the operator's own loader starts the real image, and changes it in memory.)
+ * Returns the digests of the programs that ran before the image. It recognises harmless events by digest,
+ * because their descriptions in the event log are not signed. (Attack: the operator's own loader starts the
+ * real image, and changes it in memory.)
  */
 export function programsIn({ boot }: Pick<Firmware, 'boot'>): Id[] {
   const harmless = [calling(), returning(), separator()];

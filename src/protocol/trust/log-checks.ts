@@ -26,7 +26,10 @@ export interface Included {
   readonly newer: number;
 }
 
-/** The leaf is the exact text of the signed entry, so a changed entry does not fit the proof. */
+/**
+ * Verifies the proof that the log contains the entry. The leaf is the exact text of the signed entry, so a
+ * changed entry fails.
+ */
 export function checkInclusion(
   { entry, proof: text }: BundleParts,
   { log }: Root,

@@ -4,7 +4,10 @@
  */
 import type { Vkey } from '../tlog/vkey.ts';
 
-/** The higher count wins, so a copy of a policy cannot hide a stricter count under the other name. */
+/**
+ * Returns how many cosigners a policy requires. If both names are set, the higher count wins, so that a copy
+ * of a policy cannot hide a stricter count.
+ */
 export function minCosignersOf(policy: {
   readonly minCosigners?: number | undefined;
   readonly thirdParties?: number | undefined;

@@ -30,13 +30,16 @@ import {
 export const STATEMENT_TYPE = 'holdfast/appliance/v1';
 export const NONCES_MAX = 256;
 
-/** The firmware, and drivers that it loaded. (Attack: a boot variable loads a driver from the disk.) */
+/**
+ * The PCRs that measure the firmware and the drivers that it loaded. (Attack: a boot variable loads a driver
+ * from the disk.)
+ */
 export const FIRMWARE_PCRS = [0, 2];
-/** The programs that the firmware started. */
+/** The PCR that measures the programs which the firmware started. */
 export const BOOT_PCR = 4;
 /**
- * What the firmware started, and the kernel image's sections. 12 and 13 must be zero. (Attack: a boot entry
- * replaces the command line, and with it the root. That changes only PCR 12.)
+ * The PCRs that measure what the firmware started, and the kernel image's sections. 12 and 13 must be zero.
+ * (Attack: a boot entry replaces the command line, and with it the root. That changes only PCR 12.)
  */
 export const IMAGE_PCRS = [BOOT_PCR, 11, 12, 13];
 
@@ -44,16 +47,16 @@ export const IMAGE_PCRS = [BOOT_PCR, 11, 12, 13];
 export const IMAGE_PROGRAMS = 2;
 
 const gateState = v.object({
-  /** `stopped`: it never runs a node again. */
+  /** `stopped`: this host never runs a node again. */
   phase: v.picklist(['active', 'stopped', 'erased']),
   tokenClass: tokenKind.entries.class,
-  /** Once it is bound: the TUF key id of the witness's root key. */
+  /** The TUF key id of the witness's root key, once the token belongs to a fleet. */
   witness: v.optional(id),
-  /** That of the standby witness which has taken its place. */
+  /** The TUF key id of the standby witness that has replaced the witness. */
   successor: v.optional(id),
   /** The digest of the sealed policy. A token of release 0.4 has none until it is adopted. */
   policy: v.optional(id),
-  /** Whether it may still accept a spare of the first ceremony, which does not wait. */
+  /** Whether the host may still accept a spare of the first ceremony, which has no waiting time. */
   awaitsFirstSpare: v.boolean(),
   /** The sealing key of its spare, in base64url. */
   spare: v.optional(v.string()),
@@ -61,7 +64,7 @@ const gateState = v.object({
   images: v.array(id),
   /** During an update: the ids of both firmwares under which the state opens. */
   firmwares: v.optional(v.array(id)),
-  /** How often the witness has allowed it a start beyond its allowance. */
+  /** How many starts beyond the host's allowance the witness has approved. */
   extraStarts: v.optional(v.int(0)),
   /** How often the token has voted again after it had lost its counters. */
   resets: v.int(0),
@@ -100,7 +103,10 @@ export const heldToken = v.object({
   bound: v.optional(
     v.object({ terms: id, waitSeconds: v.int(0), identityKey: v.string(), sealingKey: v.string() }),
   ),
-  /** How often its counters went on without proof that they were current, and the last times by its own clock. */
+  /**
+   * How often the token continued with counters that were not proven current, and the latest times by the
+   * host's clock.
+   */
   unverifiedStarts: v.int(0),
   unverifiedAt: v.array(v.isoTime()),
   /** Hosts of release 0.4 have none. */
@@ -129,7 +135,7 @@ export interface Attested extends Statement {
   /** The measurement of the image. */
   readonly image: Id;
   readonly firmware: Id;
-  /** What `firmware` is the id of. */
+  /** The digests from which the id `firmware` is computed. */
   readonly digests: Firmware;
 }
 

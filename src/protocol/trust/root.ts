@@ -113,7 +113,10 @@ export interface Root {
   readonly cosignerUrls?: readonly { readonly name: string; readonly url: string }[];
   /** Whether the operator runs the log, and so has the witness's keys too. */
   readonly operatorRunsLog?: true;
-  /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
+  /**
+   * The rule that no region, and optionally no operator, has t or more nodes of a fleet. With `regions`, one
+   * organisation may run all of them.
+   */
   readonly spread: Spread;
   /** If present, only these fleets may take registrations, and they must be in TPM custody. */
   readonly custody?: readonly Id[];
@@ -175,7 +178,10 @@ export function parseRoot(text: string): Root {
   return root;
 }
 
-/** Accepts only one encoding. Otherwise one root could have two texts, and one bundle two digests. */
+/**
+ * Parses the root's JSON, and accepts only the canonical encoding. Otherwise one root could have two texts,
+ * and one bundle two digests.
+ */
 function readCanonical(text: string): unknown {
   if (text !== text.trim())
     fail('malformed', 'root.json has a byte order mark, a blank line or CRLF around its one line');
@@ -241,21 +247,23 @@ function checkRules(root: Root, signed: Signed): void {
     );
   if (release.threshold > release.keys.length)
     fail('malformed', 'root.json: the release threshold cannot be reached');
-  // Two groups of this size must share a cosigner, or each could cosign another history.
+  // The threshold must be a majority. Otherwise two disjoint groups of cosigners could each cosign a
+  // different history.
   const { cosignerThreshold: needed } = root;
   if (needed !== undefined && (2 * needed <= cosigners.length || needed > cosigners.length))
     fail(
       'malformed',
       'root.json: the threshold of cosigners must be a majority, and not exceed their number',
     );
-  // A signature for one purpose must not count for another.
+  // Refuse a key that is listed twice: a signature for one purpose must not count for another.
   const vkeys = [...release.keys, root.log, root.witness, root.operator, ...cosigners];
   const all = [...keys.values(), ...vkeys.map((vkey) => vkey.key)].map(toHex);
   if (new Set(all).size !== all.length) fail('malformed', 'root.json: the same key is listed twice');
   // A signature line names its key by name and id, so two keys must not share both.
   if (new Set(vkeys.map((vkey) => `${vkey.name} ${vkey.keyId}`)).size !== vkeys.length)
     fail('malformed', 'root.json: two keys have one name and id');
-  // Clients count keys. A witness may have one key of each type under its name, and must not count twice.
+  // Refuse two cosigners with the same name. Clients count keys, and a cosigner with one key of each type
+  // must not count twice.
   if (new Set(cosigners.map(({ name }) => name)).size !== cosigners.length)
     fail('malformed', 'root.json: two cosigners have the same name: list one key of each');
   checkRoles(signed, release, keys);

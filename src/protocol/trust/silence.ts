@@ -7,7 +7,10 @@ import type { Vkey } from '../tlog/vkey.ts';
 import type { Root } from './root.ts';
 import { requireStandbyWitness, rootKeyId, witnessIdOf } from './standby-witness.ts';
 
-/** This witness of this log gave no heartbeat for so long, and its newest root names this standby. */
+/**
+ * The claim that a log's witness sent no heartbeat for `seconds`, and that its newest root names this
+ * standby.
+ */
 export interface Silence {
   readonly origin: string;
   readonly witness: Id;
@@ -15,7 +18,7 @@ export interface Silence {
   readonly seconds: number;
 }
 
-/** `replaced`: the cosigner has also stopped cosigning for that witness, for good. */
+/** `replaced`: the cosigner has also permanently stopped cosigning for that witness. */
 export type SilenceState = 'silent' | 'replaced';
 
 /** The silence after which the standby of this root may take over. @throws `missing` */
@@ -29,11 +32,17 @@ export function silenceFor(root: Root): Silence {
   };
 }
 
-/** What a cosigner signs, with the time. The second line is no number, so it never passes for a checkpoint. */
+/**
+ * Returns the text that a cosigner signs, together with the time. The second line is not a number, so the
+ * text cannot pass for a checkpoint.
+ */
 export const silenceText = (state: SilenceState, { origin, witness, standby, seconds }: Silence): string =>
   `holdfast/silence/v1\nstate ${state}\norigin ${origin}\nwitness ${witness}\nstandby ${standby}\nseconds ${seconds}\n`;
 
-/** (Attack: keep the statements from an outage, and depose the witness a year later.) */
+/**
+ * How long a `silent` statement is valid. (Attack: keep the statements from an outage, and depose the witness
+ * a year later.)
+ */
 export const SILENT_VALID_MS = 7 * 86_400_000;
 
 /** @returns when the cosigner stated this silence or a longer one, in milliseconds since 1970 */
@@ -47,11 +56,14 @@ function statedAt(text: string, state: SilenceState, wanted: Silence, cosigner: 
   });
 }
 
-/** This never expires, so a host needs no clock for it. Invalid statements are ignored. */
+/**
+ * Whether the cosigner has stated that it replaced the witness. That statement never expires, so a host needs
+ * no clock for it. Invalid statements are ignored.
+ */
 export const hasReplaced = (cosigner: Vkey, wanted: Silence, statements: readonly string[]): boolean =>
   statements.some((text) => statedAt(text, 'replaced', wanted, cosigner) !== undefined);
 
-/** Whether the cosigner has lately stated the silence, or has acted on it. */
+/** Whether the cosigner has recently stated the silence, or has already replaced the witness. */
 export function hasAttested(
   cosigner: Vkey,
   wanted: Silence,

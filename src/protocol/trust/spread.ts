@@ -6,7 +6,10 @@ import type { EntryFleet } from '../fleet/entry.ts';
 import { custodiesOf } from './custody.ts';
 import type { RuleResult } from './entry-rules.ts';
 
-/** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
+/**
+ * The rules that no region, and optionally no operator, has t or more nodes of a fleet. With `regions`, one
+ * organisation may run all of them.
+ */
 export const SPREADS = ['regions-and-operators', 'regions'] as const;
 export type Spread = (typeof SPREADS)[number];
 
@@ -28,7 +31,10 @@ const withoutSpelling = (name: string): string =>
     .toLowerCase()
     .replace(/[^\p{L}\p{N}]/gu, '') || name;
 
-/** `spread`. Whoever controls t nodes can open keys. */
+/**
+ * The rule `spread`: finds a region or an operator with t or more nodes, because whoever controls t nodes can
+ * open keys.
+ */
 export function spreadViolation(
   sites: readonly Site[],
   threshold: number,
@@ -47,7 +53,10 @@ export function spreadViolation(
   return undefined;
 }
 
-/** Compares exactly: the names of a signed fleet are permanent, and one that a log admitted must stay valid. */
+/**
+ * Checks the spread of a published fleet. It compares regions and operators by exact spelling, because the
+ * names of a signed fleet are permanent, and a fleet that a log admitted must stay valid.
+ */
 export const checkSpread = (listed: EntryFleet, spread: Spread): RuleResult =>
   spreadViolation(listed.nodes, listed.fleet.threshold, spread, (name) => name) ??
   providerViolation(
@@ -55,7 +64,10 @@ export const checkSpread = (listed: EntryFleet, spread: Spread): RuleResult =>
     listed.fleet.threshold,
   );
 
-/** Whoever runs a virtual TPM owns it. @param sites for each site, the providers of its token and its spares */
+/**
+ * Finds a provider that runs the virtual TPMs of t or more sites. Whoever runs a virtual TPM controls it.
+ * @param sites for each site, the providers of its token and its spares
+ */
 export function providerViolation(sites: readonly (string | undefined)[][], threshold: number): RuleResult {
   const names = sites.flatMap((site) => [
     ...new Set(site.flatMap((name) => (name ? withoutSpelling(name) : []))),
@@ -84,7 +96,7 @@ export function sharedOrganisation(sites: readonly Site[], threshold: number): r
   return crowded(operators, threshold, stemOf);
 }
 
-/** Says what there is, whatever the root demands. */
+/** Describes how the nodes are actually spread, whatever the root requires. */
 export function describeSpread(sites: readonly Site[], threshold: number): string {
   const count = (what: keyof Site): number => new Set(sites.map((site) => site[what])).size;
   const shared = sharedOrganisation(sites, threshold);

@@ -40,10 +40,13 @@ export const standbyWitnessOf = (root: Root): StandbyWitness | undefined =>
 export const requireStandbyWitness = (root: Root): StandbyWitness =>
   standbyWitnessOf(root) ?? fail('missing', `root ${root.version} names no standby witness`);
 
-/** A witness goes by the TUF key id of its root key. */
+/** Returns the id of a witness: the TUF key id of its root key. */
 export const rootKeyId = ({ rootKey }: { readonly rootKey: string }): Id => tufKeyId(fromBase64url(rootKey));
 
-/** No side reaches a root's threshold alone. So if the root is valid, this key has signed it. */
+/**
+ * Whether this key is the root's only witness key. If so, it has signed any valid root, because neither side
+ * reaches the threshold alone.
+ */
 export const hasWitness = ({ sides }: Root, witness: Id): boolean => sides.witness.join() === witness;
 
 /** @throws `malformed` unless the witness has exactly one root key */

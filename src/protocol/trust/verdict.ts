@@ -108,7 +108,8 @@ export function verifyBundleWith(
   const roots = checklist.check('roots', [bundle], (b) => checkRoots(b, options, algorithms));
   const minCosigners = minCosignersOf(policy);
   const toRegister = roots ? cosignersToRegister(roots, minCosigners) : minCosigners;
-  // A recovery must not depend on most cosigners: the backup names its fleet's keys.
+  // A recovery needs only `minCosigners`, and not the root's threshold, because the backup names its fleet's
+  // keys.
   const wanted = purpose.kind === 'register' ? toRegister : minCosigners;
   const signed = checklist.check('entry-form', [bundle], (b) => checkEntryForm(b.entry));
   checklist.check('namespace', [signed, roots], ({ entry }, root) => checkNamespace(entry, root));
@@ -169,7 +170,7 @@ export function verifyBundleWith(
  */
 export function requireTrusted({ checks, bundle, entry, fleet, roots, seenAfter }: Verdict): Trusted {
   const failures = checks.filter(({ result }) => result === 'failed');
-  // A lapse must not hide a failure that could be an attack.
+  // Report a failure that could be an attack before one that only means the keys are out of date.
   const failed = failures.find((check) => !isLapse(check)) ?? failures[0];
   if (failed !== undefined) {
     const verdict = isLapse(failed) ? 'the service is out of date' : 'the fleet keys are not to be trusted';

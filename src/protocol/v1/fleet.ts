@@ -40,7 +40,7 @@ const registerBody = requestBody({
   replace: signedStatement,
 });
 
-/** What one session knows of such a fleet. */
+/** One session's state and operations for a fleet of format version 1. */
 export class Version1Fleet {
   /** The unlock keys of the registrations that this session opened, by digest. */
   readonly #unlockKeys = new Map<Id, Sign>();
@@ -101,11 +101,12 @@ export function readProven(
 }
 
 /**
- * How nodes of that release refuse today's deposits. An empty account shows their version in no other way.
+ * Matches the errors with which nodes of release 0.1 refuse today's deposits. For an empty account, nothing
+ * else shows their version.
  */
 const REFUSED_DEPOSIT = /^expected a registration$|Unrecognized keys?: "(approval|owners|freed)"/;
 
-/** Throws the error, or its true cause. */
+/** Rethrows the error, or a clearer one if it means that the fleet runs release 0.1. */
 export function explainRefusal(error: HoldfastError): never {
   if (REFUSED_DEPOSIT.test(error.message)) refuseDeposit();
   throw error;
@@ -113,7 +114,11 @@ export function explainRefusal(error: HoldfastError): never {
 
 const events = v.array(v.looseObject({ time: v.number() }));
 
-/** Version 1 names the account in each event, and lists every guess by itself. @throws `malformed` */
+/**
+ * Converts an event feed of version 1, which names the account in each event and lists every guess
+ * separately.
+ * @throws `malformed`
+ */
 export function parseFeed(text: string): Feed['events'] {
   const upgraded = decodeText(events, text, 'the events').map(({ account: _, ...event }) => ({
     ...event,

@@ -19,7 +19,7 @@ export function refuseUnreadable(name: string, error: unknown): never {
   return fail('configuration', `${name} cannot be read: ${REASONS[cause] ?? cause}`, { cause }, error);
 }
 
-/** Gives the errors of decoding the code of a file that must be corrected. */
+/** Runs `parse`, and rethrows its HoldfastError with the code `configuration`: the file must be corrected. */
 export function asConfiguration<T>(parse: () => T): T {
   try {
     return parse();
@@ -50,7 +50,7 @@ function encodingOf(bytes: Uint8Array): string {
   if (first === 0 && second === 0) return 'utf-32';
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   if (first === 0xfe && second === 0xff) return 'utf-16be';
-  // Without a mark, the zero half of an ASCII character tells the byte order.
+  // Without a byte order mark, the zero byte of an ASCII character tells the byte order.
   if (bytes.length % 2 === 0 && second === 0 && fourth === 0) return 'utf-16le';
   return bytes.length % 2 === 0 && first === 0 && third === 0 ? 'utf-16be' : 'utf-8';
 }
@@ -115,7 +115,7 @@ export function secretLines(
   return [first, ...rest];
 }
 
-/** Returns the lines that show something. */
+/** Returns the lines that contain a visible character. */
 export function nonBlankLines(text: string): string[] {
   return text.split('\n').filter((line) => withoutInvisible(line).trim() !== '');
 }

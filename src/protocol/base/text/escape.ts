@@ -9,12 +9,12 @@ const UNSEEN = /(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const hex = (character: string, digits: number): string =>
   (character.codePointAt(0) ?? 0).toString(16).padStart(digits, '0');
 
-/** Escapes each such character, for example as `\x202e`. */
+/** Escapes each control or format character (`UNSEEN`), for example as `\x202e`. */
 export function escapeInvisible(text: string): string {
   return text.replace(UNSEEN, (character) => `\\x${hex(character, 2)}`);
 }
 
-/** Does the same to the output of JSON.stringify, and keeps its value. */
+/** Escapes invisible characters in the output of JSON.stringify. The JSON still parses to the same value. */
 export function escapeInvisibleJson(json: string): string {
   return json.replace(UNSEEN, (character) => character.replace(/./gs, (unit) => `\\u${hex(unit, 4)}`));
 }

@@ -7,7 +7,7 @@ import { fail } from '../errors.ts';
 import { asConfiguration } from './decode.ts';
 
 /**
- * No file of ours has more than ten levels. Code that walks a value recursively must not run out of stack.
+ * Maximum nesting depth, so that recursive code cannot overflow the stack. Our files have at most ten levels.
  */
 const JSON_DEPTH_MAX = 64;
 
@@ -88,7 +88,7 @@ export function parseJsonFile(text: string, file: string): unknown {
 /**
  * Restores JSON that is signed or hashed as one line, such as a root or a fleet entry, after it was indented
  * or wrapped. The members keep their order and spelling, so the parser of the format still checks its
- * canonical form. A final line feed stays, because devices file what they have seen under the digest of this
+ * canonical form. A final line feed stays, because devices store what they have seen under the digest of this
  * text.
  * @throws `configuration` naming the file
  */

@@ -1,8 +1,13 @@
-/** Reads codes and keys as keyboards and messengers hand them over: in other scripts, and inside other text. */
+/**
+ * Normalises codes and keys that were typed or pasted: they may be in other scripts, or inside other text.
+ */
 
 const isDigit = (code: number): boolean => /\p{Nd}/u.test(String.fromCodePoint(code));
 
-/** The ten digits of a script follow each other in the order of their values (Unicode Standard, section 4.6). */
+/**
+ * Replaces the digits of any script with 0 to 9. The ten digits of a script have consecutive code points
+ * (Unicode Standard, section 4.6).
+ */
 export function withLatinDigits(text: string): string {
   return text.replace(/\p{Nd}/gu, (digit) => {
     const code = digit.codePointAt(0) ?? 0;
@@ -12,7 +17,10 @@ export function withLatinDigits(text: string): string {
   });
 }
 
-/** Cyrillic and Greek capitals, the Turkish İ, and the sign that autocorrection makes of an x between digits. */
+/**
+ * Characters that look like those in `LATIN`: Cyrillic and Greek capitals, the Turkish İ, and the sign that
+ * autocorrection makes of an x between digits.
+ */
 const HOMOGLYPHS = 'АВЕКМНОРСТУХІЈЅΑΒΕΖΗΙΚΜΝΟΡΤΥΧİ×';
 const LATIN = 'ABEKMHOPCTYXIJSABEZHIKMNOPTYXIX';
 
@@ -27,7 +35,7 @@ export function asSymbols(typed: string): string {
 }
 
 /**
- * Finds each run of so many groups that begins and ends at the edge of a word. Runs may overlap.
+ * Finds each sequence of `groups` groups that begins and ends at a word boundary. These runs may overlap.
  * @param text from `asSymbols`
  * @param group and `separator`: regular expressions
  * @returns the distinct runs, without their separators

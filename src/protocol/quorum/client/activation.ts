@@ -1,7 +1,8 @@
 /**
- * Activates a registration that has the votes of a quorum, as a compare-and-swap if the caller has said what it
- * replaces (docs/spec/protocol.md, "Compare-and-swap"). A later writer gets its votes after the check that follows
- * the activation, so its own check before the activation finds this registration.
+ * Activates a registration that has the votes of a quorum, as a compare-and-swap if the caller has said what
+ * it replaces (docs/spec/protocol.md, "Compare-and-swap"). The slot is checked before and after the
+ * activation. A writer that the second check misses got its votes later, so its own first check finds this
+ * registration.
  */
 
 import { fail } from '../../base/errors.ts';
@@ -39,11 +40,12 @@ export type Deposited =
        */
       readonly note?: string;
     }
-  /** Another device has written the slot. With `mayBeInForce`, this registration may be active all the same. */
+  /** Another device has written the slot. If `mayBeInForce` is set, this registration may still be active. */
   | { readonly kind: 'superseded'; readonly generation: number; readonly mayBeInForce?: true }
   /**
-   * The registration is announced, and the owner can object during this time. Then call again: it sends the
-   * same registration. With `onHold` nothing is announced or saved: the owner key approves no change for this time.
+   * The registration is announced, and the owner can cancel it for `secondsLeft`. Call again after that,
+   * which sends the same registration. With `onHold`, nothing is announced or saved: the owner key approves
+   * no change during that time.
    */
   | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
   | ({ readonly kind: 'refused' } & Refusals)
@@ -57,16 +59,16 @@ export interface Conditions {
    * done, and none that is under way can overwrite it unseen. It is saved with the deposit.
    */
   readonly replaces?: SlotVersion | undefined;
-  /** The same by the generation. It is not saved. */
+  /** Like `replaces`, but names the generation that the caller saw. It is not saved. */
   readonly basedOn?: number | undefined;
-  /** Whether the effect `precondition` has the last word. */
+  /** Whether to ask the caller just before the activation, through the effect `precondition`. */
   readonly hasPrecondition?: boolean;
 }
 
 export const savePending = (deposit: PendingDeposit | undefined): ClientMachine<void> =>
   updatePending({ deposit });
 
-/** Drops a deposit that can no longer take the place of what the slot holds. */
+/** Drops the pending deposit because the slot has changed, and reports it as superseded. */
 export function* giveUp({ reports }: SlotStatus): ClientMachine<Deposited> {
   yield* savePending(undefined);
   return { kind: 'superseded', generation: Math.max(...reports.map(({ generation }) => generation)) };
@@ -95,8 +97,8 @@ export function* activateIfUnchanged(
 }
 
 /**
- * Finishes an activation that may have been seen. Only proof of another registration, of the same or a later
- * generation, ends it. Refusals do not.
+ * Finishes an activation that nodes may already have received. It gives up only on proof that another
+ * registration of the same or a later generation is active. Refusals are not enough.
  */
 export function* finishActivation(client: Client, pending: PendingDeposit): ClientMachine<Deposited> {
   const { generation, digest } = parseRegistration(pending.registration, client.fleet);
@@ -115,7 +117,8 @@ function* activate(
   before: readonly Status[],
   isSwap: boolean,
 ): ClientMachine<Deposited> {
-  // Save it before sending it: from here on, the client must not make another registration in its place.
+  // Save the deposit before sending its activation: from here on, the client must not make another
+  // registration in its place.
   yield* savePending(pending);
   try {
     const done = yield* collectAcknowledgements(client, pending, before);
@@ -127,7 +130,10 @@ function* activate(
   }
 }
 
-/** Tells whether another writer has a later generation, or the votes for one. It may have checked too early. */
+/**
+ * Tells whether another writer has a later generation, or the votes for one. That writer may have checked the
+ * slot before this registration was active.
+ */
 function* mayBeOvertaken(client: Client, done: Deposited, generation: number): ClientMachine<boolean> {
   if (done.kind === 'unfinished')
     return done.refusals.some(({ refusal }) => refusal.refused === 'stale-generation');
@@ -146,9 +152,10 @@ function* collectAcknowledgements(
   const opened = acks.filter((ack) => ack.opened).length;
   if (opened < client.fleet.quorum)
     return { kind: 'unfinished', mayBeInForce: true, ...explainRefusals(client, reply.refused) };
-  // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were
-  // down. (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they
-  // would be lost.) A tombstone has no shares, and sent after a restore it would repeat only a part of a deletion.
+  // Keep the deposit until all nodes have opened their shares, so that a later call sends it, with all
+  // shares, to the nodes that were down. (Attack: a coordinator leaves out the sealed shares of some nodes.
+  // If the client forgot them, they would be lost.) A tombstone has no shares, and sent after a restore it
+  // would repeat only a part of a deletion.
   const isFinished = core.tombstone || opened === client.fleet.nodes.length;
   yield* updatePending({ deposit: isFinished ? undefined : { ...pending, told: true } }, pending);
   return {

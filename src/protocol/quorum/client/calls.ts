@@ -1,6 +1,4 @@
-/**
- * What all machines of the client do around a call: sign its request, and verify the statements in the reply.
- */
+/** Helpers for the client's state machines: they sign a request, and verify the statements in the reply. */
 import { type Id, NO_ID } from '../../base/bytes.ts';
 import { HoldfastError } from '../../base/errors.ts';
 import { slotId } from '../../registration/slot.ts';

@@ -1,7 +1,7 @@
 /**
- * Cancels an announced registration in a slot of the account, with the owner key. The objection is final once
- * q nodes have recorded it: the others are too few to accept the registration, and they learn of it by
- * catch-up. Only the owner key itself can overrule it.
+ * Cancels an announced registration in a slot of the account, with the owner key. The cancellation (an
+ * "objection") is final once q nodes have recorded it: the others are too few to accept the registration, and
+ * they learn of it by catch-up. Only the owner key itself can overrule it.
  *
  * The client takes the result from the nodes' signed feeds, not from the coordinator's reply, which nobody
  * signed. (Attack: a coordinator drops the objection and says that all nodes took it. The owner believes it,
@@ -30,15 +30,17 @@ export interface Objector {
   readonly owner: Owner;
 }
 
-/** Result of an objection. */
+/** Result of a cancellation. */
 export type Objected =
-  /** The registration is cancelled. `stands`: the nodes that have stored the objection, at least a quorum. */
+  /**
+   * The registration is cancelled. `stands`: the nodes that have stored the cancellation, at least a quorum.
+   */
   | { readonly kind: 'cancelled'; readonly stands: readonly Id[] }
   /** Too late: this registration, or one of a later generation, is active. */
   | { readonly kind: 'late'; readonly registration: Registration }
   /**
-   * Fewer than a quorum signed that it is cancelled. These keep the objection; call again to reach the
-   * others.
+   * Fewer than a quorum signed that it is cancelled. The nodes in `stands` keep the cancellation; call again
+   * to reach the others.
    */
   | ({ readonly kind: 'unfinished'; readonly stands: readonly Id[] } & Refusals);
 

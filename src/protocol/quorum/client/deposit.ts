@@ -43,7 +43,7 @@ import { fetchStatus, nextWithin, type SlotStatus } from './status.ts';
 
 export type { Deposited };
 
-/** What a recovery method gave when it was opened. Its owner key decides about the whole account. */
+/** The result of opening a recovery method. Its owner key can approve changes to the whole account. */
 export interface Authority {
   readonly registration: Registration;
   readonly opened: Pick<Opened, 'owner'>;
@@ -51,7 +51,7 @@ export interface Authority {
 
 const ROUNDS_MAX = 24;
 
-/** What lets a registration come into force without waiting. */
+/** The credentials that let a registration become active without waiting. */
 export interface Permission extends Conditions {
   readonly authority?: Authority | undefined;
   /**
@@ -68,7 +68,10 @@ export interface Permission extends Conditions {
   readonly withoutApproval?: boolean;
 }
 
-/** @param mayDeal false if the call only finishes what this device began, and deals nothing in its place */
+/**
+ * Runs a deposit: makes or resumes a registration, collects votes, and activates it.
+ * @param mayDeal false if the call only finishes this device's pending deposit, and makes no new registration
+ */
 export function* deposit(
   client: Client,
   permission: Permission = {},
@@ -76,10 +79,10 @@ export function* deposit(
 ): ClientMachine<Deposited> {
   const { authority, resetOrder, owner, replaces } = permission;
   let { deposit: pending } = yield* loadPending();
-  // An earlier call has reported this one as active, so this call is a new deposit. (The old one may
-  // wait for ever for a node that is lost for good.)
+  // An earlier call has reported the pending deposit as active, so this call is a new deposit. (The old one
+  // may wait for ever for a node that is permanently lost.)
   if (pending?.told) pending = undefined;
-  // No member has taken the last registration: begin again with the tenant's new statements.
+  // If the pending registration has no quorum of votes yet, start again with the tenant's new reset order.
   const hasNewOrder = resetOrder !== undefined && pending?.votes === undefined;
   if (
     pending !== undefined &&
@@ -116,17 +119,19 @@ export function* deposit(
     const hasOwnerKey =
       owner !== undefined && active !== undefined && equalBytes(owner.publicKey, active.core.ownerKey);
     if (pending !== undefined && pending === earlier && hasOwnerKey) {
-      // The owner need not wait for what they announced before this device had the owner key.
+      // Drop the earlier deposit. It was announced before this device had the owner key, and with that key
+      // the owner need not wait.
       yield* savePending(undefined);
       pending = undefined;
     }
     if (pending !== undefined && overtaken !== undefined) {
-      // Counters are signed, refusals are not. (Attack: a coordinator calls every number stale. The client
-      // makes and forgets one registration after the other, until the slot has no numbers left.)
+      // Take a new generation only if the counters confirm the refusals, because only counters are signed.
+      // (Attack: a coordinator calls every number stale. The client makes and forgets one registration after
+      // the other, until the slot has no numbers left.)
       if (next <= parseRegistration(pending.registration, client.fleet).generation)
         return { kind: 'unfinished', refusals: overtaken };
-      // Other registrations got the votes for this number, so this one was not activated and cannot be any
-      // more.
+      // Other registrations got the votes for this generation, so the pending one can never be activated.
+      // Drop it.
       yield* savePending(undefined);
       pending = undefined;
     }
@@ -147,9 +152,10 @@ export function* deposit(
     }
     // No node will accept this registration any more, and it was never activated.
     const isRejected = isFinal(client, refused);
-    // An earlier command may have asked for something that nodes never accept, for example too long a waiting
-    // time. It must not block this one, also if one node voted for it and too few others live to refuse it.
-    // What was announced is kept, because its waiting time counts.
+    // Replace a deposit left by an earlier command if nodes refuse it. It may ask for something that they
+    // never accept, such as too long a waiting time. It must not block this command, even if one node voted
+    // for it and too few others are up to refuse it. An announced deposit is kept, because its waiting time
+    // is running.
     const isReplaceable = pending === earlier && !isRejected && !pending.announced && refused.length > 0;
     if (isRejected || isReplaceable) yield* savePending(undefined);
     if (!isReplaceable) return verdict;
@@ -268,8 +274,9 @@ function classifyRefusals(client: Client, refused: CallResult['refused']): 'renu
 }
 
 /**
- * Tells whether more nodes than may lie say that the owner objected, or that the account belongs to somebody
- * in another fleet. Then the registration must be dropped: it would block a deposit with the owner's own key.
+ * Tells whether more nodes than may lie say that the owner cancelled the registration, or that the account
+ * belongs to somebody in another fleet. Then the registration must be dropped: it would block a deposit with
+ * the owner's own key.
  */
 function isFinal({ fleet }: Client, refused: CallResult['refused']): boolean {
   const refusalsWith = (code: Refusal['refused']) =>

@@ -72,14 +72,17 @@ export interface PendingDeposit {
   readonly activation: Signed;
   /** owner/approve, if the device had the owner key. */
   readonly approval?: Signed;
-  /** The tenant's reset order. Apps store this object as it is, so the member keeps its name. */
+  /** The tenant's reset order. Apps store this object as it is, so the field keeps its old name. */
   readonly freed?: readonly Signed[];
   /** The unlock/copies statement, if nodes have spares. */
   readonly copies?: readonly Signed[];
   readonly note?: string;
-  /** What the caller saw in the slot. The deposit takes the place of nothing else. Releases up to 0.7 saved none. */
+  /**
+   * What the caller saw in the slot. The deposit replaces only that version. Releases up to 0.7 did not save
+   * it.
+   */
   readonly replaces?: SlotVersion;
-  /** Set when nodes have announced it: another one would have to wait again. */
+  /** Set when nodes have announced this deposit. A new deposit would have to start the wait again. */
   readonly announced?: true;
   /**
    * The votes of a quorum. If set, nodes may have seen the activation, so this registration must be finished,
@@ -107,17 +110,27 @@ export interface PendingOperations {
   readonly deposit?: PendingDeposit;
   readonly attempt?: PendingAttempt;
   readonly confirmation?: Confirmed;
-  /** Only in a record of its own for each fleet: the `node/spare` statements that this device has seen. */
+  /** The `node/spare` statements that this device has seen. Set only in a separate record for each fleet. */
   readonly spares?: readonly Signed[];
-  /** In another such record: the certificates of the withdrawn spares that this device has seen. */
+  /**
+   * The certificates of the withdrawn spares that this device has seen. Set only in a separate record for
+   * each fleet.
+   */
   readonly withdrawals?: readonly (readonly Signed[])[];
-  /** Only in a record of its own for each slot: what a `Vault` began there, and has not reported as done. */
+  /**
+   * What a `Vault` began in a slot, and has not reported as done. Set only in a separate record for each
+   * slot.
+   */
   readonly begun?: Begun;
-  /** Only in a record of its own for each account: what this device found after tokens were replaced. */
+  /**
+   * What this device found after HSM tokens were replaced. Set only in a separate record for each account.
+   */
   readonly reconciled?: Reconciled;
-  /** Only in a record of its own for each account: from when this device can finish starting over. */
+  /** The time from which this device can finish a reset. Set only in a separate record for each account. */
   readonly untilMs?: number;
-  /** In another such record: the handle of the reset that this device has requested. */
+  /**
+   * The handle of the reset that this device has requested. Set only in a separate record for each account.
+   */
   readonly resetHandle?: string;
 }
 
@@ -137,7 +150,10 @@ export interface Conflict {
   readonly state: 'missing' | 'replaced';
 }
 
-/** The private owner key of a backup key that a `store` dealt under this generation before it threw. */
+/**
+ * The private owner key of a backup key that a `store` call tried to deposit under this generation before it
+ * threw.
+ */
 export interface UnreportedOwner {
   readonly scalar: Uint8Array;
   readonly generation: number;
@@ -147,7 +163,7 @@ export interface Begun {
   /** The generation that was active before. Missing if nothing is begun. */
   readonly before?: number;
   readonly owners?: readonly UnreportedOwner[];
-  /** The blind of a recovery by contacts that waits. */
+  /** The OPRF blind of a recovery by contacts that is still in its waiting time. */
   readonly blind?: Uint8Array;
 }
 

@@ -34,13 +34,16 @@ export interface SeenEvent extends Pick<AccountEvent, 'slot' | 'kind' | 'generat
     readonly isExpired?: true;
   }[];
   /**
-   * True if more nodes report it than may lie. Events with false can be true as well: only the nodes that
-   * took part in a guess record it.
+   * True if more nodes report the event than may lie. If false, the event can still be real: only the nodes
+   * that took part in a guess record it.
    */
   readonly certain: boolean;
   /** For an announcement: what it asks for, if more nodes say so than may lie. */
   readonly change?: ChangeKind;
-  /** For an announcement: it has expired, and without a new wait it gets no quorum, even from nodes that lie. */
+  /**
+   * For an announcement: it has expired, and cannot get a quorum without a new wait, even if lying nodes vote
+   * for it.
+   */
   readonly isExpired?: true;
 }
 

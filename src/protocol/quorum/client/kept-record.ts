@@ -1,4 +1,7 @@
-/** Compares a record that a device has kept with a status of its slot (docs/spec/restore.md, "Devices"). */
+/**
+ * Compares the copy of a slot's record that a device has kept with the fleet's status of that slot
+ * (docs/spec/restore.md, "Devices").
+ */
 import { equalBytes, NO_ID } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import { addShares } from '../../registration/registration.ts';
@@ -24,7 +27,8 @@ export function compareWithKept(fleet: Fleet, kept: KeptRecord, status: SlotStat
   const { reports, registration, proof } = status;
   const quorum = (agrees: (report: Status) => boolean): boolean =>
     reports.filter(agrees).length >= fleet.quorum;
-  // The first passcode of a new era is above all earlier ones, also those that a restore has lost.
+  // For a passcode, compare the serial numbers too (eras.ts). The first passcode of a new era has a higher
+  // generation than all earlier ones, even those that a restore has lost.
   const follows = (later: number): boolean =>
     later > generation && (core.place.method.kind !== 'passcode' || serialOf(later) > serialOf(generation));
   // A member that has only lost the record reports no digest.
@@ -41,7 +45,10 @@ function without(copies: readonly Signed[] = [], known: readonly Signed[] = []):
   return copies.filter((copy) => !known.some(({ bytes }) => equalBytes(bytes, copy.bytes)));
 }
 
-/** A fleet snapshot may have caught the record before its shares were copied. */
+/**
+ * Tells whether the device has copies for spares that the fleet lacks. A fleet snapshot may have been taken
+ * before the record's shares were copied.
+ */
 export function hasFurtherCopies(fleet: Fleet, kept: KeptRecord, status: SlotStatus): boolean {
   const isSame = status.registration?.digest === registrationOf(kept, fleet).digest;
   return isSame && !status.locked && without(kept.copies, status.copies).length > 0;

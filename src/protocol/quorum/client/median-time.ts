@@ -2,7 +2,7 @@
 import { UNKNOWN_TIME } from '../record.ts';
 
 /**
- * Finds the time of an event from the nodes' clocks. Nodes that do not know it have no say.
+ * Finds the time of an event from the nodes' clocks. Nodes that do not know the time are ignored.
  * @param timesMs from `SeenEvent.seen`
  * @returns the median, in milliseconds since 1970; 0 if no node knows the time
  * @example

@@ -1,4 +1,4 @@
-/** Tells from a slot's statuses whether enough nodes are there to settle a lock. */
+/** Tells from a slot's statuses whether enough nodes are up to certify that the passcode is locked. */
 import type { Fleet } from '../../fleet/fleet.ts';
 import { weakQuorum } from '../certificate.ts';
 import type { Status } from './status.ts';
@@ -10,8 +10,9 @@ export interface MissingNodes {
 }
 
 /**
- * A lock takes a quorum of voters, and each of them must hear n-q+1 others (member/lock.ts).
- * @returns undefined if enough nodes are there to settle a lock
+ * Counts the missing nodes. A lock needs a quorum of voters, each of which must hear from n-q+1 others
+ * (member/lock.ts).
+ * @returns undefined if enough nodes are up to certify a lock
  */
 export function missingForLock(fleet: Fleet, reports: readonly Status[]): MissingNodes | undefined {
   const voters = reports.filter(({ voting }) => voting).length;

@@ -40,9 +40,9 @@ export type RecoveredByPasskey =
   | ({ readonly kind: 'unfinished' } & Refusals);
 
 /**
- * Fetches the nodes' nonces for the challenge. While some are missing, it asks through one node more than may
- * lie. (Attack: the coordinator leaves out honest nodes, and nothing answers the passkey, however often the
- * person touches it.)
+ * Fetches the nodes' nonces for the challenge. While some are missing, it tries at least n-q+1 coordinators,
+ * so that one of them is honest. (Attack: the coordinator leaves out honest nodes, and nothing answers the
+ * passkey, however often the person touches it.)
  * @param client of any recovery method of the account
  * @throws `no-quorum` if fewer than t nodes answer
  */
@@ -110,7 +110,7 @@ export function* recoverWithAssertion(
     // out.
     yield* switchCoordinator();
   }
-  // Nobody signs a refusal, so it counts only after every node has relayed the assertion.
+  // Refusals are not signed, so believe them only after every node has been tried as coordinator.
   const why = explainRefusals(client, refusals);
   if (why.agreed?.code === 'passkey-refused')
     fail('passkey-refused', "the nodes refuse the passkey's signature, or it came too late");

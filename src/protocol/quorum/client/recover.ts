@@ -71,7 +71,7 @@ export type Recovered =
     }
   /** Too soon after the last wrong guess. This guess was not made. */
   | { readonly kind: 'waiting'; readonly waitMs: number; readonly guessesLeft: number }
-  /** A lock's certificate proves that the guesses are used up for good. */
+  /** A lock certificate proves that the guesses are permanently used up. */
   | { readonly kind: 'locked' }
   /**
    * All guesses are used, but the last one may have been right: another device may be confirming it. This
@@ -84,10 +84,10 @@ export type Recovered =
   | ({ readonly kind: 'unfinished' } & Refusals);
 
 const ROUNDS_MAX = 16;
-/** How often one recovery gives up a number on the word of fewer than n-q+1 members. */
+/** How many attempt numbers one recovery may abandon when fewer than n-q+1 members refuse them. */
 const FORCED_MAX = 2;
 
-/** How a recovery makes the person wait less. */
+/** Options that make a recovery faster for the user. */
 export interface Shortcuts {
   /** A status that was read while the person typed. */
   readonly prepared?: SlotStatus | undefined;
@@ -253,7 +253,8 @@ export interface NodeAnswer {
 }
 
 /**
- * Returns the answers that members signed for exactly this attempt and this request (docs/spec/protocol.md, law 6).
+ * Returns the answers that members signed for exactly this attempt and this request (docs/spec/protocol.md,
+ * invariant 6).
  */
 export function verifiedAnswers(
   client: Client,
@@ -355,7 +356,7 @@ function* finishAttempt(
     opened.sign,
   );
   yield* updatePending({ attempt: undefined, confirmation: { confirm, votes } });
-  // Nodes lock the passcode if the last guess is not confirmed within minutes.
+  // Confirm the last guess at once: nodes lock the passcode if it is not confirmed within minutes.
   const mayWait = confirmLater && guessesLeft(client.fleet, registration, before, pending.attempt) > 0;
   const confirmed = !mayWait && ((yield* ifAnswered(pushConfirmation(client))) ?? false);
   return { kind: 'opened', opened, registration, liars, confirmed };

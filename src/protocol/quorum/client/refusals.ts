@@ -36,8 +36,8 @@ const NEED_PROOF: ReadonlySet<Code> = new Set([
 ]);
 
 /**
- * Refusals that the client answers by itself, with another number or a proof. If it gives up, a person tries
- * again.
+ * Refusals that the client handles by itself, by retrying with another number or a proof. If it gives up, the
+ * user tries again.
  */
 const RETRIED_BY_CLIENT: ReadonlySet<Code> = new Set([
   'already-voted',
@@ -56,7 +56,7 @@ const REASONS: Partial<Readonly<Record<Code, string>>> = {
 const NO_NEW_GUESTS = ': the login is anonymous. Sign up first, or ask the operator to set allowAnonymous';
 
 /**
- * Returns one of the causes that more than `few` nodes give, the most frequent one.
+ * Returns the most frequent cause that more than `faultyMax` nodes give. Ignores the codes in `NEED_PROOF`.
  * @param causes one for each node
  */
 export function mostCommonCause<T extends { readonly code: Code }>(
@@ -99,7 +99,7 @@ export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: Call
   };
 }
 
-/** The name of a number or of a code, which is too short for a message. */
+/** Matches the name of an evidence field or an error code. It is too short to carry a message from a node. */
 const NAME = /^[a-zA-Z][a-zA-Z-]{0,23}$/;
 
 /**
@@ -128,7 +128,10 @@ function codesOf(refusals: CallResult['refused']): readonly string[] {
   return [...new Set(names)];
 }
 
-/** An expired request means that the device's clock is wrong. @returns undefined for any other refusal */
+/**
+ * Describes how wrong the device's clock is, if a request was refused as expired.
+ * @returns undefined for any other refusal
+ */
 function describeExpiry(code: Code, { secondsLeft }: Evidence): string | undefined {
   return code === 'request-expired' && typeof secondsLeft === 'number'
     ? describeClock(secondsLeft - REQUEST_LIFETIME_SECONDS)

@@ -35,8 +35,8 @@ export function* pushConfirmation(client: Client): ClientMachine<boolean> {
     });
     const done = acks.length >= client.fleet.quorum;
     if (done && refused.some(({ refusal }) => refusal.refused === 'locked')) {
-      // A member that alone stated a lock accepts the success only with these acknowledgements. Send them
-      // through the next node too. (Attack: the first one does not pass them on.)
+      // A member that has signed a lock statement accepts the success only with these acknowledgements. Send
+      // them through the next node too. (Attack: the first one does not pass them on.)
       yield* switchCoordinator();
       yield* perform('call', {
         call: { op: 'confirm', confirmed: { ...confirmation, acks: acks.map((ack) => ack.as) } },

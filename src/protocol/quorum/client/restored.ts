@@ -14,7 +14,7 @@ export interface Restore {
   readonly votes: SnapshotVotes | undefined;
 }
 
-/** What one node has signed. */
+/** A restore as one node has signed it. */
 type Claim = Restore & { readonly signer: Id };
 
 export const isSameRestore = (first: Pick<Restore, 'tokens'>, other: Pick<Restore, 'tokens'>): boolean =>

@@ -1,4 +1,7 @@
-/** Decides from two readings of an account that nobody can change it unseen (docs/spec/rotation.md, step 7). */
+/**
+ * Decides from two readings of an account's slots whether all changes to it have been seen, so that no unseen
+ * one can still take effect (docs/spec/rotation.md, step 7).
+ */
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import type { Status } from './status.ts';

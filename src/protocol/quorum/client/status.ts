@@ -29,11 +29,11 @@ export interface SlotStatus {
   /** Its proof, as the coordinator showed it. */
   readonly proof?: ProvenRegistration;
   /**
-   * Set if the nodes that answer have lost the record that their tokens count, so that no guess can be made.
-   * `registration` may then be one that was replaced.
+   * Set if the nodes that answer have lost the record of the generation that is active in their HSM tokens,
+   * so that no guess can be made. `registration` may then be one that was replaced.
    */
   readonly lost?: true;
-  /** True if a lock's certificate of that registration exists: its guesses are used up for good. */
+  /** True if the registration has a lock certificate: its guesses are permanently used up. */
   readonly locked: boolean;
   /** The `node/spare` statements that came along, if tokens have spares. They are not verified. */
   readonly spares?: readonly Signed[];
@@ -41,7 +41,7 @@ export interface SlotStatus {
   readonly copies?: readonly Signed[];
   /** The coordinator's `node/restored`. It is not verified. */
   readonly restored?: Signed;
-  /** Its `node/imported`. It is not verified. */
+  /** The coordinator's `node/imported`. It is not verified. */
   readonly imported?: Signed;
   /** Set for a passcode from before the fleet was restored. */
   readonly fromSnapshot?: FromSnapshot;
@@ -52,8 +52,8 @@ export interface FromSnapshot {
   /** When the snapshot was taken, in milliseconds since 1970. Absent if the nodes do not know. */
   readonly takenMs?: number;
   /**
-   * False if the passcode is the one of that time. True if it was set later, and a device or a node has brought it
-   * back. Absent if the nodes do not know.
+   * False if the passcode is the one in the snapshot. True if it was set later, and a device or a node has
+   * brought it back. Absent if the nodes do not know.
    */
   readonly isLater?: boolean;
 }
@@ -68,17 +68,17 @@ export function credibleMax(reports: readonly number[], fleet: Fleet): number {
 }
 
 /**
- * With reports of all n nodes, q nodes accept this number. With fewer they may refuse it, and the next status
- * gives a higher one.
+ * Returns the next attempt number. Given the reports of all n nodes, q nodes accept it. With fewer reports
+ * they may refuse it, and the next status gives a higher one.
  */
 export function nextNumber(reports: readonly number[], fleet: Fleet): number {
   return credibleMax(reports, fleet) + 1;
 }
 
 /**
- * Returns the next number if members follow a client by up to `step` numbers: one above every report, but at
- * most as far as q members follow. (Attack: votes are spread until no number is acceptable to q members.) A
- * lying node can make the result too large by at most one step.
+ * Returns the next number, where members accept numbers up to `step` above their own: one above every report,
+ * but no higher than q members accept. (Attack: votes are spread until no number is acceptable to q members.)
+ * A lying node can make the result too large by at most one step.
  */
 export function nextWithin(step: number, reports: readonly number[], fleet: Fleet): number {
   const [highest = 0] = descending(reports);
@@ -131,8 +131,8 @@ export function* fetchStatus(
       }
       if (registration && best.registration === registration && isLocked(client, registration, reports, lock))
         best = { ...best, locked: true };
-      // Nodes of version 1 show no certificate of a lock. A quorum that states it under this nonce is as
-      // good.
+      // Nodes of format version 1 have no lock certificates. Instead, accept a quorum of statuses that say
+      // `locked` under this request's nonce.
       const lockedReports = reports.filter(({ locked, digest }) => locked && digest === version1?.digest);
       if (best.registration === version1 && lockedReports.length >= client.fleet.quorum)
         best = { ...best, locked: true };
@@ -158,8 +158,8 @@ export function fetchQuorumStatus(client: Client): ClientMachine<SlotStatus> {
 }
 
 /**
- * Tells whether more members than may lie sign that they lack the record, and no report names a registration
- * that is shown and active. From such a member the others would catch up.
+ * Tells whether the slot's record is lost: more members than may lie sign that they lack it, and no member
+ * reports the shown registration as the active one. If one did, the others would catch up from it.
  */
 function isLost(client: Client, { registration, reports }: SlotStatus): boolean {
   const inForce = Math.max(1, credibleGeneration(client, reports), registration?.generation ?? 0);
@@ -218,8 +218,8 @@ function isLocked(
 ): boolean {
   const certified = lock && tryVerify(() => verifyLock(client, lock));
   if (certified === undefined || !matches(certified, { slot, generation, digest })) return false;
-  // If more members than may lie know of a later success, the certificate contains a liar's statement beside
-  // an honest one that was given up.
+  // Distrust the certificate if more members than may lie know of a later success. It then combines a liar's
+  // statement with an honest one that was later given up.
   const later = reports.filter(
     (report) => matches(report, { generation, digest }) && report.cleared > certified.cleared,
   );

@@ -27,8 +27,10 @@ export interface AttemptOutcome extends Replies {
 type Vote = Extract<MemberRequest, { op: 'attempt-vote' }>;
 
 /**
- * @param isFirstTry asks only the voters for their answers, as long as they all answer in time. An evaluation
- *   costs a token as much as the rest of a recovery. A client that has too few right answers tries again.
+ * Runs both rounds of an attempt.
+ * @param isFirstTry if true, only the voters are asked for answers, as long as they all answer in time. This
+ *   saves work: an evaluation costs an HSM token as much as the rest of a recovery. A client that has too few
+ *   right answers tries again.
  */
 export function* coordinateAttempt(
   fleet: Fleet,
@@ -70,7 +72,10 @@ export function* coordinateAttempt(
   return { ...answered, votes: certificate };
 }
 
-/** Distance and load slow both rounds alike, and an answer takes a token twice the calls of a vote. */
+/**
+ * Returns the time after which the voters' answers count as late. It allows twice the duration of the first
+ * round: distance and load slow both rounds alike, and an answer needs twice as many HSM calls as a vote.
+ */
 function* answersLateMs({ startMs, lingerMs }: Timeouts): CoordinatorMachine<number> {
   const now = yield* perform('clock', {});
   return now + 2 * (now - startMs) + lingerMs;

@@ -1,7 +1,7 @@
 /**
  * Coordinates a confirmation for a client. If a quorum acknowledged it and some member did not, sends the
- * acknowledgements to all members: a member that alone stated a lock accepts the confirmation only with them
- * (member/confirm.ts).
+ * acknowledgements to all members: a member that has signed a lock statement accepts the confirmation only
+ * with them (member/confirm.ts).
  */
 import type { Fleet } from '../../fleet/fleet.ts';
 import { decodeMessage } from '../../statements/message.ts';

@@ -55,7 +55,10 @@ export interface Replies {
   readonly refused: readonly { readonly node: Id; readonly refusal: Refusal }[];
 }
 
-/** A first token that is slow should still vote, and one that hangs must not delay every deposit for long. */
+/**
+ * How long to wait for nodes that still have their original HSM token. A slow one should still vote, but one
+ * that hangs must not delay every deposit for long.
+ */
 const ORIGINALS_LINGER_MS = 3000;
 
 export interface Timeouts {
@@ -66,13 +69,14 @@ export interface Timeouts {
   /** How long to wait in total. */
   readonly limitMs: number;
   /**
-   * Clients of release 0.2 cannot verify successors. `only`: statements of successors do not count as
-   * enough. `preferred`: they do once enough others can no longer arrive, or after `ORIGINALS_LINGER_MS`.
+   * How to treat statements of successor tokens, which clients of release 0.2 cannot verify. `only`: they do
+   * not count towards `enough`. `preferred`: they count once enough statements of original tokens can no
+   * longer arrive, or after `ORIGINALS_LINGER_MS`.
    */
   readonly originals?: 'only' | 'preferred' | undefined;
   /**
-   * Clients of release 0.4 may take the replacement of a withdrawn spare for a fork. Other statements are
-   * preferred to these in the same way.
+   * Tells whether a statement is by the replacement of a withdrawn spare, which clients of release 0.4 may
+   * mistake for a fork. Other statements are preferred to these, as with `originals`.
    */
   readonly isByReplacement?: ((signed: Signed) => boolean) | undefined;
 }
@@ -134,7 +138,10 @@ export function* gather(
     counted >= enough ||
     (counted + successors >= enough &&
       (originals === undefined || (originals === 'preferred' && counted + outstanding < enough)));
-  /** Members that are asked later get as much more time, if their statements may matter beyond `enough`. */
+  /**
+   * Extra time for the members that are asked later, equal to the head start of the first ones. It applies
+   * only if their statements may matter beyond `enough`.
+   */
   let headStartMs = 0;
   function* askOthers(now: number): CoordinatorMachine<void> {
     if (first?.isConclusive && unasked.length > 0) headStartMs = now - startMs;
@@ -151,11 +158,11 @@ export function* gather(
       continue;
     }
     const { from, reply } = arrival;
-    // This is a late reply to the request before.
+    // This member was not asked yet, so this is a late reply to the previous request.
     if (unasked.includes(from)) continue;
     outstanding -= 1;
     if (reply === undefined || statements.has(from)) {
-      // Silence, or a second reply.
+      // Ignore an unreachable member, or a second reply.
     } else if (slot !== undefined && !caughtUp.has(from) && isBehind(reply, from)) {
       caughtUp.add(from);
       yield* perform('pushProof', { to: from, slot, ask: request });

@@ -1,5 +1,5 @@
 /**
- * Obtains a lock's certificate for a slot whose guesses are used up at this member (member/lock.ts).
+ * Obtains a lock certificate for a slot whose guesses are used up at this member (member/lock.ts).
  *
  * First it fetches the others' proofs of the slot. Any confirmation that q members acknowledged is known to
  * at least one of n-q+1 others, even if this member's token was rolled back and forgot it. Each member that

@@ -1,5 +1,5 @@
 /**
- * Spares the members beyond a quorum the status request of a routine reading, which is most of a fleet's load.
+ * Sends routine status requests, which are most of a fleet's load, to only a quorum of the members at first.
  *
  * A coordinator stops early only if a quorum signs the same state. A client believes the (n-q+1)-th largest report of
  * a counter, and q equal reports decide that value whatever the other n-q members would say. A quorum also overlaps
@@ -27,7 +27,8 @@ export function quorumFirst(
   const fromSelf = [...members.slice(position), ...members.slice(0, position)];
   return {
     members: fromSelf.slice(0, fleet.quorum),
-    // A member that hangs costs `lingerMs` also if all are asked at once.
+    // Wait at most `lingerMs` for the first members. A member that hangs costs that much even if all are
+    // asked at once.
     lateMs: startMs + Math.min(lingerMs, limitMs / 2),
     isConclusive: (statements) => statements.size >= fleet.quorum && agree(fleet, statements, isAnswer),
   };

@@ -32,13 +32,13 @@ export interface RejoinOptions {
   /** Id of this member. */
   readonly self: Id;
   readonly hello: Signed;
-  /** All statements that it remembers of the others. */
+  /** All signed statements of the other members that this member remembers. */
   readonly memory: readonly Signed[];
   /** Number of other members that must vouch. */
   readonly answers: number;
   /**
-   * Tells whether this process itself made this sequence. A token of class `device` votes while the others
-   * are still asked.
+   * Tells whether this process itself made this commit sequence. That can happen because a token of class
+   * `device` votes while the others are still being asked.
    */
   isOwn(sequence: bigint): boolean;
 }

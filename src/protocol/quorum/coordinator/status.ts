@@ -16,6 +16,7 @@ import { replyMatcher } from './match-reply.ts';
 import { quorumFirst } from './quorum-first.ts';
 
 /**
+ * Collects the members' statuses of a slot.
  * @param record this node's record of the slot
  * @param self this node
  */

@@ -19,8 +19,8 @@ import { recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
 
 /**
- * @param sharesGone true if a lock's certificate of this registration exists: its shares may be erased
- * everywhere
+ * Verifies a registration's proof, makes it active, and returns the signed acknowledgement.
+ * @param sharesGone true if this registration has a lock certificate: its shares may be erased everywhere
  * @param received copies for spares, which are added to those that this member has
  */
 export function* activate(
@@ -36,10 +36,10 @@ export function* activate(
   if (generation < counters.active) {
     return refuse('stale-generation', 'a later generation is active', { active: counters.active });
   }
-  // The digest does not cover the sealed shares, only their hashes. (Attack: a coordinator cuts the shares
-  // off an activation. If members accepted it, neither the old nor the new passcode would work.)
-  // A member in quarantine accepts it even without its share, because it cannot finish resynchronising until it has
-  // every generation that the others report (resync/merge.ts).
+  // Refuse a new registration that lacks this member's sealed share. The digest covers only the shares'
+  // hashes. (Attack: a coordinator cuts the shares off an activation. If members accepted it, neither the old
+  // nor the new passcode would work.) A member in quarantine accepts it even without its share, because it
+  // cannot finish resynchronising until it has every generation that the others report (resync/merge.ts).
   const mayLack = sharesGone || typeof state.membership === 'object';
   if (generation > counters.active && lacksShare(member, registration) && !mayLack) {
     return refuse(
@@ -48,8 +48,8 @@ export function* activate(
     );
   }
   const stored = record?.activeRegistration && registrationOf(record.activeRegistration, member.fleet);
-  // If the stored record lacks this member's share, because its sender had erased it or left it out, a whole
-  // registration repairs it.
+  // If the stored record lacks this member's share, because its sender had erased it or left it out, a
+  // registration that includes the share repairs it.
   const isRepair =
     stored !== undefined &&
     !record?.erased &&
@@ -66,7 +66,7 @@ export function* activate(
   // with shares left out, until it alone has the whole record.
   let merged = registration;
   if (existing && stored) merged = existing.erased ? stored : addShares(stored, registration, member.fleet);
-  // No copy outlives the erasure of the shares.
+  // Once the shares are erased, keep no copies for spares either.
   const copies = existing?.erased ? undefined : mergeCopies(member, merged, existing?.copies, received);
   const activeRegistration = withRegistration((storedAck && existing?.activeRegistration) ?? proven, merged);
   const active = { activeRegistration, ...(copies && { copies }) };
@@ -93,13 +93,13 @@ function withRegistration(
     : { ...activeRegistration, registration: bytes };
 }
 
-/** The parts of a record that come and go with its registration. */
+/** The parts of a record that are replaced together with its registration. */
 type Active = Pick<SlotRecord, 'copies'> & { readonly activeRegistration: ProvenRegistration };
 
 /**
- * Moves the slot to a later generation. The record comes before the token, because the token can catch up
- * with the record (restore-counters.ts). In the other order, a crash or a full disk at all members would end
- * the old registration before any of them has stored the new one.
+ * Moves the slot to a later generation. It saves the record before it commits to the token, because the token
+ * can catch up with the record (restore-counters.ts). In the other order, a crash or a full disk at all
+ * members would end the old registration before any of them has stored the new one.
  */
 function* supersede(
   member: Member,

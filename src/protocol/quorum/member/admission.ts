@@ -1,8 +1,9 @@
 /**
- * Decides whether an account may begin in this fleet (docs/spec/protocol.md, "Who controls an account"). While
- * people move to a newer fleet, their accounts are still empty there. (Attack: a thief with a stolen login
- * registers first in the new fleet, and the owner finds the account taken.) So before an account begins,
- * members of the other fleets must sign that nobody owns it there, or that the owner is the one who approves.
+ * Decides whether an account may be created in this fleet (docs/spec/protocol.md, "Who controls an account").
+ * While people move to a newer fleet, their accounts are still empty there. (Attack: a thief with a stolen
+ * login registers first in the new fleet, and the owner finds the account taken.) So before an account
+ * begins, members of the other fleets must sign that nobody owns it there, or that the owner is the one who
+ * approves.
  *
  * Their statements are valid for five minutes by the clocks of both fleets. A nonce would not prove that they
  * are fresh, because the requester chooses it. (Attack: a thief collects the statement that nobody owns
@@ -26,7 +27,7 @@ import { refuseVote } from './not-voting.ts';
 import { signStatement } from './sign.ts';
 import { verifyRequest } from './verify-request.ts';
 
-/** How long the statements of other fleets are valid. */
+/** How long the `node/owners` statements of other fleets are valid. */
 const OWNERS_LIFETIME_SECONDS = 300;
 
 const NO_SIGN_UPS = 'the token keeps the rest of its room for the accounts that exist';
@@ -61,8 +62,8 @@ export function checkAdmission(
   const { tombstone, place } = registration.core;
   if (tombstone) {
     const voted = open.find(({ method }) => slotId({ ...place, method }) === registration.slot);
-    // A passcode takes the place of one that was never activated, so votes for its deletion need no other
-    // deletion.
+    // Votes for deleting the passcode need not be deleted in turn, because a new passcode simply replaces a
+    // registration that was never activated.
     const isNeeded = place.method.kind === 'passcode' ? voted?.owner !== undefined : voted !== undefined;
     return isNeeded
       ? undefined
@@ -70,7 +71,7 @@ export function checkAdmission(
   }
   if (place.method.kind !== 'passcode')
     return refuse('not-allowed', 'an account begins with a passcode: deposit under one first');
-  // An account whose key was deleted still has its place in the token.
+  // An account whose key was deleted still has its counters in the token, so it needs no new room.
   let exists = counters.voted > 0;
   const full = isInReserve && !exists ? refuse('token-full', NO_SIGN_UPS) : undefined;
   for (const fleet of member.elsewhere) {
@@ -83,7 +84,8 @@ export function checkAdmission(
       );
     }
     if (ownersThere.length > 0 && !isApproved(member, ownersThere, registration, approval)) {
-      // Somebody who starts over must learn of the lack of room before the old key is deleted.
+      // Report a full token first: a user who resets the account must learn of it before the old key is
+      // deleted.
       return (
         full ??
         refuse(
@@ -95,7 +97,8 @@ export function checkAdmission(
     }
     exists ||= ownersThere.length > 0;
   }
-  // Attack: anybody can make guest logins in any number, and so fill the tokens.
+  // Guest logins may not create accounts. (Attack: anybody can make any number of them, and so fill the
+  // tokens.)
   if (caller.existingAccountOnly && !exists)
     return refuse('not-allowed', 'this anonymous login may not create an account', { anonymous: 1 });
   return exists ? undefined : full;
@@ -117,7 +120,8 @@ function ownersIn(
   const nowSeconds = Math.floor(clockBoundsMs(member).latest / 1000);
   const statements = signedOwners
     .filter(({ bytes }) => decodeMessage('node/owners', bytes).fleet === fleet.id)
-    // Attack: replaced tokens come back, and sign that an account from after their time has no owner.
+    // Ignore statements of replaced tokens. (Attack: they come back, and sign that an account which was
+    // created after their replacement has no owner.)
     .filter(
       (signed) =>
         incarnationOf(signed) >= fleet.successors.inForce(decodeMessage('node/owners', signed.bytes).signer),

@@ -22,7 +22,7 @@ const ANNOUNCEMENTS_MAX = 8;
  */
 const OVERDUE_MS = 86_400_000;
 
-/** A registration, or a recovery by contacts. */
+/** A change that may have to wait: a registration, or a recovery by contacts. */
 interface RequestedChange extends Pick<Announcement, 'generation' | 'digest'> {
   readonly slot: Id;
   readonly change: ChangeKind;
@@ -79,7 +79,8 @@ export function* checkCoolingOff(
     objectors,
     ...(expires && { waitMs }),
   };
-  // The count gives the notice a new id. Otherwise the tenant's service would drop it as one that it knows.
+  // If the change is announced again, raise the event's count, which gives its notice a new id. Otherwise the
+  // tenant's service would drop the notice as a duplicate.
   const before = expires ? lineOf(record, digest) : undefined;
   const repeated = before && { count: before.count + 1 };
   const asked = { change, ...(requester && { requester }) };
@@ -94,9 +95,10 @@ export function* checkCoolingOff(
  * Tells whether an announcement has expired. (Attack: somebody announces a deletion and abandons it. Months later,
  * when the owner has forgotten it, any login sends it again, and it takes effect at once.)
  *
- * Its age is the larger of its progress and of the wall clock's time since its event, because progress stands still
- * while the machine is off, and goes back with an old disk. The wall clock counts only once the wait is over.
- * (Attack: a clock that is set forward hides an announcement from the owner as expired, and is set back later.)
+ * Its age is the larger of the time that it has waited and the wall-clock time since its event, because the
+ * waited time stops while the machine is off, and goes back if an old disk is restored. The wall clock counts
+ * only once the wait is over. (Attack: a clock that is set forward hides an announcement from the owner as
+ * expired, and is set back later.)
  *
  * @param waitedMs the progress of its wait
  * @param line its event, if the history still has that

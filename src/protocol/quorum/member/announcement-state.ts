@@ -27,7 +27,8 @@ export function* announcementState(
   const state = yield* perform('load', { slot });
   const { record = { place }, counters } = state;
   if (generation <= counters.active || isCancelled(record, digest)) return {};
-  // Votes never expire: whoever holds them can use them at any time.
+  // Report no expiry if this member may have voted for the change: whoever holds votes can use them at any
+  // time.
   if (mayHaveVotedFor(member, state, { slot, generation, digest })) return {};
   // A record that this member lacks counts as lost. That gives the longest wait, and so the latest expiry.
   const whole = yield* loadAccount(member, place, weakQuorum(member.fleet));
@@ -37,7 +38,8 @@ export function* announcementState(
   const announcement = record.announcements?.find((candidate) => candidate.digest === digest);
   // An announcement is dropped from a full slot only after its wait.
   const waitedMs = announcement ? passedMs(announcement.waited, member.now) : waitMs;
-  // Under other owner keys the wait of that time is not known. The client then estimates the date.
+  // If the owner keys have changed since the announcement, its waiting time is not known. The client then
+  // estimates the date.
   const isCurrent = announcement?.objectors === objectorsId(account);
   return {
     ...(isCurrent && { readyTime: Math.max(0, Math.floor(member.now.wallMs + waitMs - waitedMs)) }),

@@ -83,7 +83,8 @@ export function* voteForAttempt(
   // bytes, and at least one of its voters has checked them.
   requireProven(member, request.element);
 
-  // Without a certificate, only these statuses can prove the count to a successor (resync/merge.ts).
+  // Store the statuses in the record. Without a certificate, only they can prove the count to a successor
+  // token (resync/merge.ts).
   const { shown: _, ...before } = { place: request.caller.place, ...record };
   const kept = shown === undefined ? before : { ...before, shown: verifiedStatuses(member, shown) };
   if (shown !== undefined) yield* perform('save', { slot, record: kept });
@@ -154,7 +155,7 @@ export function* answerAttempt(member: Member, request: MemberRequest & { op: 'a
     // Answering counts the attempt too, because this member may not have been asked for its vote.
     if (mustCount(counters, attempt, guesses))
       sequence = yield* perform('commit', { slot, counters: afterCount(counters, attempt) });
-    // Catch-up needs the certificate of the latest number.
+    // Store the certificate of the latest attempt number, which other members need to catch up.
     if (counters.tried <= attempt)
       yield* perform('save', {
         slot,
@@ -179,8 +180,8 @@ function guessableRegistration(
   if (registration.core.tombstone) return refuse('not-found', 'what was registered here is deleted');
   if (lacksConfirmation(member, state, registration, requested.attempt))
     return refuse('unknown-generation', 'the store lacks the last success that the token counts');
-  // Otherwise somebody with the login and a passkey's leaked value could send it as a guess, and would get the key
-  // without the authenticator.
+  // Refuse guesses at a passkey's slot. Otherwise somebody with the login and a passkey's leaked value could
+  // send it as a guess, and would get the key without the authenticator.
   const { method } = registration.core.place;
   if (method.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
   return isDataSlot(method) ? refuse('not-allowed', 'this slot is no recovery method') : registration;

@@ -56,7 +56,7 @@ export function accountSlots(place: SlotAddress): readonly SlotAddress[] {
   return [place, ...others.map((method) => ({ ...place, method }))];
 }
 
-/** Tells whether the keys that a registration names have a say in the account. */
+/** Tells whether the keys of a registration in this slot have authority over the account. */
 export const givesAuthority = ({ method }: SlotAddress): boolean => method.kind !== 'key-history';
 
 /**
@@ -77,8 +77,8 @@ export function* loadAccount(
     const { voted, active } = state.counters;
     const registration = activeRegistration(member, state);
     if (isRefusal(registration) && registration.refused !== 'not-found') {
-      // If q members acknowledged a record, at least one of these others did. If none of them has it now, it
-      // is lost (docs/spec/protocol.md, "Lost records").
+      // Declare the record lost only after asking n-q+1 other members. If q members acknowledged it, at least
+      // one of those did (docs/spec/protocol.md, "Lost records").
       if (peersSynced < weakQuorum(member.fleet)) return registration;
       isLost = true;
     } else if (!(isRefusal(registration) || registration.core.tombstone)) registrations.push(registration);
@@ -112,9 +112,9 @@ export function ownersAfter({ others }: Account, { core: next }: Registration): 
 }
 
 /**
- * Returns the owner key of a first deposit that this member voted for and that is not active yet. It
- * decides as if the deposit were active. (Attack: between the votes for the owner's first deposit and its
- * activation, a thief gets votes for another one, and activates it afterwards.)
+ * Returns the owner key of a first deposit that this member voted for and that is not active yet. That key
+ * has authority as if the deposit were active. (Attack: between the votes for the owner's first deposit and
+ * its activation, a thief gets votes for another one, and activates it afterwards.)
  */
 export function firstDepositorKey({
   current: registration,
@@ -157,14 +157,14 @@ export function isApproved(
 }
 
 /**
- * How long a registration that this member voted for counts as active before it is. The device sends its
- * activation at once, and repeats it until it succeeds.
+ * How long a registration that this member voted for is treated as active before its activation arrives. The
+ * device sends the activation at once, and repeats it until it succeeds.
  */
 const ACTIVATION_SECONDS = 3600;
 
 /**
- * If this registration removes the very owner key that approves it, the owner is handing the account over to
- * another backup key. Returns the owner keys that the account has afterwards; undefined in all other cases.
+ * Detects a handover of the account to another backup key: the registration removes the very owner key that
+ * approves it. Returns the owner keys that the account has afterwards, or undefined if this is no handover.
  */
 export function successorKeys(
   member: Member,
@@ -215,7 +215,8 @@ export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,
   { current: registration, open, isLost }: Account,
 ): boolean {
-  // The slot of the earlier keys allows no announced change at all, because the owner would not see it there.
+  // The slot of the earlier backup keys (`key-history`) allows no announced change, because the owner would
+  // not see it there.
   if (!givesAuthority(place)) return true;
   const isSlotInUse =
     registration !== undefined || isLost || open.some(({ method }) => slotId({ ...place, method }) === slot);

@@ -44,8 +44,9 @@ export function* cancel(
     return refuse('stale-generation', 'that generation, or a later one, is active', {
       active: counters.active,
     });
-  // A vote cannot be withdrawn. (Attack: a quorum confirms the owner's cancellation, but votes from before the
-  // cancellation and votes of members that it did not reach form a quorum for the registration.)
+  // Refuse if this member may have voted for the registration, because a vote cannot be withdrawn. (Attack: a
+  // quorum confirms the owner's cancellation, but votes from before the cancellation and votes of members
+  // that it did not reach form a quorum for the registration.)
   if (mayHaveVotedFor(member, { record, counters }, { slot, generation, digest })) {
     return refuse('stale-generation', 'this member may have voted for that registration before', {
       voted: counters.voted,
@@ -70,7 +71,8 @@ export function mayHaveVotedFor(
   { record, counters }: Pick<SlotState, 'record' | 'counters'>,
   { slot, generation, digest }: Pick<Message<'unlock/cancel'>, 'slot' | 'generation' | 'digest'>,
 ): boolean {
-  // A recovery by contacts needs no such vote, so one for another registration must not protect it.
+  // A recovery by contacts needs no register vote, so a vote for another registration must not block its
+  // cancellation.
   const isRecovery =
     record?.place.method.kind === 'contacts' &&
     record.announcements?.some((announcement) => announcement.digest === digest);

@@ -48,9 +48,9 @@ function* learnParts(member: Member, proof: Proof, mayLackShare: boolean): Machi
 }
 
 /**
- * A cancellation outlives the key that signed it. A member that missed it while that key was active cannot
- * verify it any more, and goes on without it: a quorum has it. If it refused the whole proof, the sender
- * would never count as answering, and no lock could ever be settled.
+ * Learns a cancellation, and skips it if its signature does not verify. A member that missed it while its
+ * signing key was active cannot verify it any more, and a quorum has it anyway. If the member refused the
+ * whole proof, the sender would never count as answering, and no lock could ever be certified.
  */
 function* learnCancel(member: Member, cancelled: Cancelled): Machine<void> {
   const { slot } = decodeMessage('unlock/cancel', cancelled.cancel.bytes);
@@ -97,7 +97,10 @@ function hasCertificate(
   return stored?.generation === generation && stored.attempt >= attempt;
 }
 
-/** @throws if the proof has a lock that is no certificate */
+/**
+ * Tells whether the proof has a lock certificate for its active registration.
+ * @throws if its lock is not a valid certificate
+ */
 export function isLocked(
   member: Pick<Member, 'fleet' | 'verify'>,
   { activeRegistration, lock }: Proof,

@@ -38,9 +38,10 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
   let { sequence } = state;
   let raised: Raised | undefined;
   if (counters.cleared < attempt) {
-    // Invariant 8: a member that has signed a lock statement accepts no confirmation, unless a quorum has acknowledged
-    // it. A lock's certificate would need one member of that quorum, and none of them states a lock with these
-    // counters any more. So this member's statement can no longer lead to an erasure.
+    // Invariant 8: a member that has signed a lock statement accepts a confirmation only if a quorum has
+    // acknowledged it. That exception is safe: a lock certificate would need a member of that quorum, and
+    // none of them will sign a lock statement with these counters. So this member's statement can no longer
+    // lead to an erasure.
     if (counters.locked && acks === undefined) {
       return refuse(
         'locked',

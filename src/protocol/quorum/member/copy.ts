@@ -21,7 +21,8 @@ export function* keepOwnCopy(
       ? yield* signStatement(member, 'node/copy', copy)
       : yield* signStatement(member, 'node/recopy', { ...copy, withdrawals });
   const copies = selectCopies([signed, ...(record.copies ?? [])]);
-  // Saving would put the slot into the change feed again, and so have it copied without end.
+  // Save only if the new copy is kept. Otherwise each save would put the slot into the change feed again, and
+  // it would be copied without end.
   if (!copies.includes(signed)) return false;
   yield* perform('save', { slot: copy.slot, record: { ...record, copies } });
   return true;

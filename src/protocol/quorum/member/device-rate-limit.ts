@@ -1,7 +1,7 @@
 /**
  * Limits how often one device guesses at a recovery code, or shows a passkey. Nobody can guess either, but
  * each try costs the token as much as a recovery. Each device has its own limit, by the client key that its
- * pass names, so that a stranger's guesses do not delay the owner.
+ * access token names, so that a stranger's guesses do not delay the owner.
  *
  * The process counts on a monotonic clock. After a restart each device gets a new burst.
  */

@@ -58,8 +58,8 @@ export function* refuseTooSoon(
 }
 
 /**
- * Returns the time until the guesses are stated to be used up. Until then, the confirmation of the last guess
- * can still arrive.
+ * Returns the time until this member may sign a lock statement. Until then, the confirmation of the last
+ * guess can still arrive.
  */
 function untilLockMs({ lockDelayMs }: Member, { sinceCountedMs }: SlotState): number {
   return Math.max(0, Math.ceil(lockDelayMs - sinceCountedMs));

@@ -39,8 +39,8 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
   const { cleared, tried } = counters;
   const lock = { slot, generation, digest, cleared, tried };
   const stored = storedStatement(member, 'node/lock-statement', record?.lockStatement, lock);
-  // A statement from before the last start would be refused (rule 2 of rollback.ts). The token remembers the
-  // lock, so the member may sign it again.
+  // Reuse the stored statement only if it is from the current epoch. An earlier one would be refused (rule 2
+  // of rollback.ts). The token remembers the lock, so the member may sign it again.
   if (
     stored !== undefined &&
     isSameEpoch(decodeMessage('node/lock-statement', stored.bytes).sequence, state.sequence)
@@ -50,8 +50,8 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
   if (!isExhausted(counters, registration.core.policy.guesses))
     return refuse('attempt-out-of-range', 'guesses are left', { tried, cleared });
   if (isUnproven(state)) return refuse('not-certified', 'no certificate shows that the guesses are used up');
-  // A lying member may ask early, to prevent the confirmation of the last guess. Only half of the delay
-  // counts here, because members count a guess at different moments.
+  // Wait for a possible confirmation of the last guess, because a lying member may ask early to prevent it.
+  // Require only half of the delay, because members count a guess at different moments.
   if (state.sinceCountedMs < member.lockDelayMs / 2)
     return refuse('cooling-off', 'a confirmation of the last guess may be on its way');
   const needed = weakQuorum(member.fleet);
@@ -62,7 +62,8 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
     });
   const sequence = yield* perform('commit', { slot, counters: { ...counters, locked: true } });
   const lockStatement = yield* signStatement(member, 'node/lock-statement', { ...lock, sequence });
-  // A member that saw none of the guesses, or states its lock again, may be long after the others.
+  // Record the event without a time if this member saw none of the guesses, or signs its lock statement
+  // again. The others may have locked long before.
   const isLate =
     counters.locked || !record?.history?.some((event) => event.kind === 'guess' && event.digest === digest);
   yield* perform('save', {
@@ -85,14 +86,15 @@ export function* learnLock(member: Member, votes: readonly Signed[]): Machine<bo
   const state = yield* perform('load', { slot });
   const registration = activeRegistrationFor(member, state, { generation, digest });
   if (isRefusal(registration)) return false;
-  // A token ends a lock only with a new success. So one that already has a later success must not take this
-  // lock. (Attack: a liar completes the lock between the success and its acknowledgements, which then cannot
-  // end it.)
+  // A token that already counts a later success must not store this lock, because only a new success would
+  // clear it. (Attack: a liar completes the lock certificate between the success and its acknowledgements,
+  // which then cannot end the lock.)
   const isBehind = cleared < state.counters.cleared;
-  // If a power cut took the lock from the token, learn it again.
+  // Skip a lock that is already stored. If a power cut removed it from the token, learn it again.
   if ((state.counters.locked || isBehind) && state.record?.lock !== undefined) return false;
-  // (Attack: somebody holds back a lock statement while its member's token is rolled back. The member then
-  // accepts a confirmation, and the lock would contradict it.)
+  // Ignore a lock with statements from before a restart, or one that a later success contradicts. (Attack:
+  // somebody holds back a lock statement while its member's token is rolled back. The member then accepts a
+  // confirmation, and the lock would contradict it.)
   if (!sinceRestart || isOutdated(member, state, { generation, cleared })) return false;
   const { counters, record } = state;
   const locked = { ...afterCount(counters, tried), cleared, locked: true };
@@ -111,9 +113,9 @@ export function* learnLock(member: Member, votes: readonly Signed[]): Machine<bo
 }
 
 /**
- * Tells whether a quorum acknowledged a later success than the statements know. Then no quorum of honest
- * members states this lock. (Attack: a lying member adds its statement to that of an honest member that alone
- * stated a lock, and so gets the owner's shares erased.)
+ * Tells whether a quorum acknowledged a success that is later than the lock statements. Then no quorum of
+ * honest members signs this lock. (Attack: a lying member adds its statement to that of the only honest
+ * member that signed one, and so gets the owner's shares erased.)
  */
 function isOutdated(
   member: Member,

@@ -21,7 +21,7 @@ import type { SlotState } from '../effects.ts';
 import { storedAttempt } from '../proofs.ts';
 import type { Member } from '../requests.ts';
 
-/** Tells whether the member takes this number without any statuses. */
+/** Tells whether the member accepts this attempt number without seeing statuses of other members. */
 export function followsOwnNumber(
   member: Member,
   state: SlotState,

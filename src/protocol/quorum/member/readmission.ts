@@ -37,7 +37,8 @@ export function raiseForReadmission(
     return undefined;
   const { raised } = record;
   const isMarked = raised !== undefined && raised.entry >= entry && raised.generation === generation;
-  // If the token was rolled back to before it was raised, raise it again, whatever the record says.
+  // Skip a slot that was already raised. If the token was rolled back to before that, raise it again,
+  // whatever the record says.
   if (isMarked && counters.tried >= raised.tried) return undefined;
   const toSkip = Math.max(0, guesses - GUESSES_LEFT);
   const tried = Math.max(counters.tried, counters.cleared + toSkip);
@@ -47,12 +48,13 @@ export function raiseForReadmission(
   });
   if (counters.guess === ALL_SKIPPED && counters.tried === counters.cleared + toSkip)
     return { counters, record: markWith(toSkip) };
-  // The store has lost the mark. That matters only after a success: until then, raising again changes nothing.
+  // The token has applied this readmission, but the store has lost `raised`. That matters only after a
+  // success: until then, raising again changes nothing.
   const isMarkLost = !isMarked && applied?.active === generation && applied.cleared === counters.cleared;
   if (isMarkLost && counters.cleared > 0) return undefined;
 
   const earlier = skippedIn(record, counters);
-  // A token that was rolled back skips the same numbers again. They count once.
+  // A token that was rolled back skips the same attempt numbers again. Count them only once.
   const from = Math.max(counters.tried, raised && earlier > 0 ? raised.tried : 0);
   const skipped = Math.max(0, tried - from) + earlier;
   const skipsAll = tried > counters.tried && skipped === toSkip;
@@ -62,7 +64,10 @@ export function raiseForReadmission(
   };
 }
 
-/** Raises the counters after a success that the readmission has voided. What it skipped before is still no wrong guess. */
+/**
+ * Raises the counters again after a success that the readmission has voided. The attempt numbers that were
+ * skipped before still do not count as wrong guesses.
+ */
 export function raiseAgain(
   entry: number,
   counters: Counters,

@@ -62,8 +62,8 @@ export function* voteForRegistration(
   if (generation <= voted) {
     return refuse('stale-generation', 'this member voted under that generation already', { voted });
   }
-  // Without this limit, one compromised node could make a client use up all numbers at once (docs/spec/protocol.md,
-  // "Choosing numbers").
+  // Limit how far a generation may jump ahead. Otherwise one compromised node could make a client use up all
+  // numbers at once (docs/spec/protocol.md, "Choosing numbers").
   const follows = (last: number): boolean => generation > last && generation <= last + GENERATION_STEP;
   // An announced registration keeps its generation, also if a further readmission comes while it waits.
   const inItsEra = Math.min(inEra(voted, eraOf(generation)), inCurrentEra(member, caller.place, voted));
@@ -199,8 +199,8 @@ function checkOpenVotes(account: Account, next: Registration): Refusal | undefin
 }
 
 /**
- * Checks the tenant's bounds. A waiting time of a year, chosen by whoever registers first, would lock the
- * owner out for that long.
+ * Checks that the registration's waiting time is within the tenant's bounds. Otherwise whoever registers
+ * first could choose a year, and lock the owner out for that long.
  */
 function isWithinTenantLimits(
   { coolingOff: { minSeconds, maxSeconds } }: Member,

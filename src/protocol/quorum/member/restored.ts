@@ -14,8 +14,9 @@ import { type Account, loadAccount } from './authority.ts';
 import { learn } from './catch-up.ts';
 
 /**
- * Returns how long the account's owner keys still approve nothing. (Attack: the owner replaced a stolen key after the
- * snapshot. The thief takes the account before a device brings that record back.)
+ * Returns how much longer this member refuses approvals by the account's owner keys after a restore. (Attack:
+ * the owner replaced a stolen key after the snapshot. The thief takes the account before a device brings that
+ * record back.)
  */
 export function* restoreLeftMs(
   { fleet, restore, coolingOff }: Member,
@@ -31,15 +32,19 @@ export function* restoreLeftMs(
   return 1000 * Math.min(seconds, coolingOff.maxSeconds) - restore.passedMs;
 }
 
-/** Tells whether the account's owner keys still wait. Only the tokens that a restore names know that. */
+/**
+ * Tells whether approvals by the account's owner keys are still on hold after a restore. Only the tokens that
+ * the restore names know that.
+ */
 export function* isOnHold(member: Member, place: SlotAddress): Machine<boolean> {
   const account = yield* loadAccount(member, place, 0);
   return !isRefusal(account) && (yield* restoreLeftMs(member, account)) > 0;
 }
 
 /**
- * Tells whether a success in the restored fleet came after the guesses of a record, although its number is lower.
- * @throws if it would, and does not verify
+ * Tells whether a success in the restored fleet came after the guesses of a record, although its attempt
+ * number is lower.
+ * @throws if the confirmation is by later tokens, but does not verify
  */
 export function voidsGuesses(
   member: Pick<Member, 'fleet' | 'verify'>,
@@ -62,7 +67,8 @@ export function* importProof(member: Member, proof: Proof): Machine<void> {
   // Even without its own share, a member must know who owns the account.
   yield* learn(member, proof, true);
   if (proof.lock === undefined) return;
-  // Rule 2 of rollback.ts refuses the lock statements of replaced tokens, but their guesses stay used.
+  // Count the guesses of a lock separately. Rule 2 of rollback.ts refuses the lock statements of replaced
+  // tokens, but their guesses must stay used.
   const { slot, generation, tried } = verifyLock(member, proof.lock);
   const { counters } = yield* perform('load', { slot });
   if (counters.active === generation && counters.tried < tried)
@@ -70,14 +76,16 @@ export function* importProof(member: Member, proof: Proof): Machine<void> {
 }
 
 /**
- * Takes over the counters of a slot whose record the fleet snapshot lacks, so that the account does not look empty.
- * @param reports one of each node that has lost it
+ * Imports the counters of a slot whose record the fleet snapshot lacks, so that the account does not look
+ * empty.
+ * @param reports one from each node that has lost the record
  */
 export function* importLostSlot({ fleet }: Member, slot: Id, reports: readonly LostSlot[]): Machine<void> {
   const descending = reports.toSorted(
     (a, b) => b.generation - a.generation || b.wrongGuesses - a.wrongGuesses,
   );
-  // Fewer reports may all be lies. The first generation displaces no record, and keeps none out.
+  // Skip the n-q highest reports, which may be lies. If none is left, use generation 1, which neither
+  // displaces nor blocks any record.
   const { generation, wrongGuesses } = descending[maxFaulty(fleet)] ?? { generation: 1, wrongGuesses: 0 };
   const { counters } = yield* perform('load', { slot });
   if (generation < counters.active) return;

@@ -83,7 +83,7 @@ function hasForgottenReadmission(hello: Signed, memory: readonly Signed[]): bool
     .some((earlier) => earlier.signer === signer && earlier.readmitted > readmitted);
 }
 
-/** Checks rule 2. */
+/** Checks rule 2: no vote is from an earlier epoch than the latest known one of its signer. */
 export function* areFromLatestEpochs(
   member: Member,
   votes: readonly Pick<Message<'node/attempt-vote'>, 'signer' | 'sequence'>[],

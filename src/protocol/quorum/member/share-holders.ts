@@ -34,7 +34,8 @@ export function shareHolders(
       )
     )
       return true;
-    // A copy for its spare was made by this token, or by a depositor who sealed the share to it.
+    // A copy for this token's spare shows that the token has the share: either the token made the copy, or a
+    // depositor did who sealed the share to it.
     return own.some(
       ({ recipient, byMember }) => recipient === incarnation + 1 && (byMember || voter === undefined),
     );

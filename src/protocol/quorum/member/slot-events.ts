@@ -18,7 +18,7 @@ import { skippedIn } from './readmission.ts';
  * (codec/client-api.ts limits it).
  */
 const LINES_KEPT = 12;
-/** The same for the slots of passkeys, contacts and secrets. An account has many of these. */
+/** Like `LINES_KEPT`, for the slots of passkeys, contacts and secrets. An account has many of these. */
 const OTHER_LINES_KEPT = 2;
 
 /** An event as a machine reports it. The driver adds the time. */
@@ -51,9 +51,9 @@ export function guessEvent(
 /**
  * Adds an event to the history.
  * @param history newest first
- * @param waiting announcements that still wait; their lines are always kept. (Attack: while the owner objects
- *   to one after the other, the thief announces more, until one is dropped from the history that comes into
- *   force later.)
+ * @param waiting announcements that still wait; their lines are always kept. (Attack: while the owner cancels
+ *   one after the other, the thief announces more, until one drops out of the history and later takes
+ *   effect.)
  * @param method the recovery method whose history this is
  */
 export function appendEvent(
@@ -89,9 +89,9 @@ export function appendEvent(
 }
 
 /**
- * Returns a passcode's history with the guesses and the lock that the token counts. A member that missed them,
- * healed or replaced another has no line of its own for them.
- * @param wasReadmitted then some numbers were skipped, and are no guesses
+ * Returns a passcode's history, completed with the guesses and the lock that the token counts. A member has
+ * no events of its own for these if it missed them, rebuilt its store, or replaced another token.
+ * @param wasReadmitted if true, some attempt numbers were skipped, and are not guesses
  */
 export function countedEvents(
   { history = [], activeRegistration, announcements = [] }: SlotRecord,

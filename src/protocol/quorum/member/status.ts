@@ -40,7 +40,8 @@ export function* reportStatus(member: Member, request: MemberRequest & { op: 'st
     generation: active,
     digest: lacksRecord ? NO_ID : registration.digest,
     nonce,
-    // Any other reader would take the era's number for an open vote.
+    // Report the current era only to a depositor. Any other client would mistake the higher number for a vote
+    // on a registration that is not active yet.
     voted: generation === FOR_DEPOSIT ? inCurrentEra(member, request.caller.place, voted) : voted,
     tried,
     cleared,

@@ -29,9 +29,9 @@ const SIGNERS_MIN = 2;
 
 /**
  * Tells whether the tenant's signed order lets a registration become active at once.
- * @param isEmpty true if nothing is active in the account. Then nothing needs to be announced, and an
- *   announced act has no more waiting time. (Attack: the thief deletes the registration, and registers again
- *   without the order, or puts something else in its place.)
+ * @param isEmpty true if nothing is active in the account. Then nothing needs to be announced, and an order
+ *   that is already announced no longer waits. (Attack: the thief deletes the registration, and registers
+ *   again without the order, or puts something else in its place.)
  * @returns a refusal while the order waits, or if it is missing
  */
 export function* isResetByTenant(

@@ -1,6 +1,7 @@
 /**
- * When a member votes to withdraw another site's spare (../withdrawal.ts). A takeover needs the lists of n-q+1 other
- * members, and a withdrawal the votes of q-1. So one member is needed for both, and it serves only the first.
+ * Decides when a member votes to withdraw another site's spare (../withdrawal.ts). A takeover needs the
+ * counter lists of n-q+1 other members, and a withdrawal needs the votes of q-1. So some member is needed for
+ * both, and it supports only the one that asks first.
  */
 import { equalBytes } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
@@ -15,7 +16,10 @@ import { applyWithdrawal, readWithdrawal, type WithdrawalVotes } from '../withdr
 
 const TAKEN_OVER = 'this spare has begun to take over, so it cannot be withdrawn';
 
-/** Looks for a takeover in what token and store remember. @throws `not-allowed`, `malformed` */
+/**
+ * Refuses a withdrawal if this member's token or store shows that the spare has begun to take over.
+ * @throws `not-allowed`, `malformed`
+ */
 export function* requireNoTakeover({ self, fleet, verify, limits }: Member, request: Signed): Machine<void> {
   const { site, spareIncarnation } = readWithdrawal([request]);
   verifyNodeStatement('node/withdrawal', request, fleet, verify);
@@ -29,10 +33,11 @@ export function* requireNoTakeover({ self, fleet, verify, limits }: Member, requ
 }
 
 /**
- * A member's vote binds it as the certificate will. This does not yield, so no hello of the spare comes in between.
+ * Checks a withdrawal and applies it before the member votes, because the vote binds the member just as the
+ * certificate will. The function never yields, so no hello of the spare can come in between.
  * @param request the site's own vote
- * @param known the requests that bind this member already
- * @returns those to persist before it votes
+ * @param known the requests that this member has already accepted
+ * @returns the requests to persist before it votes
  * @throws `not-allowed`, and the errors of `verifyNodeStatement`
  */
 export function acceptWithdrawal(
@@ -56,7 +61,8 @@ export function acceptWithdrawal(
   );
   if (!fits || (earlier && !equalBytes(earlier.bytes, request.bytes)))
     fail('not-allowed', 'this node knows another spare of that site, or has voted for another replacement');
-  // Verifiers would not follow either certificate, so the spare would keep its voice.
+  // Refuse a withdrawn spare as the replacement. Verifiers would follow neither certificate, so the spare's
+  // statements would still count.
   if (
     equalBytes(replacement, identityKey) ||
     fleet.successors.isWithdrawn(site, spareIncarnation, replacement)
@@ -76,8 +82,8 @@ export function acceptWithdrawal(
 }
 
 /**
- * Binds a member to a vote from before its start, even if it now knows other spares of that site, as from an
- * earlier entry. Only a source that names the spare as active outranks the vote.
+ * Applies a withdrawal that this member voted for before its start, even if it now knows other spares of that
+ * site, as from an earlier entry. It ignores the vote only if the spare is known to be active.
  */
 export function recallWithdrawal(fleet: Fleet, verify: Verify, request: Signed): void {
   if (tryVerify(() => acceptWithdrawal(fleet, verify, request, []))) return;

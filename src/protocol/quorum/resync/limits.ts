@@ -11,7 +11,7 @@ import { storedAttempt } from '../proofs.ts';
 import type { Member } from '../requests.ts';
 import { epochOf } from '../rollback-evidence.ts';
 
-/** Returns the generation up to which this member casts no register vote. The floor holds in every era. */
+/** Returns the generation up to which this member casts no register vote. The floor applies in every era. */
 export function votedUpTo({ limits }: Member, { voted }: Counters): number {
   return Math.max(voted, inEra(serialOf(limits?.floor ?? 0), eraOf(voted)));
 }
@@ -25,8 +25,9 @@ export function isFenced(
 }
 
 /**
- * Tells whether `tried` rests on reports that may all be lies. The member then states no lock. Otherwise, in a
- * fleet of three, one liar could report that all guesses are used up, and certify a lock together with this member.
+ * Tells whether `tried` rests on reports that may all be lies. The member then signs no lock statement.
+ * Otherwise, in a fleet of three, one liar could report that all guesses are used up, and certify a lock
+ * together with this member.
  */
 export function isUnproven({ counters, record }: SlotState): boolean {
   const certified = storedAttempt(record);

@@ -37,9 +37,12 @@ export interface MergedSlot {
   readonly readmitted: number;
 }
 
-/** What holds for all slots. */
+/** The merged values that apply to all slots. */
 interface Conclusion extends Pick<Page['head'], 'floor' | 'fences' | 'readmitted'> {
-  /** The reporters of fences that nothing supports. If there are any, the rest must not be used. */
+  /**
+   * The members that reported a fence without evidence (`unsupportedFences`). If there are any, the other
+   * fields must not be used.
+   */
   readonly unsupported: readonly Id[];
 }
 
@@ -68,14 +71,17 @@ export class ListMerge {
   }
 
   /**
-   * The pages that are read to their end, and have a next page. `take` returns nothing until `turnPage` has
-   * replaced each.
+   * The pages that have been read to their end and have a next page. `take` returns nothing until `turnPage`
+   * has replaced each of them.
    */
   get pagesToTurn(): Page[] {
     return this.#cursors.filter(needsPage).map(({ page }) => page);
   }
 
-  /** @param next undefined leaves the list out from here on */
+  /**
+   * Replaces a page with the next one of its list.
+   * @param next undefined drops the list from the rest of the merge
+   */
   turnPage(before: Page, next: Page | undefined): void {
     this.#cursors = this.#cursors.flatMap((cursor) => {
       if (cursor.page !== before) return cursor;
@@ -95,7 +101,10 @@ export class ListMerge {
     return slots;
   }
 
-  /** Run it when all lists have ended. It ignores the lists that could not be read to their end. */
+  /**
+   * Merges the values that apply to all slots. Call it when all lists have ended. It ignores lists that could
+   * not be read to their end.
+   */
   *conclude(member: Member): Machine<Conclusion> {
     const heads = this.#heads;
     return { ...mergeHeads(this.#fleet, heads), unsupported: yield* unsupportedFences(member, heads) };
@@ -116,8 +125,8 @@ function takeReport(cursor: Cursor, slot: Id): Report {
 }
 
 /**
- * Raises the counters of a slot to what the lists demand, unless nothing supports that.
- * @returns the reporters that keep the slot from being raised
+ * Raises a slot's counters to the target from the lists, unless there is no evidence for that target.
+ * @returns the members whose reports keep the slot from being raised
  */
 export function* resyncSlot(member: Member, { target, reports, readmitted }: MergedSlot): Machine<Id[]> {
   const shown = reports.map((report) => report.shown);

@@ -1,5 +1,5 @@
 /**
- * The list of all counters that a full voter signs for a member in quarantine (docs/spec/resync.md). It
+ * The list of all counters that a voting member signs for a member in quarantine (docs/spec/resync.md). It
  * travels in pages. Each has a node/counters statement, which names the SHA-256 of its entries.
  *
  *   entry = 32 slot | u32 voted | u32 active | u32 tried | u32 skipped          in ascending order of slots
@@ -22,7 +22,9 @@ const ENTRY_BYTES = 48;
 export const PAGE_ENTRIES = 1024;
 export const PAGE_BYTES_MAX = PAGE_ENTRIES * ENTRY_BYTES;
 
-/** Why there is no list of a peer now. Nobody signs this, so it only explains a wait. */
+/**
+ * The reasons why a peer's list is not available. They are not signed, so they serve only to explain a wait.
+ */
 export const OBSTACLES = [
   'unreachable',
   'earlier-release',
@@ -61,7 +63,10 @@ export interface Page {
 
 /** A hello whose nonce begins with these bytes asks for a list. */
 const ASKS_FOR_LIST = utf8('resync/1');
-/** Release 0.3 would refuse a page with statuses, so later ones ask for them. */
+/**
+ * A nonce that begins with these bytes also asks for the statuses (`shown`). They are opt-in, because release
+ * 0.3 would refuse a page that has them.
+ */
 const ASKS_FOR_SHOWN = utf8('resync/1+shown');
 
 /** @param random 32 bytes */
@@ -88,7 +93,7 @@ export interface UnsignedPage extends Omit<SignedPage, 'signed'> {
   readonly fields: Omit<Page['head'], 'fleet' | 'signer'>;
 }
 
-/** Divides the entries of a list into pages. It keeps 48 bytes of each. */
+/** Divides the entries of a list into pages. It keeps each entry in memory as 48 bytes. */
 export class ListWriter {
   readonly #hello: Message<'node/hello'>;
   readonly #pages: Omit<SignedPage, 'signed'>[] = [];

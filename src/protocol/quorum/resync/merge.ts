@@ -1,10 +1,10 @@
 /**
  * Decides what a member in quarantine takes from the lists of n-q+1 or more others (docs/spec/resync.md).
  *
- * If a vote of this member is in a certificate, q-1 others gave the same vote, so at most n-q reporters lack it.
- * The (n-q+1)-th lowest report is therefore high enough. But it may be a liar's, and a token can never lower what
- * it committed. So the member takes it only if a certificate or the word of n-q+1 members supports it, and waits
- * otherwise.
+ * If a vote of this member is in a certificate, q-1 others gave the same vote, so at most n-q reporters lack
+ * it. The (n-q+1)-th lowest report is therefore high enough. But it may be a liar's, and a token can never
+ * lower what it committed. So the member takes it only if a certificate or the reports of n-q+1 members
+ * support it, and waits otherwise.
  */
 
 import type { Id } from '../../base/bytes.ts';
@@ -56,15 +56,16 @@ const trimmedMax = (fleet: Fleet, reports: readonly number[]) => covering(fleet,
 const byPosition = (a: Position, b: Position): number => a.active - b.active || a.tried - b.tried;
 
 /**
- * Limits a reported `voted` or floor. Votes that led to no registration leave no proof, so a liar could report any
- * number, and use up the slot's generations. The member therefore goes only as far beyond the supported number as
- * it would follow a client. If a higher report was true, a generation may get a second certificate, which invariant 1
- * tolerates (docs/spec/resync.md, "Why invariant 1 holds").
+ * Limits a reported `voted` or floor. Votes that led to no registration leave no proof, so a liar could
+ * report any number, and use up the slot's generations. The member therefore goes only as far beyond the
+ * supported number as it would accept from a client (`GENERATION_STEP`). If a higher report was true, a
+ * generation may get a second certificate, which invariant 1 tolerates (docs/spec/resync.md, "Why invariant 1
+ * holds").
  */
 const withinStep = (reported: number, supported: number): number =>
   Math.min(reported, supported + GENERATION_STEP);
 
-/** Returns what holds for all slots. */
+/** Merges the headers of the lists, whose values apply to all slots. */
 export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
   const all = (of: (head: Head) => number) => heads.map(of);
   const floors = all(({ floor }) => floor);
@@ -125,7 +126,10 @@ export function plausible<L extends { readonly head: Head }>(fleet: Fleet, lists
   return lists.filter(({ head }) => head.pages <= 2 * pages + 1);
 }
 
-/** @param reports of each list its floor, and its entry of this slot if it has one */
+/**
+ * Computes the target of a slot's counters from the lists.
+ * @param reports for each list, its floor, and its entry for this slot if it has one
+ */
 export function mergeSlot(
   fleet: Fleet,
   slot: Id,
@@ -163,8 +167,8 @@ export function afterResync(counters: Counters, target: Target): Counters {
 }
 
 /**
- * Tells whether a slot needs neither a proof nor a commit, as most do once the feeds are read. No number then
- * depends on its record, so the record need not be verified.
+ * Tells whether a slot needs neither a proof nor a commit, which is true of most slots once the peers' change
+ * feeds are read. No counter then depends on the slot's record, so the record need not be verified.
  * @param readmitted as in `raiseSlot`
  */
 export function isAtTarget(
@@ -177,9 +181,9 @@ export function isAtTarget(
   return (
     readmitted === 0 &&
     stored?.generation === counters.active &&
-    // Otherwise the guesses may be used up, and a lock may be lacking.
+    // If they differ, the guesses may be used up, and this member may lack the lock.
     counters.tried === counters.cleared &&
-    // Otherwise the record must keep the statuses that support the target.
+    // If the target is beyond `supported`, the record must store the statuses that support it.
     byPosition(target, target.supported) <= 0 &&
     afterResync(counters, target) === counters
   );
@@ -239,15 +243,17 @@ export const reaches = (entry: Entry | undefined, target: Target): boolean =>
   entry !== undefined && byPosition(entry, target) >= 0;
 
 /**
+ * Commits the target counters of a slot to the token.
  * @param readmitted the readmission for which the reporters have raised all their counts; 0 for none
- * @returns false if nothing supports the target. Then nothing is committed.
+ * @returns false if there is no evidence for the target. Then nothing is committed.
  */
 export function* raiseSlot(target: Target, readmitted: number): Machine<boolean> {
   const { slot, active: generation, tried, skipped, shown } = target;
   const state: SlotState = yield* perform('load', { slot });
   if (!isWithinSupport(state.counters, target)) return false;
   const counters = afterResync(state.counters, target);
-  // As after its own raise, the token notes that none of these numbers was a guess. A heal would lose a note in the store.
+  // Note in the token that all these attempt numbers were skipped and not guessed, as member/readmission.ts
+  // does. A note in the store would be lost when the store is rebuilt.
   const isRaised = byPosition(target, state.counters) > 0 && counters.guess !== UNPROVEN;
   const isAllSkipped = readmitted > 0 && isRaised && skipped > 0 && skipped === tried - counters.cleared;
   if (counters !== state.counters)
