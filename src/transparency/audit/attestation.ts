@@ -22,7 +22,7 @@ export async function auditImage(
   node: EntryNode,
   { fetchText, fetchFromAgent = fetchText, random, verify }: QuoteOptions,
 ): Promise<readonly Finding[]> {
-  // The spare may have taken over since this entry.
+  // Include the spare's host, because the spare may have taken over since this entry.
   const custodies = tokensOf(fleet, node)
     .slice(replacementsOf(fleet, node))
     .map((token) => custodyOf(fleet, token));
@@ -31,7 +31,8 @@ export async function auditImage(
   const name = `image ${node.name}`;
   const nonce = idFromBytes(random(32));
   const at = (url: string) => `${url.replace(/\/$/, '')}/v1/quote?nonce=${nonce}`;
-  // A host with another image gets no PIN, so its node is down, and only its agent answers.
+  // Fall back to the agent. A host with another image gets no PIN, so its node is down and only its agent
+  // answers.
   const text = await fetchText(at(node.url))
     .catch(() => fetchFromAgent(at(host.url)))
     .catch(() => undefined);
@@ -66,7 +67,8 @@ function assess(
     return ['bad', 'Its host runs another image than the published one.'];
   if (host === undefined || ![host.firmware, ...waitingFirmwares].includes(attested.firmware))
     return ['bad', 'Its host has other firmware or boot drivers than at its enrolment.'];
-  // Attack: a good host stands idle and gives quotes, while the token works for another machine.
+  // Require that this host has opened the node's token. (Attack: a good host stands idle and gives quotes,
+  // while the token works for another machine.)
   if (attested.node !== id || attested.state !== 'running')
     return ['unknown', "Its host has booted the published image, but has not opened this node's token."];
   const caveat = host.simulated ? ' That TPM is software, so whoever runs it can forge this.' : '';

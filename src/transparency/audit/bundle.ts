@@ -30,7 +30,10 @@ import { auditStandbyWitness } from './standby-witness.ts';
 /** The result of auditing one bundle. */
 export interface BundleAudit {
   readonly findings: readonly Finding[];
-  /** Only if a client would recover with this bundle. The keys are then certain, even if they are stale. */
+  /**
+   * Present only if a client would accept this bundle for a recovery. The keys are then verified, even if
+   * they are stale.
+   */
   readonly trusted?: Pick<Trusted, 'bundle' | 'entry' | 'roots' | 'seenAfter'>;
   /** For showing a refused bundle. Do not rely on it. */
   readonly unverified: Verdict['unverified'];
@@ -59,7 +62,8 @@ const TIME: readonly CheckName[] = ['roots', 'validity', 'freshness'];
  * console.log(reportOf(findings, BUNDLE_PROVES_NOT).outcome);
  */
 export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purpose'>): BundleAudit {
-  // An audit names this level of protection. Only a profile decides whether it is enough.
+  // An audit accepts and reports nodes that only a TPM protects. Only a client's profile decides whether that
+  // is enough.
   const options = { ...given, policy: { allowTpmOnly: true, ...given.policy } };
   const registering = verifyBundle(text, { ...options, purpose: { kind: 'register' } });
   const fleet = anyFleet(registering.unverified.entry);
@@ -78,7 +82,7 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
       ...auditNames(entry),
       ...auditTokens(entry),
       ...signingFleets(entry).flatMap((listed) => auditCustody(listed, roots)),
-      // Also of retired fleets, whose hosts may still have their keys.
+      // Include retired fleets, whose hosts may still have their keys.
       ...entry.fleets.flatMap(auditWaiting),
     );
   if (roots !== undefined) findings.push(...auditStandbyWitness(roots));
@@ -86,7 +90,10 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
   return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
 }
 
-/** Makes the checks of one fleet for each fleet in use. A client makes them for the one that it chose. */
+/**
+ * Runs the checks `spread` and `simulated` for every fleet in use. A client runs them only for the fleet that
+ * it chose.
+ */
 function checkFleets(
   { entry, roots }: Verdict['unverified'],
   { policy }: Pick<VerifyBundleOptions, 'policy'>,
@@ -95,7 +102,8 @@ function checkFleets(
   for (const fleet of entry === undefined ? [] : signingFleets(entry)) {
     checklist.check('spread', [fleet], (listed) => ({
       ...checkFleetSpread(listed, roots),
-      // The root may allow one organisation, and numbered names pass. A reader must still be told.
+      // Warn if one organisation seems to run t nodes. The check itself passes if the root allows that, or if
+      // the names differ only by a number.
       ...(sharedOrganisation(listed.nodes, listed.fleet.threshold).length > 0 && { warning: true as const }),
     }));
     checklist.check('simulated', [fleet], (listed) => checkSimulated(listed, roots, policy));
@@ -113,7 +121,7 @@ function anyFleet(entry: FleetEntry | undefined): Id | undefined {
   return (fleets.find(({ state }) => state === 'active') ?? fleets[0])?.fleet.id;
 }
 
-/** Adds what a reader needs, and a client does not: what the root allows, and what software tokens protect. */
+/** Extends a check's message for human readers: what the root allows, and what software tokens protect. */
 function explained(
   check: Check,
   { entry, roots }: Verdict['unverified'],
@@ -144,7 +152,8 @@ function findingOf(check: Check, recovering: Check | undefined, shown: Verdict['
     case 'skipped':
       return found('unknown');
     case 'failed':
-      // Enough for a recovery. The others may be down, or may have been shown another log.
+      // There are enough cosigners for a recovery. The missing ones may be down, or may have been shown
+      // another log.
       if (name === 'third-parties' && recovering?.result === 'passed') return found('unknown');
       return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
   }
@@ -210,7 +219,10 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
     });
 }
 
-/** An approval changes no verdict. (Attack: the operator calls its tokens dead, and keeps them.) */
+/**
+ * Describes a restore, and warns that the lost tokens still count, even though the restore was approved.
+ * (Attack: the operator calls its tokens dead, and keeps them.)
+ */
 function describeRestore({ restored }: EntryFleet): string {
   return restored === undefined
     ? ''

@@ -15,7 +15,7 @@ const MISLEADING = /[ @|]|xn--|[a-z][01]+[a-z]|[a-z]I/;
 /** A Latin letter beside one of the scripts that have letters of the same shapes. */
 const MIXED = /\p{sc=Latin}[\p{sc=Cyrillic}\p{sc=Greek}]|[\p{sc=Cyrillic}\p{sc=Greek}]\p{sc=Latin}/u;
 
-/** What a hasty reader sees of a name. */
+/** Reduces a name to a form in which look-alike spellings are equal. */
 function skeletonOf(name: string): string {
   const letters = name
     .normalize('NFKD')

@@ -19,7 +19,10 @@ export interface CosignerView {
   readonly shown: SignedCheckpoint | string;
 }
 
-/** Only a checkpoint that the log has signed says anything about the log. So a cosigner's junk is no fault of it. */
+/**
+ * Fetches the checkpoint that a cosigner shows, or the reason why there is none. A checkpoint that the log
+ * did not sign is only such a reason, and no fault of the log.
+ */
 async function viewAt(url: string | undefined, log: Vkey, open: OpenUrl): Promise<CosignerView['shown']> {
   if (url === undefined) return 'the root does not say where it shows its checkpoint';
   if (!/^https?:\/\//.test(url)) return 'the root has no web address for it';
@@ -31,7 +34,10 @@ async function viewAt(url: string | undefined, log: Vkey, open: OpenUrl): Promis
   }
 }
 
-/** Call it before the log's own checkpoint is read, so that a cosigner is not ahead only because the log has grown since. */
+/**
+ * Reads each cosigner's checkpoint. Call it before reading the log's own, so that no cosigner seems ahead
+ * only because the log grew in between.
+ */
 export function readCosignerViews(root: Root, open: OpenUrl): Promise<CosignerView[]> {
   return Promise.all(
     cosignersOf(root).map(async ({ name }) => {

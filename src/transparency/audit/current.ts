@@ -1,7 +1,7 @@
 /**
- * Audits a fleet as it is now. Evidence and saved bundles age with every renewal, refresh, release and
- * replacement. So this asks the nodes for their bundles, goes on with the newest one that follows the given
- * one, and then asks the nodes to sign for that.
+ * Audits a fleet's current state. Evidence and saved bundles become outdated with every renewal, refresh,
+ * release and replacement. So this asks the nodes for their bundles, takes the newest one that follows the
+ * given one, and then asks the nodes to sign that they serve it.
  */
 import type { Id } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
@@ -32,7 +32,7 @@ export interface CurrentOptions
 export interface CurrentAudit {
   /** The given bundle, or a node's newer one. Its own findings are not among `findings`. */
   readonly current: Audited;
-  /** How it follows the given one, and what each node answered. */
+  /** Whether `current` follows the given bundle, and what each node answered. */
   readonly findings: readonly Finding[];
 }
 
@@ -43,7 +43,8 @@ const BY_ROOT_KEYS: readonly string[] = ['release', 'inclusion', 'witness', 'ope
 
 /**
  * As `auditBundle`, for a bundle that may be older than the trusted root. If that root replaced the keys that
- * signed it, nobody can tell it from a forgery any more. That is not good, but shows no fault of the fleet.
+ * signed the bundle, nobody can tell the bundle from a forgery. Those checks are then `unknown` and not
+ * `bad`, because they show no fault of the fleet.
  */
 export function auditGiven(text: string, options: Parameters<typeof auditBundle>[1]): BundleAudit {
   const audit = auditBundle(text, options);
@@ -65,7 +66,10 @@ export function logAddressIn(files: Files | undefined): string | undefined {
   return about && tryVerify(() => parseAbout(about).log);
 }
 
-/** @param given nodes are asked only if its keys are certain */
+/**
+ * Finds the fleet's newest bundle, and audits the nodes against it.
+ * @param given the nodes are asked only if this bundle's keys are verified
+ */
 export async function auditCurrent(given: Audited, options: CurrentOptions): Promise<CurrentAudit> {
   if (given.trusted === undefined) return { current: given, findings: [] };
   const all = [given, ...(await bundlesOfNodes(given.trusted, options))];
@@ -88,9 +92,9 @@ export async function auditCurrent(given: Audited, options: CurrentOptions): Pro
 }
 
 /**
- * Verifies them under the newest root that the given bundle reaches. (Attack: keys that a new root replaced
- * sign a later entry, and leave that root out.) A server may answer anything, so a bundle that does not verify
- * counts for nothing.
+ * Fetches the nodes' bundles, and verifies them under the newest root that the given bundle reaches. (Attack:
+ * keys that a new root replaced sign a later entry, and leave that root out.) A server may answer anything,
+ * so a bundle that does not verify is ignored.
  */
 async function bundlesOfNodes(
   { entry, bundle, roots }: Certain,
@@ -110,7 +114,7 @@ async function bundlesOfNodes(
     .map(([text, from]) => ({ from, ...auditBundle(text, { roots: roots.text, policy, nowMs, verify }) }));
 }
 
-/** @returns nothing if both have the same entry */
+/** Checks that the newer bundle follows the given one. @returns no findings if both have the same entry */
 async function auditSuccession(
   given: Certain,
   now: Certain,
@@ -136,7 +140,10 @@ async function auditSuccession(
   ];
 }
 
-/** @returns undefined if the log gives no proof. Clients rely on the cosigners in the same way. */
+/**
+ * Checks with a consistency proof that the newer tree contains the older one.
+ * @returns undefined if the log gives no proof. The audit then relies on the cosigners, as clients do.
+ */
 async function logProves(older: Seen, newer: Seen, log: LogSource | undefined): Promise<boolean | undefined> {
   if (older.origin !== newer.origin) return undefined;
   if (older.size >= newer.size) return false;

@@ -22,7 +22,10 @@ const ADOPTED =
 
 const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} days`;
 
-/** @returns nothing if the entry lists no residual access, and a wait of at least a week */
+/**
+ * Lists who or what can open a token.
+ * @returns an empty list if the entry lists no residual access, and a wait of at least a week
+ */
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
   const early = held.waitSeconds < WAIT_SECONDS ? [`an image after only ${daysOf(held.waitSeconds)}`] : [];
@@ -65,7 +68,10 @@ function policyDoubts({ policy }: EntryFleet, root: Root | undefined): string[] 
   return [...(policy.isAdopted ? [ADOPTED] : []), ...(root && !isPolicyOf(root, policy) ? [others] : [])];
 }
 
-/** @returns nothing if people can open a token, because no bound holds for them */
+/**
+ * Reports how many guesses the operator can make at most.
+ * @returns no finding if people can open a token, because no bound holds for them
+ */
 function auditGuesses(fleet: EntryFleet): Finding[] {
   const isSealed = fleet.nodes.every((node) =>
     custodiesOf(fleet, node).every((custody) => custody?.waysBack.length === 0),
@@ -131,7 +137,10 @@ export function auditHeld(
     : found('good', 'Its host keeps the PIN, and reports no unverified start.');
 }
 
-/** A change that waits counts as published, because hosts accept it one after the other. */
+/**
+ * Describes a policy or spare that the host has and the entry does not name. A change that is still waiting
+ * counts as published, because hosts accept it one after the other.
+ */
 function unpublished(fleet: EntryFleet, node: EntryNode, { gate }: HeldToken): string | undefined {
   const changes = changesOf(fleet);
   if (fleet.policy !== undefined) {

@@ -7,7 +7,7 @@ import type { Id } from '#protocol/base';
 const describePrograms = (programs: readonly Id[]): string =>
   `programs that run before the image, and can change it: ${programs.join(', ') || 'none'}`;
 
-/** For the people who approve or audit it. */
+/** Describes a change for the people who approve or audit it. */
 export function describeChange(change: Change): string {
   if (change.kind === 'image') return `the image ${change.image}`;
   if (change.kind === 'restore') {

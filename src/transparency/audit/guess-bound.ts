@@ -5,9 +5,12 @@ import { possibleWithdrawalsOf, replacementsOf } from '#protocol/spares';
 import { ALLOWANCES } from '#protocol/trust';
 import { GUESSES_LEFT } from '#protocol/votes';
 
-/** `now` and `ever` are for one success, and `ever` includes the tokens that are destroyed. */
+/**
+ * Computes the bounds on guesses. `now` and `ever` apply for each success of the owner, and `ever` includes
+ * the destroyed tokens.
+ */
 export function guessBound(fleet: EntryFleet): { now: number; ever: number; monthly: number } {
-  // A site that names no spare may have certified one that waited.
+  // Count a spare for every site: one that names no spare may still have certified a proposed one.
   const activeAndSpare = 2;
   const tokens = fleet.nodes.reduce(
     (sum, node) => sum + replacementsOf(fleet, node) + possibleWithdrawalsOf(fleet, node) + activeAndSpare,

@@ -78,7 +78,8 @@ async function auditNode(
   try {
     const { live, incarnation } = verifyLive(text, fleet, node, nonce, options.verify);
     const found = assess(name, live, entry, fleet, options);
-    // The entry names the spare, which the node's own token certified.
+    // An answer by the spare is only noted: the entry names that spare, and the node's own token certified
+    // it.
     if (incarnation === replacementsOf(fleet, node) || !['good', 'noted'].includes(found.result))
       return [found];
     const message = `${found.message} Its spare has taken over, which the next entry should record.`;

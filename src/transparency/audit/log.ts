@@ -250,7 +250,7 @@ async function mirrorFinding(mirror: LogSource, log: Vkey, tree: MemoryTree): Pr
   }
 }
 
-/** For a mirror that is ahead of this log. */
+/** Checks that a mirror which is ahead of this log contains this log's tree. */
 async function mirrorContains(
   mirror: LogSource,
   { size, root }: { size: number; root: Uint8Array },

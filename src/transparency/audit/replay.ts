@@ -115,7 +115,10 @@ export class Replay {
     return [...results, falseSignature, this.#violationOf(() => this.#nodes(signed))];
   }
 
-  /** Checks entry-signing keys and spread under the oldest root that admits both, or else at least the former. */
+  /**
+   * Checks the entry-signing keys and the spread under the oldest root that accepts both, or else under the
+   * oldest that accepts the keys.
+   */
   #underRoots(signed: SignedEntry): readonly RuleResult[] {
     const spreadUnder = ({ spread }: Root) =>
       signingFleets(signed.entry).flatMap((fleet) => checkSpread(fleet, spread) ?? []);

@@ -3,7 +3,10 @@ import { NO_ID } from '#protocol/base';
 import { type EntryFleet, type FleetEntry, simulatedNodes } from '#protocol/fleet';
 import { signingFleets } from '#protocol/trust';
 
-/** Its tokens are simulated, and so are its TPMs, or its nodes may run code that nobody measured. */
+/**
+ * Whether a fleet is for development: it has simulated tokens, and either has simulated TPMs or may run code
+ * that nobody measured.
+ */
 function isForDevelopment(fleet: EntryFleet): boolean {
   const { measurements, custody = [] } = fleet;
   const runsAnyCode = measurements.length === 0 || measurements.some(({ digest }) => digest === NO_ID);

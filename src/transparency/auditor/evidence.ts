@@ -20,7 +20,11 @@ export type VerifyTranscript = (text: string) => {
   readonly head: string;
 };
 
-/** @param certain undefined if the bundle does not verify: then only the folder's own list is checked */
+/**
+ * Checks the files of an evidence folder.
+ * @param certain the verified keys; undefined if the bundle does not verify, and then only the folder's own
+ *   list is checked
+ */
 export function auditEvidence(
   { files, findings = [] }: FoundBundle,
   certain: VerifiedKeys | undefined,

@@ -39,7 +39,9 @@ export async function openWeb(caFile: string | undefined): Promise<Web> {
   return { get, text, close };
 }
 
-/** Accepts any certificate, because a quote is signed by itself. */
+/**
+ * Fetches from an appliance's agent. It accepts any TLS certificate, because a quote has its own signature.
+ */
 export async function fetchFromAgent(url: string): Promise<string> {
   const client = new HttpClient({
     tls: { rejectUnauthorized: false },
@@ -55,7 +57,7 @@ export async function fetchFromAgent(url: string): Promise<string> {
 /** OpenSSL's codes for a chain that ends at no trusted authority. */
 const UNKNOWN_AUTHORITY = /SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
 
-/** The message of `fetch` is only "fetch failed". */
+/** Rethrows a failure of `fetch` with its cause, because its own message is only "fetch failed". */
 function throwCause(error: unknown): never {
   const why = UNKNOWN_AUTHORITY.test(String(propertiesOf(propertiesOf(error)['cause'])['code']))
     ? "this computer does not know the authority of its TLS certificate: name that with --ca FILE, such as a development fleet's ca.pem"

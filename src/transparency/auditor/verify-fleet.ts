@@ -48,7 +48,7 @@ export async function verifyFleet({
     from,
     ...auditGiven(text, { ...options, seen: before }),
   });
-  // If the nodes are asked, only their present state must not be older than what was seen.
+  // If the nodes are asked, compare only their current bundle with `seen`. The given bundles may be older.
   const audited = bundles.map(({ from, text }) => audit(from, text, live ? undefined : seen));
   const given = newestAudited(audited);
   const address = logAddressIn(bundles.find(({ from }) => from === given?.from)?.files);

@@ -93,7 +93,8 @@ async function run(options: Options): Promise<void> {
       root: readJsonLine(root, '--root'),
       log: logSource(log, web),
       mirrors: mirror.map((place) => logSource(place, web)),
-      // A copy in a folder may be old, and is audited without the network.
+      // Ask the cosigners only for a log at a URL. A copy in a folder may be old, and is audited without the
+      // network.
       openUrl: isUrl(log) ? (url) => logSource(url, web) : undefined,
       seen: await readSeen(seen),
       minCosigners: minCosignersOf(options),

@@ -125,9 +125,9 @@ function adviceFor(found: Finding, { live }: Options): Failure | undefined {
 }
 
 interface VerifiedEntry {
-  /** Stands for all keys of the fleet that takes new backups. */
+  /** The safety number, derived from all keys of the fleet that takes new backups. */
   readonly safetyNumber?: string;
-  /** The same as ceremonies read it aloud. */
+  /** That fleet's id as 24 words, as ceremonies read it aloud. */
   readonly words?: string;
   readonly from?: string;
   readonly bundle?: string;

@@ -1,8 +1,8 @@
 /**
  * Audits the files of one publication. It compares every file with the list from the time of publication. It
- * also recomputes the files that follow from the bundle, which detects a file that was exchanged together
- * with the list. Only the list protects the other files (the page, VERIFY.txt, certificates), so they are as
- * trustworthy as the operator's signature under it (checksums-signature.ts).
+ * also recomputes the files that are derived from the bundle, which detects a file that was exchanged
+ * together with the list. Only the list protects the other files (the page, VERIFY.txt, certificates), so
+ * they are as trustworthy as the operator's signature under it (checksums-signature.ts).
  */
 
 import { equalBytes, fromUtf8, type Id } from '#protocol/base';
@@ -60,11 +60,11 @@ export function auditPublication(files: Files, verified: VerifiedKeys | undefine
   return [finding('files', 'good', message, { list: digest }), ...signed];
 }
 
-/** The list does not contain itself or its signature. */
+/** Returns the files that the checksum list must name: all except the list itself and its signature. */
 const namesToList = (files: Files): string[] =>
   [...files.keys()].filter((path) => path !== LIST_FILE && path !== LIST_NOTE_FILE);
 
-/** Returns undefined for an invalid file. Another finding reports it. */
+/** Parses publication.json. Returns undefined if it is invalid, which another finding reports. */
 function aboutIn(files: Files): About | undefined {
   return tryVerify(() => parseAbout(files.get(ABOUT_FILE) ?? new Uint8Array()));
 }
@@ -101,7 +101,7 @@ function compareWithList(list: ReadonlyMap<string, Id>, files: Files): readonly 
   ];
 }
 
-/** Computes the files that follow from the bundle, and compares them. */
+/** Recomputes the files that are derived from the bundle, and compares them with the published ones. */
 function compareDerived({ bundle, roots }: VerifiedKeys, files: Files): readonly Finding[] {
   return [...derive(bundle, roots).files].flatMap(([path, expected]): readonly Finding[] => {
     const bytes = files.get(path);

@@ -1,7 +1,7 @@
 /**
- * Composes one publication: the files that follow from the bundle, the additional evidence, VERIFY.txt, the
- * page, and the list of all files. Pure: the CLI (src/operator/cli/operator/evidence.ts) reads and writes the
- * files, and has verified the bundle like one from a stranger.
+ * Composes one publication: the files that are derived from the bundle, the additional evidence, VERIFY.txt,
+ * the page, and the list of all files. Pure: the CLI (src/operator/cli/operator/evidence.ts) reads and writes
+ * the files, and has verified the bundle like one from a stranger.
  */
 import { type Id, utf8 } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';

@@ -1,7 +1,7 @@
 /**
- * The files of a publication that follow from the bundle. They are laid out so that OpenSSL and coreutils can
- * check them one by one: the signed text, the key and the signature. An audit recomputes them, which
- * detects a file that was exchanged together with the list of digests.
+ * The files of a publication that are derived from the bundle. They are laid out so that OpenSSL and
+ * coreutils can check them one by one: the signed text, the key and the signature. An audit recomputes them,
+ * which detects a file that was exchanged together with the list of digests.
  *
  *   entry.note  entry.json  proof.txt  checkpoint  checkpoint.text
  *   roots/2.root.json ...
@@ -121,7 +121,7 @@ function cosigners(note: Note, root: Root): readonly Line[] {
   };
   const others = numbered(
     'third-party',
-    // OpenSSL verifies ML-DSA only since 3.5, so the commands leave out the other cosigners.
+    // Leave out the cosigners with ML-DSA keys, because OpenSSL verifies ML-DSA only since 3.5.
     cosignersOf(root)
       .filter(({ type }) => type === COSIGNATURE_KEY)
       .flatMap((vkey) => by('', vkey)),

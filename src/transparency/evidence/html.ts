@@ -40,7 +40,10 @@ export function lines<T>(items: readonly T[], render: (item: T) => Markup): Mark
   return new Markup(items.map((item) => render(item).text).join('\n'));
 }
 
-/** As the web client's, whose icon.svg it repeats: these pages load nothing. */
+/**
+ * The logo and name, as in the web client. It inlines that client's icon.svg, because these pages load
+ * nothing.
+ */
 export const BRAND: Markup = markup`<p class="brand"><svg viewBox="0 0 32 32" aria-hidden="true"><rect width="32" height="32" rx="8" fill="#0a5a69"/><path fill="#fff" fill-rule="evenodd" d="M16 5.5l8.5 3.2v6.3c0 5.3-3.4 9.4-8.5 11.5-5.1-2.1-8.5-6.2-8.5-11.5V8.7zM16 11a2.75 2.75 0 0 0-1.2 5.2l-.5 4h3.4l-.5-4A2.75 2.75 0 0 0 16 11z"/></svg>Holdfast</p>`;
 
 export interface Page {
@@ -48,7 +51,7 @@ export interface Page {
   readonly body: Markup;
   /** The content security policy, if the page needs more than styles. */
   readonly policy?: string;
-  /** The look of all pages, and the page's own rules. */
+  /** The CSS that all pages share, and the page's own rules. */
   readonly style: string;
   /** Additional elements for the head of the page. */
   readonly head?: Markup;

@@ -16,7 +16,7 @@ import { BRAND, htmlPage, lines, type Markup, markup } from './html.ts';
 import { LIST_FILE, LIST_NOTE_FILE, PAGE_FILE, type Publication } from './publication.ts';
 import { ABOUT_PAGE, labelled, tokenNoticeOf, UNSIGNED } from './texts.ts';
 
-/** What the evidence adds to the look of all pages. */
+/** The CSS that evidence pages add to the shared styles. */
 export const EVIDENCE_STYLE = `
 .page { gap: var(--space-4); width: min(100%, 56rem); padding-block-start: var(--space-4); }
 .page > h2 { margin-block-start: var(--space-5); }
@@ -26,7 +26,7 @@ tbody th { color: var(--muted); font-weight: 400; white-space: normal; }
 .bad { color: var(--bad); font-weight: 600; }
 `;
 
-/** Answers first what most people come for: who holds the keys, and who vouches for that. */
+/** Renders the summary, with what most readers look for: who holds the keys, and who vouches for that. */
 function summaryOf({ entry, root, derived, changes }: Publication): Markup {
   const inUse = entry.fleets.filter(({ state }) => state !== 'retired');
   const outside = derived.signers.filter(({ file }) => /^(witness|third-party)/.test(file));

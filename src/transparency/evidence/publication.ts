@@ -1,6 +1,6 @@
 /**
  * One publication: a verified bundle and the evidence published with it. The page, VERIFY.txt and the feed
- * are generated from this. `publication.json` holds what does not follow from the bundle.
+ * are generated from this. `publication.json` holds what cannot be derived from the bundle.
  */
 
 import { id } from '#protocol/api';
@@ -29,7 +29,10 @@ const about = v.strictObject({
   sequence: v.int(1),
   entry: id,
   bundle: id,
-  /** Whether tokens are simulated, also in a fleet that is not for development. Released verifiers compare it. */
+  /**
+   * Whether tokens are simulated, even in a fleet that is not for development. Released verifiers compare it
+   * with the entry.
+   */
   development: v.boolean(),
   /** The address of the log. */
   log: v.url(255),

@@ -1,7 +1,7 @@
 /**
- * Reads a publication from a folder or an address, without trusting it: the one at this place, or the newest
- * in its index. For the others it compares the digest of their list with the index and with the next
- * publication.
+ * Reads a publication from a folder or an address, without trusting it. If the location has an index of
+ * publications, it reads the newest. For the others it compares the digest of their checksum list with the
+ * index and with the next publication.
  */
 
 import { fail, fromUtf8, HoldfastError } from '#protocol/base';
@@ -88,7 +88,7 @@ async function namesIn({ list }: PublicationSource): Promise<readonly string[]> 
   return list === undefined ? [] : await list();
 }
 
-/** Returns nothing for an invalid list. The audit reports it. */
+/** Returns the paths in a checksum list, or none if the list is invalid. The audit reports that. */
 function listedIn(list: Uint8Array): readonly string[] {
   try {
     return [...parseList(fromUtf8(list)).keys()];

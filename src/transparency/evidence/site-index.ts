@@ -1,7 +1,7 @@
 /**
- * The files above all publications: the index page, and the feed (Atom, RFC 4287), which announces each
- * publication with the digest of its list. Both are generated from `index.json` each time, and keep what they
- * said about earlier publications.
+ * The top-level files of an evidence site: the index page, and the feed (Atom, RFC 4287), which announces
+ * each publication with the digest of its list. Both are generated from `index.json` each time, and keep what
+ * they said about earlier publications.
  */
 
 import { id } from '#protocol/api';
@@ -44,8 +44,8 @@ export interface ListedWithChanges extends Listed {
 }
 
 /**
- * Generates all files above the publications, by name. The index comes last, because it has the digests of
- * the others.
+ * Generates the top-level files of the site, by name. The index comes last, because it has the digests of the
+ * others.
  */
 export function indexFiles(
   listedWithChanges: readonly ListedWithChanges[],
@@ -140,7 +140,10 @@ function entryOf({
 </entry>`;
 }
 
-/** RFC 9562, section 5.8. The same publication has the same id wherever the feed is copied to. */
+/**
+ * Makes a UUID URN from a digest (RFC 9562, section 5.8), so that a publication has the same id in every copy
+ * of the feed.
+ */
 function urnOf(digest: Id): string {
   const hex = `${digest.slice(0, 12)}8${digest.slice(13, 16)}8${digest.slice(17, 32)}`;
   return `urn:uuid:${[hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-')}`;

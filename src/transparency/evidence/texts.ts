@@ -8,7 +8,7 @@ const DEVELOPMENT =
 
 /** What a reader must know of a fleet's tokens before anything else. */
 export interface TokenNotice {
-  /** For titles. */
+  /** A short form for page titles. */
   readonly label: string;
   readonly text: string;
 }
@@ -39,7 +39,10 @@ export function oneLine(text: string): string {
   return escapeInvisible(text.replace(/\p{Cc}/gu, ' '));
 }
 
-/** Wraps text, and indents no line. (Attack: spaces in a name make its rest look like a command to run.) */
+/**
+ * Wraps text without indenting any line. (Attack: spaces in a name indent the rest of it, so that it looks
+ * like a command to run.)
+ */
 export function wrapped(text: string): readonly string[] {
   const lines: string[] = [];
   for (const word of oneLine(text).split(/\s+/)) {

@@ -25,7 +25,10 @@ import {
 import { tryVerify, WITHDRAWALS_MAX } from '#protocol/statements';
 import { cosignersOf, type Root, type RuleResult, violation } from '#protocol/trust';
 
-/** The ids of all that a person at the witness must have approved: the waiting changes, and a restore that begins. */
+/**
+ * Returns the ids of all changes that a person at the witness must have approved: the waiting changes, and a
+ * restore that begins with this entry.
+ */
 export function approvalIdsIn(entry: FleetEntry): Id[] {
   const restores = entry.fleets.flatMap(({ fleet, restored: begun }) =>
     begun?.entry === entry.sequence
@@ -76,26 +79,28 @@ function whyNoSpare(
   change: SpareChange,
   admitted: readonly FleetEntry[],
 ): string | undefined {
-  // Attack: a spare that is switched off, and so gives no quotes, gets a spare that no entry names.
+  // Find the site whose active token certifies the new spare. (Attack: a spare that is switched off, and so
+  // gives no quotes, certifies a spare of its own that no entry names.)
   const site = fleet.nodes.find((node) => {
     const [active, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
     const present = spare && toBase64url(spare.sealingKey);
     return active && toBase64url(active.identityKey) === change.certifier && present === change.replaces;
   });
   if (site === undefined) return 'a spare waits for a token that is not active, or has one';
-  // The bound on guesses counts this list.
+  // A spare that is to be replaced must be in `replaceable`, because the bound on guesses counts that list.
   const replaceable = successionOf(fleet, site)?.replaceable?.map(toBase64url) ?? [];
   if (change.replaces !== undefined && !replaceable.includes(change.replaces))
     return 'a replacement waits for a spare that the entry does not list as replaceable';
   if (change.replaces !== undefined && possibleWithdrawalsOf(fleet, site) > WITHDRAWALS_MAX)
     return `a site can withdraw ${WITHDRAWALS_MAX} spares`;
-  // One host with the shares of two sites would be a quorum.
+  // Refuse a spare with a listed key or another site's TPM: one host with the shares of two sites could be a
+  // quorum.
   const isListed = namedTokensOf(fleet).some(
     (token) =>
       toBase64url(token.sealingKey) === change.sealingKey ||
       (token.id !== site.id && custodyOf(fleet, token)?.host.endorsement === change.endorsement),
   );
-  // A site may have certified what once waited for it, without any entry saying so.
+  // Check earlier proposals too: a site may have certified a proposed spare without any entry saying so.
   const earlier = admitted.flatMap(({ fleets }) =>
     fleets.filter((other) => other.fleet.id === fleet.fleet.id),
   );
@@ -126,8 +131,8 @@ export function isPolicyOf(root: Root, { origin, cosigners, standby, successors 
 }
 
 /**
- * A fleet's policy is that of the previous entry, or one that waited there, or what a takeover makes of these. One that
- * comes late is an adopted one.
+ * Checks that a fleet's policy is that of the previous entry, one that waited there, or one of these after a
+ * standby's takeover. A first policy for tokens that were already in TPM custody must have `isAdopted`.
  */
 export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, policy } of entry.fleets) {
@@ -160,7 +165,7 @@ export function firmwaresWaitingFor(fleet: EntryFleet, sealingKey: Uint8Array): 
   );
 }
 
-/** A host's firmware is that of the previous entry, or one that waited there. */
+/** Checks that each host's firmware is that of the previous entry, or one that waited there. */
 export function checkFirmwares(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, custody = [] } of entry.fleets) {
     const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id);

@@ -105,7 +105,7 @@ export function checkAbsent(entry: FleetEntry, admitted: readonly FleetEntry[]):
     const isNew = !admitted.some(({ fleets }) => fleets.some((candidate) => candidate.fleet.id === fleet.id));
     for (const { node, signed } of absent) {
       const isUnlogged = isReplacedUnlogged(listed, { id: node });
-      // Its successor signs the first description.
+      // Allow a node of a new fleet whose first token never signed an entry, if its successor signs this one.
       if (isUnlogged && isNew && !isAbsent(listed, { id: node })) continue;
       if (before === undefined || nodeText(before, node) !== nodeText(entry, node))
         return violation('the entry describes an absent node differently than the entry before', {
@@ -154,7 +154,10 @@ type Successions = Pick<EntryFleet, 'successions'>;
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-/** Only the spare may leave the list, and only for that of the withdrawn ones. */
+/**
+ * Returns the tokens of the previous entry that this entry must still list. Only the spare may leave the
+ * list, and only by moving to `withdrawn`.
+ */
 function tokensToKeep(before: Successions, fleet: EntryFleet, node: EntryNode): readonly object[] {
   const had = successionOf(before, node)?.tokens ?? [];
   const spare = had[replacementsOf(before, node)];

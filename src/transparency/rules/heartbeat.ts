@@ -7,16 +7,29 @@ import { silenceFor, standbyWitnessOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import { openRoot } from '#protocol/trust';
 
-/** The second line is no number, so a heartbeat never passes for a checkpoint. */
+/**
+ * Returns the start of a heartbeat's text. The second line is not a number, so a heartbeat cannot pass for a
+ * checkpoint.
+ */
 const heartbeatPrefix = (nonce: Id): string => `holdfast/heartbeat/v1\nnonce ${nonce}\n`;
 
-/** What the log's key signs. With the newest root, so that the operator cannot keep one from the cosigners. */
+/**
+ * Returns the text that the log's key signs. It includes the newest root, so that the operator cannot hide a
+ * root from the cosigners.
+ */
 export const heartbeatText = (nonce: Id, { text }: Root): string => `${heartbeatPrefix(nonce)}${text}\n`;
 
-/** From the name that the witness gave its own key. (Attack: the operator names a relay, and later switches it off.) */
+/**
+ * Derives the witness's URL from the name that the witness gave its own key. (Attack: the operator names a
+ * relay, and later switches it off.)
+ */
 export const witnessUrlOf = ({ witness }: Root): string => `https://${witness.name.split('/')[0]}`;
 
-/** @returns the root in it. The caller checks whose that is. @throws `not-signed`, `malformed` */
+/**
+ * Verifies a heartbeat.
+ * @returns the root in it. The caller checks that it is the expected witness's.
+ * @throws `not-signed`, `malformed`
+ */
 export function openHeartbeat(text: string, nonce: Id): Root {
   const note = parseNote(text);
   const prefix = heartbeatPrefix(nonce);
@@ -26,7 +39,7 @@ export function openHeartbeat(text: string, nonce: Id): Root {
   return root;
 }
 
-/** What a cosigner knows of a witness that it has heard at least once. */
+/** What a cosigner knows of a witness from which it has received at least one heartbeat. */
 export interface Observation {
   /** From the last heartbeat. */
   readonly root: Root;
@@ -34,6 +47,7 @@ export interface Observation {
 }
 
 /**
+ * Updates the observation after a poll.
  * @param heard the root in the witness's heartbeat, if there was one
  * @param watchedMs for how long the cosigner has been watching since its previous poll
  */
@@ -42,7 +56,8 @@ export function observe(
   heard: Root | undefined,
   watchedMs: number,
 ): Observation | undefined {
-  // Attack: with a log key that was replaced, bring back the standby witness of an earlier root.
+  // Ignore a heartbeat with an older root. (Attack: with a log key that was replaced, bring back the standby
+  // witness of an earlier root.)
   if (heard && heard.version >= (before?.root.version ?? 0)) return { root: heard, silentMs: 0 };
   return before && { root: before.root, silentMs: before.silentMs + watchedMs };
 }

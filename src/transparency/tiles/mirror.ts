@@ -12,12 +12,12 @@ import { u64 } from '#protocol/fields';
 import { type HashReader, parseDecimal, subtreeProof } from '#protocol/tlog';
 import { encodeEntries, TILE_WIDTH } from './tile.ts';
 
-/** How far a mirror is with a tree. */
+/** A mirror's progress in storing a tree. */
 export interface MirrorInfo {
   readonly size: number;
   /** The index of the first leaf that it lacks. */
   readonly next: number;
-  /** Means something only to the mirror, which wants it back. */
+  /** An opaque value that the next request must send back to the mirror. */
   readonly ticket: Uint8Array;
 }
 

@@ -56,7 +56,10 @@ export function parseTilePath(path: string): Tile {
     : fail('malformed', 'the path of a tile is not in canonical form');
 }
 
-/** The tile that has hash `place` of `level` in a tree of `size` leaves, as wide as it is in that tree. */
+/**
+ * Returns the tile that has the hash at `position` of `level`, with the width that it has in a tree of `size`
+ * leaves.
+ */
 function tileAt(level: number, position: number, size: number): Tile {
   const index = Math.floor(position / TILE_WIDTH);
   const there = Math.floor(size / TILE_WIDTH ** level) - index * TILE_WIDTH;

@@ -27,11 +27,14 @@ export interface AuditInput {
 
 export interface AuditResult {
   readonly findings: readonly Finding[];
-  /** Only where the keys are certain, or would be if the root is. */
+  /** Present only if the keys are verified, provided that the root is genuine. */
   readonly entry?: FleetEntry;
-  /** The entry before; nothing if there is none, or it could not be read. */
+  /** The previous entry. Absent if there is none, or it could not be read. */
   readonly previous?: FleetEntry;
-  /** The digest of the root that all of this rests on, and whether the person still has to compare. */
+  /**
+   * The digest of the root that the audit relied on. If it is `borrowed`, the user must still compare the
+   * safety number.
+   */
   readonly root?: Id;
   readonly borrowed: boolean;
 }
@@ -82,14 +85,16 @@ export async function runAudit({
 }
 
 /**
- * A browser does not tell a page why a request failed. If no node answers, the cause is more likely here than
- * at each of them. A node that is down does not change the outcome, while the others are a quorum.
+ * Rewrites the findings of unreachable nodes. They do not change the outcome as long as the others are a
+ * quorum. If no node answers, the cause is more likely in this browser, which does not tell a page why a
+ * request failed.
  */
 function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly Finding[] {
   const live = findings.filter(({ name }) => name.startsWith('live '));
   const answers = live.filter((found) => !isUnreachable(found)).length;
   const needed = entry.fleets.find(({ state }) => state === 'active')?.fleet.quorum ?? live.length;
-  // A browser gets the quote of an appliance only from its node.
+  // Treat a missing quote like its unreachable node, because a browser gets an appliance's quote only through
+  // that node.
   const isDown = ({ name }: Finding) =>
     live.some((found) => isUnreachable(found) && found.name === name.replace(/^image /, 'live '));
   const judged = (result: Result, message: string) =>
@@ -101,7 +106,8 @@ function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly
   if (answers >= needed)
     return judged('noted', 'It does not answer now. The others are enough for the vault to work.');
   if (answers > 0) return judged('unknown', 'It does not answer now, and too few others do.');
-  // Such a fleet never passes for one that protects anything.
+  // For a development fleet it is enough to note this, because the verdict says anyway that it protects
+  // nothing.
   if (hasDevelopmentFleet(entry))
     return judged('noted', "Not checked. Browsers do not know a development vault's certificates.");
   return judged('unknown', "This browser reached none of the vault's computers.");
@@ -120,7 +126,8 @@ async function previousOf(
       if (entry.digest === previous) return entry;
     }
   } catch {
-    // The changes are information and no check: the page says that it could not be read.
+    // Ignore the error. The previous entry is only used to list changes, and the page says that it could not
+    // be read.
   }
   return undefined;
 }
@@ -132,20 +139,21 @@ interface Anchor {
   /** The text of a root.json. */
   readonly text: string;
   /**
-   * It came from the party that is checked. (Attack: whoever answers at the address makes up a root, a log
-   * and a fleet that go together.) What the nodes signed under their own keys still holds for those who
-   * compare the safety number.
+   * True if the root came from the party that is being checked. (Attack: whoever answers at the address makes
+   * up a root, a log and a fleet that go together.) What the nodes signed under their own keys still holds
+   * for those who compare the safety number.
    */
   readonly borrowed: boolean;
 }
 
-/** As a link names it: whether the file ends with a line feed does not matter. */
+/** Returns the digest by which a link names a root. A final line feed does not change it. */
 const rootDigest = (text: string): Id => hash(utf8(text.trimEnd()));
 
 /**
- * @param file root.json, as the person chose it
+ * Chooses the root to verify with.
+ * @param file root.json, if the user chose one
  * @param wanted the digest that a link names
- * @returns nothing where there is no root, or not the one that is wanted
+ * @returns undefined if there is no root, or none with the wanted digest
  */
 function anchorFor(
   { files }: Pick<Found, 'files'>,

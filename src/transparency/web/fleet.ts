@@ -8,7 +8,7 @@ import { changesBetween } from '../audit/changes.ts';
 import type { Finding } from '../audit/report.ts';
 import { isUnreachable } from './sentences.ts';
 
-/** One that is retiring is shown where there is no other. */
+/** Returns the active fleet, or else the first one, such as a fleet that is retiring. */
 export const mainFleet = ({ fleets }: FleetEntry): EntryFleet | undefined =>
   fleets.find(({ state }) => state === 'active') ?? fleets[0];
 
@@ -67,7 +67,10 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
   );
 }
 
-/** The fleet's id is the hash of all its keys, and each node signed under its key who runs it and where. */
+/**
+ * Renders the safety number, which is derived from the fleet's id. That id is the hash of all its keys, and
+ * each node signed with its key who runs it and where.
+ */
 export function numberCard({ fleet }: EntryFleet, ...actions: readonly HTMLElement[]): HTMLElement {
   return card(
     'Safety number',

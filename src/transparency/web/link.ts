@@ -1,5 +1,5 @@
 /**
- * Parses the page's input: an address, or a link that somebody gave them, also as a scanned code. The
+ * Parses the page's input: an address, or a link that somebody gave the user, possibly as a QR code. The
  * link's fragment has the address, and the SHA-256 of the root.json that its giver trusts:
  *
  *   https://<any copy of this page>#address=<URL>&root=<64 hex digits>
@@ -9,12 +9,12 @@
 import { type Id, isId } from '#protocol/base';
 
 export interface Link {
-  /** Of published evidence, a node or a bundle; without a slash at its end. */
+  /** The URL of published evidence, a node or a bundle, without a trailing slash. */
   readonly address: string;
   readonly root?: Id;
 }
 
-/** @returns nothing for what is no address */
+/** @returns undefined if the text has no valid address */
 export function parseLink(text: string): Link | undefined {
   const [, fragment = text] = /#(.*)$/s.exec(text.trim()) ?? [];
   const fields = new URLSearchParams(fragment);

@@ -3,8 +3,8 @@
  * that it reads becomes markup. Bundled into one file by scripts/pages, which puts its digest into the page's
  * content security policy.
  *
- * It begins by itself where it knows an address: from the link that opened it, or because it lies beside
- * published evidence.
+ * The audit starts by itself if an address is known: from the link that opened the page, or because the page
+ * is served beside published evidence.
  */
 
 import { button, element, verdict } from '#platform/web-ui';
@@ -18,7 +18,9 @@ import type { Compared } from './verdict.ts';
 const byId = (id: string): HTMLInputElement => document.getElementById(id) as HTMLInputElement;
 const textOf = (id: string): Promise<string> | undefined => byId(id).files?.[0]?.text();
 
-/** Only the latest request may show something: the answer to an earlier one can come later. */
+/**
+ * The number of the latest request. Only that one may show a result, because an earlier one can finish later.
+ */
 let latest = 0;
 
 async function check(input: AuditInput): Promise<void> {
@@ -55,7 +57,7 @@ async function check(input: AuditInput): Promise<void> {
     if (mine === latest) byId('form').hidden = true;
     render('not yet');
   } catch (error) {
-    // Failing closed: whatever is thrown is shown as no answer, never as a good one.
+    // Fail closed: show any exception as an unknown outcome, never as a good one.
     const failed = verdict('warn', 'There is nothing to check here', element('p', {}, reason(error)));
     failed.id = 'outcome';
     failed.tabIndex = -1;
@@ -109,7 +111,10 @@ async function scan(): Promise<void> {
   }
 }
 
-/** A link is kept whole: it names the root, too. */
+/**
+ * Starts the audit if an address is known. It puts a link into the field whole, because the link also names
+ * the root.
+ */
 function begin(): void {
   const linked = parseLink(location.hash) === undefined ? '' : location.hash;
   const beside = location.protocol === 'file:' ? '' : new URL('.', location.href).href;

@@ -3,11 +3,13 @@ import encodeQR from 'qr';
 import decodeQR from 'qr/decode.js';
 import { fail } from '#protocol/base';
 
-/** Photographs are larger than a code needs. */
+/**
+ * Pictures are scaled down to this many pixels per side, because a QR code needs fewer than a photograph has.
+ */
 const SIDE_MAX = 1200;
 const READING_MS = 3000;
 
-/** Dark on white in every colour scheme: not all scanners read a code the other way round. */
+/** Draws a QR code, dark on white in every colour scheme, because not all scanners read inverted codes. */
 export function drawQrCode(text: string): SVGElement {
   const modules = encodeQR(text, 'raw', { ecc: 'low', border: 3 });
   const [svg, background, code] = ['svg', 'rect', 'path'].map((name) =>

@@ -19,7 +19,7 @@ const ORDER: readonly Result[] = ['bad', 'unknown', 'stale', 'noted'];
 
 export interface ReportOptions {
   readonly examined: AuditResult;
-  /** For the link that the person can hand on. */
+  /** The address for the link that the user can share. */
   readonly address: string | undefined;
   readonly compared: Compared;
   readonly onCompared: (result: Compared) => void;
@@ -47,7 +47,7 @@ export function reportElements({
   answer.dataset['outcome'] = outcome;
   answer.tabIndex = -1;
   const fleet = entry && mainFleet(entry);
-  // Nobody else can open a file on this disk.
+  // Offer a link only if the page is served, because nobody else can open a local file.
   const isServed = location.protocol !== 'file:';
   const buttons = element(
     'div',
@@ -159,9 +159,9 @@ function limitsCard(passed: boolean): HTMLElement {
 }
 
 /**
- * Whoever opens it begins with the root that this person began with. If that came from the address, the link
- * does not name it. (Attack: it goes with the vault's true keys today, and with others tomorrow. The safety
- * number says nothing of it.)
+ * Renders a link and a QR code that repeat this audit with the same root. If the root came from the audited
+ * address, the link does not name it. (Attack: a made-up root goes with the vault's true keys today, and with
+ * others tomorrow. The safety number does not cover the root.)
  */
 function linkCard(fragment: string): HTMLElement {
   const link = `${location.href.replace(/#.*$/s, '')}${fragment}`;

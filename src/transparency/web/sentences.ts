@@ -6,7 +6,10 @@ import { CHECK_SUMMARIES, type CheckName, messageOf } from '#protocol/trust';
 import { failureOf } from '../audit/failures.ts';
 import type { Finding, Result } from '../audit/report.ts';
 
-/** This page remembers nothing, so it cannot tell whether the log went back. */
+/**
+ * The checks that need state from an earlier visit. This page stores none, so it cannot detect a rollback of
+ * the log.
+ */
 export const NEED_MEMORY: readonly string[] = ['sequence', 'log-forward'] satisfies readonly CheckName[];
 
 /** The checks whose messages name who signed. */

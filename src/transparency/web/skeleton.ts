@@ -1,5 +1,5 @@
 /**
- * The page that verifies, before its script runs: one question, and where the answer goes. Built by
+ * The HTML of the verification page before its script runs: a form, and a place for the results. Built by
  * scripts/pages.
  */
 import { BRAND, htmlPage, Markup, markup } from '../evidence/html.ts';
@@ -77,8 +77,8 @@ const OWN_STYLE = `
 `;
 
 /**
- * One file that loads nothing, and may run nothing but this script.
- * @param style the look of all pages
+ * Builds the page as one file that loads nothing, and may run only this script.
+ * @param style the CSS that all pages share
  * @param digest SHA-256 of the script in base64
  */
 export function verifyPage(script: string, digest: string, style: string): string {
@@ -87,7 +87,7 @@ export function verifyPage(script: string, digest: string, style: string): strin
     "style-src 'unsafe-inline'",
     'font-src data:',
     `script-src 'sha256-${digest}'`,
-    // Whatever address is typed; and the fleet on this machine.
+    // Allow any HTTPS address that the user types, and a development fleet on this machine.
     "connect-src https: http://127.0.0.1:* 'self'",
     "form-action 'none'",
     "base-uri 'none'",

@@ -13,12 +13,12 @@ const LIMIT_MS = 20_000;
 
 export interface Found {
   readonly bundle: string;
-  /** Of published evidence; none beside a bundle alone. */
+  /** The files of published evidence. Empty if the address serves only a bundle. */
   readonly files: Files;
   readonly findings: readonly Finding[];
 }
 
-/** @throws when there is none, or the server does not let web pages read it */
+/** @throws if the address has no bundle, or the server does not let web pages read it */
 export async function fetchFrom(address: string): Promise<Found> {
   const alone = (bundle: string): Found => ({ bundle, files: new Map(), findings: [] });
   if (address.endsWith('.json')) return alone(await readText(address));
@@ -35,14 +35,17 @@ export function sourceAt(address: string): LogSource {
   return { name: address, read: (path) => fetchBytes(`${base}/${path}`) };
 }
 
-/** @throws also for what is not there */
+/** @throws also for a 404 */
 export async function readText(url: string): Promise<string> {
   const bytes = await fetchBytes(url);
   if (bytes === undefined) throw new Error(`${url} is not there`);
   return fromUtf8(bytes);
 }
 
-/** Bounded in bytes and in time; nothing for what is not there. @throws unless the answer is 200 or 404 */
+/**
+ * Fetches a URL with limits on size and time. Returns undefined for a 404.
+ * @throws unless the answer is 200 or 404
+ */
 async function fetchBytes(url: string): Promise<Uint8Array | undefined> {
   const response = await fetch(url, {
     redirect: 'error',

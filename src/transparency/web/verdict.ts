@@ -15,7 +15,7 @@ export interface Verdict {
   readonly message: string;
   /** What to do about a failure. */
   readonly next?: string;
-  /** Nothing is wrong, but that the vault's tokens are simulated. */
+  /** The only problem is that the vault's tokens are simulated. */
   readonly isOnlySimulated?: boolean;
 }
 
@@ -31,7 +31,8 @@ const GOOD: Verdict = {
   outcome: 'good',
   tone: 'good',
   title: 'The keys passed the checks',
-  // (Attack: a link that names a root and a vault of its sender's.)
+  // The message warns that the result depends on the root's source. (Attack: a link names its sender's own
+  // root and vault.)
   message: 'This holds if you can trust whoever gave you the link, the file or the safety number.',
 };
 

@@ -9,7 +9,7 @@ export class Files {
   readonly folder: string;
   readonly #step: (what: string) => void;
 
-  /** @param step called with each change before it is made, and the name */
+  /** @param step called before each change, with the operation and the file's name */
   constructor(folder: string, step: (what: string) => void = () => undefined) {
     this.folder = folder;
     this.#step = step;

@@ -11,7 +11,8 @@ export async function lockDataFolder(folder: string): Promise<Lock> {
   const refuse = (): never =>
     fail('configuration', `dataDir: another process works in ${folder}: stop it first`);
   const lock = tryLock(join(folder, 'witness.lock')) ?? refuse();
-  // Releases up to 0.5 know only this abstract socket, and one may still run during an upgrade.
+  // Also bind an abstract socket. Releases up to 0.5 use only that as their lock, and one may still run
+  // during an upgrade.
   const { dev, ino } = statSync(folder);
   const server = createServer((socket) => socket.destroy()).unref();
   const release = (): void => {

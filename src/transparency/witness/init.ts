@@ -15,12 +15,15 @@ export interface InitOptions {
   readonly url: string;
   /** Whether it keeps the log. Otherwise it is a cosigner. */
   readonly log?: true;
-  /** With `log`: the file with the offer of the witness for which this one stands by. */
+  /** With `log`, for a standby: the offer file of the witness that it may replace. */
   readonly standby?: string;
   readonly operatorPort: number;
   /** Without one, the tokens are SoftHSM's. */
   readonly module?: string;
-  /** The ceremony on the cards of the tokens' custodians. Without one, the PINs are in files. */
+  /**
+   * The name of the ceremony that made the custodians' cards for the tokens. Without one, the PINs are in
+   * files.
+   */
   readonly ceremony?: string;
 }
 

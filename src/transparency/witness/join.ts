@@ -63,7 +63,7 @@ export async function joinDeployment(
   }
   await requireNamed(config, root);
   await options.confirm(root);
-  // Two requests at once could each be signed as the next root.
+  // Take the lock, because two concurrent requests could each be signed as the next root.
   await withConfigLock(file, async () => {
     if (log === undefined) return cosignLog(file, root, request.takeover);
     if (isStandby && request.takeover) await takeOver(config, log, request, request.takeover);
@@ -81,19 +81,24 @@ export const withConfigLock = (file: string, run: () => Promise<void>): Promise<
 const readWritten = (file: string): ConfigFile => readJson(file) as ConfigFile;
 
 async function cosignLog(file: string, root: Root, takeover: Takeover | undefined): Promise<void> {
-  // Read again, because another request may have been joined while the person thought about this one.
+  // Read the configuration again, because another `join` may have changed it while this one waited for
+  // confirmation.
   const config = readConfig(file);
   const files = new Files(config.dataDir);
   const watch = watchOf(config, root);
   const observation = watch && (await readObservation(files, watch));
   const state = { ...config, observation, keys: await readMarkedKeys(files), nowMs: systemClock() };
   const { witnessed, watched } = followRoot(state, root, takeover);
-  // A cosigner that cannot read its configuration would fail all its other logs too.
+  // Validate before saving: with a configuration that it cannot read, the cosigner would stop serving all its
+  // other logs too.
   v.decodeJson(configSchema.entries.watched, watched, 'the witness in the request cannot be watched');
   save(file, { ...readWritten(file), witnessed, ...(watched.length > 0 && { watched }) });
 }
 
-/** A drill: the takeover of this root would be for these keys, and the root token still opens. */
+/**
+ * Tests a standby without taking over: the root's takeover must name this standby's keys, and its root token
+ * must open.
+ */
 async function checkStandbyWitness(
   config: Config,
   log: LogConfig,
@@ -113,7 +118,10 @@ function requireStandbyFor({ standbyFor }: LogConfig, root: Root): void {
     fail('configuration', 'log.standbyFor: the request is about another witness');
 }
 
-/** Brings the folder to where the witness was. The standby cannot start before it has also signed the next root. */
+/**
+ * Imports the replaced witness's log and roots into the standby's folder. The standby cannot start before it
+ * has also signed the next root.
+ */
 async function takeOver(
   { dataDir }: Config,
   log: LogConfig,
@@ -171,14 +179,16 @@ async function requireNamed({ dataDir, log }: Config, root: Root): Promise<void>
 async function signRoot(log: LogConfig, root: Root, pinOptions: PinOptions): Promise<void> {
   const before = newestRootOf(log);
   if (before !== undefined && equalBytes(before.signedBytes, root.signedBytes)) return;
-  // Two signed roots of one version would be two chains, and clients could be shown either.
+  // Sign only the next version. Two signed roots of one version would be two chains, and clients could be
+  // shown either.
   const expected = (before?.version ?? 0) + 1;
   if (root.version !== expected)
     fail(
       'configuration',
       `the request has root ${root.version}, and this witness signs only root ${expected}`,
     );
-  // Attack: the operator pads a root until no heartbeat can carry it, and so a live witness looks silent.
+  // Limit the root's size. (Attack: the operator pads a root until no heartbeat can carry it, and so a live
+  // witness looks silent.)
   if (!root.text.isWellFormed() || Buffer.byteLength(root.text) > ROOT_BYTES_MAX)
     fail('malformed', `the request's root must be at most ${ROOT_BYTES_MAX} bytes of UTF-8`);
   const text = await withRootKey(log, pinOptions, ({ publicKey, sign }) => {
@@ -190,7 +200,10 @@ async function signRoot(log: LogConfig, root: Root, pinOptions: PinOptions): Pro
   saveRoot(log, signed);
 }
 
-/** (Attack: the operator lists a key of its own on the witness's side, and signs later roots alone.) */
+/**
+ * Requires that this key is the root's only witness key. (Attack: the operator lists a key of its own on the
+ * witness's side, and signs later roots alone.)
+ */
 function requireOwnSide(root: Root, publicKey: Uint8Array): void {
   if (!hasWitness(root, tufKeyId(publicKey)))
     fail('configuration', "the witness's side of this root is not exactly the key in log.rootToken");

@@ -39,7 +39,10 @@ export function ownLogPaths(folder: string, url: string) {
   };
 }
 
-/** The processes that open tokens take their SoftHSM from this one's environment. */
+/**
+ * Runs `work` with the SoftHSM in this folder. It sets this process's environment, which the processes that
+ * open tokens inherit.
+ */
 async function withSoftHsm<T>(folder: string, work: (options: PinOptions) => Promise<T>): Promise<T> {
   const before = process.env['SOFTHSM2_CONF'];
   Object.assign(process.env, resolveLocation(folder, TOKEN, { softhsm: '.' }).environment);
@@ -88,7 +91,10 @@ export async function setUpOwnLog(folder: string, url: string, operatorPort: num
     writeAtomically(paths.request, await certificateRequest(paths.tlsKey, url), { isPublic: true });
 }
 
-/** Puts the log as it was into the folder from which a new host starts. @throws `not-signed` unless the log signed these entries */
+/**
+ * Writes an existing log into the folder from which a new host starts.
+ * @throws `not-signed` unless the log signed these entries
+ */
 export function restoreOwnLog(
   folder: string,
   url: string,

@@ -38,20 +38,23 @@ const cosigner = {
 
 export const OFFER = 'holdfast/witness-offer/v1';
 const REQUEST = 'holdfast/witness-request/v1';
-/** With a standby. Earlier releases refuse it: they would join without doing their part for the standby. */
+/**
+ * The type of a request that involves a standby. Earlier releases refuse it, because they would otherwise
+ * join without doing their part for the standby.
+ */
 export const STANDBY_REQUEST = 'holdfast/witness-request/v2';
 
 const offer = v.strictObject({
   type: v.literal(OFFER),
   ...cosigner,
-  /** Only of the witness that keeps the log. */
+  /** Only in the offer of the witness that keeps the log. */
   log: v.optional(v.strictObject({ vkey: vkey(true), operatorUrl: v.httpsUrl(255), rootKey })),
 });
 
 const takeoverSchema = v.strictObject({
   /** All roots so far, oldest first. */
   roots: v.list(v.text(ROOT_BYTES_MAX), 1),
-  /** Of cosigners, about the witness's silence. */
+  /** The cosigners' statements about the witness's silence. */
   statements: v.list(v.text(4096), 0, 32),
   /** The log as the witness left it. */
   checkpoint: v.string(),
@@ -66,7 +69,7 @@ const requestFile = v.strictObject({
   /** SHA-256 of the operator's TLS key, as in `log.operator.clients`. */
   client: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
   thirdParties: v.list(v.strictObject(cosigner), 0, 16),
-  /** If `root` puts the standby in the witness's place. */
+  /** Present if `root` replaces the witness by the standby. */
   takeover: v.optional(takeoverSchema),
 });
 const request = v.renamed({ thirdParties: 'cosigners' }, requestFile);
@@ -90,7 +93,7 @@ export function makeRequest(
   };
 }
 
-/** What people compare. It is the same after a mail program has changed the line ends. */
+/** Returns the digest that people compare. It stays the same if a mail program changes the line ends. */
 export const requestDigest = (read: Request): string => hash(utf8(JSON.stringify(v.encode(request, read))));
 
 function read<T>(schema: v.Schema<T>, file: string, what: string): T {

@@ -21,7 +21,7 @@ export async function ensureSelfSigned({ public: listener }: Config, { hostname 
   if (!existsSync(file)) {
     const made = await x509.X509CertificateGenerator.createSelfSigned({
       name: [{ CN: [host] }],
-      // It only stands for the key, which a new offer replaces.
+      // The certificate never expires. It only carries the key, which a new offer replaces.
       notBefore: new Date(0),
       notAfter: new Date(NO_END_MS),
       signingAlgorithm: P256,

@@ -6,9 +6,9 @@ import { fail } from '#protocol/base';
 
 export interface Acme {
   readonly email: string;
-  /** The directory. By default Let's Encrypt's. */
+  /** The URL of the ACME directory. By default Let's Encrypt's. */
   readonly server?: string | undefined;
-  /** PEM: by which to trust a private server. */
+  /** PEM: the certificate authority of a private ACME server. */
   readonly authority?: string | undefined;
   /** PEM: the request to certify. */
   readonly request: string;
@@ -19,13 +19,16 @@ export interface ServicePaths {
   readonly folder: string;
   readonly config: string;
   readonly certificate: string;
-  /** Of `holdfast`. */
+  /** The path of the `holdfast` executable. */
   readonly command: string;
 }
 
 const deployFile = (name: string): string => readText(join(import.meta.dirname, '../../../deploy', name));
 
-/** A node's files for ACME, under names that let a node on the same machine keep its own. */
+/**
+ * Adapts a node's ACME file for the witness. It uses other names, so that a node on the same machine keeps
+ * its own files.
+ */
 const forWitness = (text: string): string =>
   text
     .replaceAll('/etc/holdfast/', '/etc/holdfast-witness/')

@@ -32,7 +32,7 @@ const RESULT_STYLES: Readonly<Record<Result, { readonly word: string; readonly c
 interface OutputOptions {
   readonly json?: true | undefined;
   readonly explain?: true | undefined;
-  /** With this, a failed check is said plainly, and its own message is shown on request. */
+  /** If set, a failed check is described in plain words, and its own message is shown only with `explain`. */
   readonly failureOf?: (finding: Finding) => Failure | undefined;
 }
 
@@ -86,7 +86,7 @@ function lineOf({ name, result }: Finding, nameWidth: number, text: string): str
 /** The columns that the result of a check takes, with the space after it. */
 const MARGIN = 9;
 
-/** Any character beyond ASCII may take two columns. */
+/** Estimates the width of a string in a terminal. Any character beyond ASCII may take two columns. */
 const widthOf = (text: string): number => text.replace(/\P{ASCII}/gu, '..').length;
 
 /**

@@ -62,7 +62,7 @@ export function partnerCommands(): Command[] {
     .addOption(configOption())
     .action((options: Options) => {
       mkdirSync(dirname(options.config), { recursive: true });
-      // A second run could replace the PIN of a token that the first has just made.
+      // Take the lock, because a concurrent run could replace the PIN of a token that this one has just made.
       return withConfigLock(options.config, () => initialise(options));
     });
   const joining = new Command('join')
@@ -93,7 +93,10 @@ export function partnerCommands(): Command[] {
   return [init, joining];
 }
 
-/** Replaces this process, so that the one that faces the network never had the PIN of the root token. */
+/**
+ * Starts the witness by replacing this process (execve), so that the process that faces the network never had
+ * the PIN of the root token.
+ */
 function startAfresh(config: string): void {
   say('Joined. Next: tell the operator that it runs. After a stop, run: holdfast witness start');
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1, 2)];

@@ -29,7 +29,7 @@ export function claimsOf(publication: Publication): readonly Section[] {
   ].filter(({ claims }) => claims.length > 0);
 }
 
-// Claims that our own programs check: all the others at once, and what nodes and log answer now.
+// The claim that `holdfast verify` passes, which checks the folder's keys, signatures and files at once.
 
 function wholeFolder({ about, derived }: Publication): Claim {
   const outcome = about.signer === undefined ? OUTCOMES.unknown : OUTCOMES.good;
@@ -44,7 +44,8 @@ function wholeFolder({ about, derived }: Publication): Claim {
 }
 
 function liveClaims({ about, entry }: Publication): readonly Claim[] {
-  // A node has the entry that is active, also after this one was replaced. Active fleets stay longest.
+  // Choose a node that can supply the newest entry after this one is replaced. Prefer an active fleet, which
+  // stays in service longest.
   const fleets = signingFleets(entry);
   const fleet = fleets.find(({ state }) => state === 'active') ?? fleets[0];
   const node = fleet?.nodes.find((node) => !isAbsent(fleet, node));

@@ -1,6 +1,6 @@
 /**
  * Shell commands by which readers check a publication in its own folder. They use coreutils, OpenSSL 3 and
- * grep, so that readers have to trust few of our own programs. What their output means, the claims say.
+ * grep, so that readers have to trust few of our own programs. The claims explain what their output means.
  */
 import { toBase64 } from '#protocol/base';
 import { COSIGNATURE_KEY } from '#protocol/notes';
@@ -26,7 +26,10 @@ export function verifySignature({ file, text }: Signer): string {
   return `openssl pkeyutl -verify -pubin -inkey signatures/${file}.pem -rawin -in ${text} -sigfile signatures/${file}.sig`;
 }
 
-/** Writes to a temporary folder, because nothing may be added to the publication's folder. */
+/**
+ * The command that verifies the signature of the checksum list. It writes to a temporary folder, because
+ * nothing may be added to the publication's folder.
+ */
 export const VERIFY_LIST_NOTE = [
   'here=$(mktemp -d)',
   `sed -n 's/^— [^ ]* //p' ${LIST_NOTE_FILE} | base64 -d | tail -c 72 > $here/timed`,
@@ -46,7 +49,10 @@ export function countVkey({ file, vkey }: Signer, root: string, member?: string)
   return `grep -c -F ${quoted(`${before}${vkey.name}+${vkey.keyId}+`)}"${key}" ${root}`;
 }
 
-/** Prints a public key of P-256, in the DER that comes in, as the entry and transcripts spell it. */
+/**
+ * The end of a command that prints a P-256 public key, given in DER, in the base64url form of entries and
+ * transcripts.
+ */
 const TO_BASE64URL = `-ec_conv_form compressed | tail -c 33 | base64 | tr '+/' '-_'`;
 const encodedKey = (pem: string): string => `openssl pkey -pubin -in ${pem} -outform DER ${TO_BASE64URL}`;
 const encodedKeyOfCertificate = (pem: string): string =>
@@ -62,7 +68,10 @@ function countText(member: string, command: string, file: string): string {
   return `grep -c -F "\\"${member}\\":\\"$(${command})\\"" ${file}`;
 }
 
-/** @param digest of the entry that the statement ends with, as a word of a shell */
+/**
+ * Returns the command that verifies a node's statement.
+ * @param digest a shell expression for the entry digest with which the statement must end
+ */
 export function verifyNodeStatement(folder: string, digest: string): string {
   const ending = `$(tail -c 32 ${folder}/entry.statement | od -An -v -tx1 | tr -d ' \\n')`;
   return [
@@ -93,7 +102,7 @@ export function inclusionCommand({ index, size, hashes }: InclusionPath): string
 
 const HASH = 'openssl sha256 -binary';
 
-/** For each hash of the proof, its side of the running hash. */
+/** Returns for each hash of the proof whether it goes left or right of the running hash. */
 function sidesOf(index: number, size: number, length: number): readonly ('left' | 'right')[] {
   let at = index;
   let last = size - 1;

@@ -36,7 +36,8 @@ export function nodeClaims(publication: Publication): readonly Claim[] {
       fleet.nodes.flatMap((node) => [
         ...keyClaims(fleet, node),
         statementClaim(fleet, node),
-        // A successor's TLS key is in the transcript of another ceremony.
+        // Skip the TLS certificate of a replaced node, because its successor's TLS key is in the transcript
+        // of another ceremony.
         ...(replacementsOf(fleet, node) > 0 ? [] : certificateClaims(publication, fleet, node)),
         ...attestationClaims(publication, node),
       ]),

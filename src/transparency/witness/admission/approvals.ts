@@ -27,7 +27,8 @@ export async function withdraw(files: Files, change: Id): Promise<boolean> {
 }
 
 /**
- * An approval ends when an entry drops the change. (Attack: list an image again after its flaw has become known.)
+ * Tells whether a change is approved. An approval ends when an entry drops the change. (Attack: list an image
+ * again after its flaw has become known.)
  * @param admitted all entries of the log
  */
 export async function isApproved(

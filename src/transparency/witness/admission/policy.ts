@@ -306,7 +306,10 @@ const failed = (item: string, { message, evidence }: NonNullable<RuleResult>): A
   evidence,
 });
 
-/** Turns a HoldfastError into a ruling. Any other error is a bug of ours, and must not look like a ruling. */
+/**
+ * Runs a check, and turns a HoldfastError into a violation. Any other error is a bug, and must not look like
+ * a violation.
+ */
 function catchViolation<T>(
   run: () => T,
 ): { readonly value: T } | { readonly wrong: NonNullable<RuleResult> } {

@@ -104,8 +104,8 @@ export class Cosigner {
   }
 
   /**
-   * Handles the body of a request. It records nothing, because the request brings a checkpoint that was
-   * recorded.
+   * Handles the body of a request. It records nothing, because the request contains a checkpoint that was
+   * recorded before.
    * @throws `malformed`, `too-large`; `not-found` without an ML-DSA-44 key
    */
   signSubtree(body: string): CosignResult {

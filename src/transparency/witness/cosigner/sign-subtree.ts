@@ -63,9 +63,13 @@ export function subtreeRefusalOf(
   return unsigned === undefined ? undefined : { status: 403, why: unsigned };
 }
 
-/** A time of zero counts here, because that cosignature also states that the tree is consistent. */
+/**
+ * Whether this key cosigned the checkpoint. A time of zero counts here, because such a cosignature still
+ * states that the tree is consistent.
+ */
 function isCosignedBy(note: Note, own: Vkey): boolean {
-  // Attack: somebody repeats a valid line forty times, and the witness spends its time on verifying them.
+  // Verify only the first line. (Attack: somebody repeats a valid line forty times, and the witness spends
+  // its time on verifying them.)
   const signatures = signaturesOf(note, own).slice(0, 1);
   // Throws if the line does not verify.
   cosignatureTime({ text: note.text, signatures }, own);

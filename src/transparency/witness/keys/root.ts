@@ -6,7 +6,7 @@ import { fail } from '#protocol/base';
 import type { LogConfig } from '../config.ts';
 import { obtainKey, withToken } from './provision.ts';
 
-/** As in ceremonies, so that `next-root` can use this token too. */
+/** The same key label as in ceremonies, so that the ceremony `next-root` can use this token too. */
 const ROOT_KEY: KeySpec = { label: 'holdfast-root', kind: 'ed25519' };
 
 export interface RootKey {

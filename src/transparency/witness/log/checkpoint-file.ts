@@ -35,7 +35,8 @@ export function countersignatureOf(
   if (time * 1000 > nowMs + AHEAD_MAX_MS)
     fail('malformed', 'the cosignature is dated in the future: a clock is wrong', { time });
   const before = cosignatureTime(published, operator);
-  // Attack: somebody submits an old cosignature of the operator again, and clients find the checkpoint stale.
+  // Refuse a cosignature that is older than the published one. (Attack: somebody submits an old cosignature
+  // of the operator again, and clients find the checkpoint stale.)
   if (before !== undefined && time < before)
     fail('checkpoint-moved', 'a later cosignature of the operator is published', { time, before });
   const lines = signaturesOf(note, operator);

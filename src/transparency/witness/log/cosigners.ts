@@ -94,7 +94,7 @@ export class RemoteCosigners {
 
   async #requestCosignature(connection: Connection, tree: Tree): Promise<NoteSignature | undefined> {
     const { name } = connection.cosigner.vkey;
-    // One limit for all requests, because the log admits nothing meanwhile.
+    // Use one time limit for all requests to this cosigner, because the log admits no entry meanwhile.
     const limit = new AbortController();
     const late = new Error(`no cosignature within ${this.#limitMs} ms`);
     const timer = setTimeout(() => limit.abort(late), this.#limitMs);
@@ -134,8 +134,8 @@ async function submit(connection: Connection, tree: Tree, signal: AbortSignal): 
 }
 
 /**
- * Sends only the log's signature. Some witnesses accept only 10 KiB, and one ML-DSA-44 cosignature takes more
- * than 3 KiB.
+ * Sends the checkpoint to a cosigner, with only the log's signature. Some cosigners accept only 10 KiB, and
+ * one ML-DSA-44 cosignature takes more than 3 KiB.
  */
 async function addCheckpoint(
   connection: Connection,
@@ -157,8 +157,8 @@ async function addCheckpoint(
 }
 
 /**
- * Begins without entries, so that the mirror says which it lacks. The mirror keeps whole packages if the time
- * runs out.
+ * Uploads the entries that a mirror lacks. The first request has none, so that the mirror says where to
+ * start. If the time runs out, the mirror keeps the complete packages.
  */
 async function addEntries(
   connection: Connection,
@@ -172,7 +172,8 @@ async function addEntries(
     const answer = await post(connection, 'add-entries', body, signal);
     if (answer.status !== 202 && answer.status !== 409) return answer;
     info = parseMirrorInfo(answer.text);
-    // (Attack: a mirror asks for the same entries again and again, while the log admits nothing.)
+    // Stop unless the mirror makes progress. (Attack: a mirror asks for the same entries again and again,
+    // while the log admits nothing.)
     if (info.size !== size || info.next > size || info.next < nextMin) return { ...answer, size: info.size };
   }
 }

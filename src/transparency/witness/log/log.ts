@@ -77,7 +77,7 @@ export interface LogOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Younger cosignatures are not renewed. */
+/** A countersignature renews the other cosignatures only if they are older than this. */
 const RENEW_AFTER_MS = 60_000;
 
 export class TransparencyLog implements LogPort, SubmitPort {
@@ -160,7 +160,10 @@ export class TransparencyLog implements LogPort, SubmitPort {
     };
   }
 
-  /** Not in turn, so that strangers delay no submission. It signs only what is published. */
+  /**
+   * Signs the published checkpoint for a host's nonce, if the change is approved. It does not take the log's
+   * lock, so that public requests cannot delay a submission.
+   */
   async head(nonce: Id, change: Id): Promise<string> {
     const { files } = this.#options;
     if (!(await isApproved(files, change, this.#entries))) fail('not-allowed', NOT_APPROVED, { change });
@@ -265,8 +268,8 @@ export class TransparencyLog implements LogPort, SubmitPort {
   }
 
   /**
-   * Publishes what was decided and is not published yet: after a crash, after the token was unavailable, or after
-   * the log's key was replaced.
+   * Publishes the recorded head, unless it is published already. That is needed after an append, a crash, an
+   * outage of the token, or a change of the log's key.
    */
   async #publish(): Promise<void> {
     const { files, vkey, sign } = this.#options;
@@ -344,8 +347,8 @@ export class TransparencyLog implements LogPort, SubmitPort {
   }
 
   /**
-   * Runs one request at a time, after publishing what was decided. An error without a code comes from the
-   * disk. Then it is unknown whether anything was decided, and only a new start can tell.
+   * Runs one request at a time, after publishing the recorded head. An error without a code comes from the
+   * disk, and stops the log: it is then unknown whether a new head was recorded, and only a restart can tell.
    */
   #exclusive<T>(run: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {

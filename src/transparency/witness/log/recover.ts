@@ -1,6 +1,6 @@
 /**
  * Reads a log from disk at the start. It compares the tiles, the published checkpoint, the recorded head
- * (head.ts) and what the witness cosigned. The log may be one decided entry ahead of its checkpoint, and
+ * (head.ts) and what the witness cosigned. The log may be one recorded entry ahead of its checkpoint, and
  * then continues from there. Everything else is refused, because a folder that was rolled back would make
  * this witness sign a second tree.
  */

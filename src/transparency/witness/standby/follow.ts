@@ -1,4 +1,7 @@
-/** What `holdfast witness join` changes in a cosigner's configuration: whose log it cosigns, and whom it watches. Pure. */
+/**
+ * Computes what `holdfast witness join` changes in a cosigner's configuration: whose log it cosigns, and
+ * which witness it watches. It does no I/O.
+ */
 
 import { fail } from '#protocol/base';
 import { parseVkey } from '#protocol/notes';
@@ -19,18 +22,21 @@ import { rootBeforeTakeover } from './takeover.ts';
 export type Followed = Pick<Config, 'witnessed' | 'watched'>;
 
 export interface CosignerState extends Followed {
-  /** The texts of its own vkeys. */
+  /** This cosigner's own vkeys, as strings. */
   readonly keys: readonly string[];
-  /** Of the witness that `watchOf` finds. */
+  /** What this cosigner has observed of the witness that `watchOf` finds. */
   readonly observation: Observation | undefined;
   readonly nowMs: number;
 }
 
 const INTERVAL_MS = 60_000;
-/** Even in a trial, no single lost answer makes a silence. */
+/**
+ * Minimum number of polls within the silence period, so that even in a trial one lost answer does not count
+ * as silence.
+ */
 const POLLS_MIN = 10;
 
-/** The watch over the witness that keeps this root's log so far. */
+/** Finds the entry in `watched` for the current witness of this root's log. */
 export const watchOf = ({ watched }: Followed, { log }: Root): Watched | undefined =>
   watched.find(({ origin, replacedBy }) => origin === log.name && replacedBy === undefined);
 
@@ -46,7 +52,8 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
       fail('not-allowed', 'the request has another witness: join with the request for the takeover first');
   }
   const others = state.witnessed.filter(({ vkey }) => vkey !== root.log.text);
-  // Nothing has verified this root. (Attack: bring the old witness's log back under another root key.)
+  // After a takeover, refuse a new log key, because nothing has verified this root. (Attack: bring the old
+  // witness's log back under another root key.)
   const isNewKey = others.length === state.witnessed.length;
   const successor = ofLog.findLast(({ replacedBy }) => replacedBy)?.replacedBy?.standby;
   if (successor !== undefined && isNewKey)
@@ -54,7 +61,8 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
       'not-allowed',
       'the request has another log key than the standby that took over. Only if that standby confirms the key, add it to "witnessed"',
     );
-  // Attack: have it watch a made-up witness, whose "standby" has the old log key, and let that witness fall silent.
+  // After a takeover, refuse to watch another witness. (Attack: have the cosigner watch a made-up witness,
+  // whose "standby" has the old log key, and let that witness fall silent.)
   if (successor !== undefined && standbyWitnessOf(root) && !hasWitness(root, watch?.witness ?? successor))
     fail(
       'not-allowed',
@@ -74,7 +82,10 @@ function watchFor(root: Root): Watched {
   return { origin, witness, url: witnessUrlOf(root), intervalMs };
 }
 
-/** One write drops the old keys and records that. So no process states `replaced` while it cosigns for the witness. */
+/**
+ * Returns the configuration after a takeover. One write drops the old log keys and records the replacement,
+ * so that no process states `replaced` while it still cosigns for the old witness.
+ */
 function replaceWitness(
   state: CosignerState,
   watch: Watched,
@@ -91,7 +102,10 @@ function replaceWitness(
   };
 }
 
-/** By the root that this cosigner has heard from the witness itself, and not by one that the operator picked. */
+/**
+ * Requires enough statements that the witness is silent. It judges by the root that this cosigner received
+ * from the witness itself, and not by one that the operator picked.
+ */
 function requireSilence(state: CosignerState, before: Root, statements: readonly string[]): Silence {
   const { root } =
     state.observation ??
@@ -110,7 +124,8 @@ function requireSilence(state: CosignerState, before: Root, statements: readonly
     'When the witness has been silent for long enough, the operator runs "holdfast deploy root" again';
   if (!attesters.some(({ text }) => state.keys.includes(text)))
     fail('not-allowed', `the request has no recent statement of silence by this cosigner. ${again}`);
-  // If fewer left the witness, neither it nor the standby might have enough cosigners.
+  // Require the threshold. If fewer cosigners switched to the standby, neither it nor the witness might have
+  // enough.
   if (attesters.length < standby.threshold)
     fail('not-allowed', `the request has recent statements of too few cosigners. ${again}`);
   return silence;

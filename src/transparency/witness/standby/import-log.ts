@@ -33,7 +33,10 @@ export function requireReplaced(before: Root, reports: readonly CosignerReport[]
     );
 }
 
-/** Those that the witness's log has signed. So no cosigner can hold a takeover up with a tree that it made up. */
+/**
+ * Returns the checkpoints that the witness's log has signed, and drops the rest. So no cosigner can block a
+ * takeover with a tree that it made up.
+ */
 export function checkpointsOf({ log }: Root, texts: readonly (string | undefined)[]): SignedCheckpoint[] {
   return texts.flatMap((text) => tryVerify(() => openCheckpoint(text ?? '', log)) ?? []);
 }
@@ -68,7 +71,7 @@ export async function importLog(
 
   const { note } = checkpoint;
   await publishTiles(files, 0, tree, leaves);
-  // Nothing has verified the cosignatures, and the log collects new ones.
+  // Keep only the log's signature. Nothing has verified the cosignatures, and the log collects new ones.
   await files.write(CHECKPOINT, formatNote({ ...note, signatures: signaturesOf(note, before.log) }));
   await writeHead(files, checkpoint);
 }

@@ -22,7 +22,7 @@ export const parseSilenceReport = (text: string): SilenceReport =>
 
 export interface CosignerReport extends SilenceReport {
   readonly name: string;
-  /** The last one of the log that it has cosigned. */
+  /** The last checkpoint of the log that this cosigner has cosigned. */
   readonly checkpoint?: string | undefined;
   /** For people: its name, and what it has heard. */
   readonly summary: string;
@@ -32,7 +32,10 @@ type Cosigners = Readonly<Request['cosigners']>;
 
 const TIMEOUT_MS = 20_000;
 
-/** A cosigner that fails gives a report that says so. @param root one that names a standby */
+/**
+ * Asks all cosigners. A cosigner that fails gives a report that says so.
+ * @param root a root that names a standby
+ */
 export const askCosigners = (cosigners: Cosigners, root: Root): Promise<CosignerReport[]> =>
   Promise.all(cosigners.map((cosigner) => askCosigner(cosigner, root)));
 
@@ -54,7 +57,8 @@ async function askCosigner({ vkey, url, authority }: Cosigners[number], root: Ro
   };
   try {
     const text = await get(`silence/${witness}`);
-    // In this order, because it may cosign for the witness until it states `replaced`.
+    // Fetch the checkpoint after the statement, because the cosigner may cosign for the witness until it
+    // states `replaced`.
     const checkpoint = await get('checkpoint');
     if (text === undefined) return { name, checkpoint, summary: `${name} does not watch the witness` };
     const report = parseSilenceReport(text);

@@ -11,7 +11,8 @@ export async function startWatchers(
   given: Omit<WatcherPorts, 'get' | 'monotonicMs'>,
   closers: Closers,
 ): Promise<Watcher[]> {
-  // A heartbeat is signed and public. A certificate could add nothing but a way to make a live witness look silent.
+  // Accept any TLS certificate. A heartbeat is signed and public, and a certificate error could only make a
+  // live witness look silent.
   const client = new HttpClient({
     tls: { rejectUnauthorized: false },
     timeoutMs: HEARTBEAT_TIMEOUT_MS,

@@ -7,12 +7,14 @@ import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust'
 import type { Takeover } from '../partner-files.ts';
 
 /**
+ * Verifies a takeover request.
  * @param next the root in the request
- * @returns the last root of the witness that is replaced. The caller checks whose that is.
+ * @returns the last root of the witness that is replaced. The caller checks that it is the expected
+ *   witness's.
  * @throws `not-signed` unless `next` is its takeover, and lacks only the standby's signature
  */
 export function rootBeforeTakeover({ roots: [first = '', ...chain] }: Takeover, next: Root): Root {
-  // The standby stores them all, so none may be skipped as `openRoots` would.
+  // Verify every root of the chain, because the standby stores them all. `openRoots` would skip some.
   const before = chain.map(parseRoot).reduce(verifyNextRoot, openRoot(first));
   const signers = [...before.keys].filter(([id, key]) =>
     next.signatures.some(

@@ -86,12 +86,13 @@ export class Watcher {
     const { files, monotonicMs, logger } = this.#ports;
     const { url, origin, intervalMs } = this.#watched;
     const before = this.#observation;
-    // The configured address came from the operator, so it never displaces the one that has answered.
+    // Also poll the address in the last heartbeat's root. The configured address came from the operator, so
+    // it must not displace one that has answered.
     const urls = new Set([url, ...(before ? [witnessUrlOf(before.root)] : [])]);
     const roots = await Promise.all([...urls].map((url) => this.#hear(url)));
     const [heard] = roots.flatMap((root) => root ?? []).sort((a, b) => b.version - a.version);
 
-    // Time in which this process was down or suspended is not the witness's silence.
+    // Do not count time in which this process was down or suspended as the witness's silence.
     const nowMs = Math.floor(monotonicMs());
     const watchedMs = Math.min(nowMs - (this.#polledMs ?? nowMs), intervalMs + HEARTBEAT_TIMEOUT_MS);
     if (heard === undefined && (this.#polledMs === undefined || before?.silentMs === 0))
@@ -108,7 +109,8 @@ export class Watcher {
     if (replacedBy) return { statement: await this.#state('replaced', { origin, witness, ...replacedBy }) };
     if (this.#observation === undefined) return {};
     const { root, silentMs } = this.#observation;
-    // The witness may have come back while this process was down.
+    // State no silence before the first poll, because the witness may have come back while this process was
+    // down.
     const silence = this.#polledMs === undefined ? undefined : observedSilence(this.#observation);
     return {
       heard: { rootVersion: root.version, silentSeconds: Math.floor(silentMs / 1000) },
@@ -122,7 +124,8 @@ export class Watcher {
     const answer = await this.#ports.get(`${url}/heartbeat/${nonce}`);
     const root = answer === undefined ? undefined : tryVerify(() => openHeartbeat(answer, nonce));
     if (root === undefined || root.log.name !== origin || !hasWitness(root, witness)) return undefined;
-    // The watch begins only when the witness's own address is known to work from here.
+    // Accept the first heartbeat only from the witness's own address, so that watching begins only when that
+    // address works from here.
     return this.#observation !== undefined || witnessUrlOf(root) === url ? root : undefined;
   }
 
