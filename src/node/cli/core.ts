@@ -23,8 +23,9 @@ export interface NodeOptions {
 }
 
 /**
- * In TPM custody the core records a clean stop only after its server has ended, which may take all of the usual
- * time. A core that is cut off before that starts in quarantine, and uses one of its host's few unclean starts.
+ * Extra shutdown time in TPM custody. The core records a clean stop only after its server has ended, which
+ * may take the whole usual time limit. A core that is killed before then starts in quarantine, and uses one
+ * of its host's few unclean starts.
  */
 const CLEAN_STOP_MS = 120_000;
 
@@ -41,7 +42,8 @@ export async function runCore(
     ...(heal && isFirst ? ['--heal'] : []),
     ...(standby ? ['--standby'] : []),
   ];
-  // As `foreground` does later. After a restart in place, this process has the PIN already.
+  // Ignore SIGHUP now, as `foreground` does later. After a restart in place, this process already has the
+  // PIN, and must not lose it.
   process.on('SIGHUP', () => undefined);
   useNativeBase64url();
   hashWithOpenSsl();
@@ -53,7 +55,8 @@ export async function runCore(
       await tryAgain(error, ['configuration']);
       throw error;
     });
-    // A service cannot be given --resync for one start.
+    // A file named `resync` has the effect of --resync, because a service cannot be given a flag for a single
+    // start.
     const request = config.core && join(config.core.dataDir, 'resync');
     const isAsked = request !== undefined && existsSync(request);
     const options = { heal, resync: resync || isAsked, agent, ...(verb === 'start' && { server }) };

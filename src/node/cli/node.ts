@@ -20,7 +20,8 @@ export function nodeCommands(): Command {
       .description(description)
       .requiredOption('--config <file>', 'its configuration (docs/reference/node-configuration.md)')
       .option('--heal', heal);
-  // run.ts runs these three without this file, unless it cannot read their options.
+  // run.ts normally runs these three commands without loading this file. They come here only if run.ts cannot
+  // parse their options.
   running('start', 'run a node until SIGTERM or SIGINT; a second signal ends it at once')
     .option('--resync', RESYNC)
     .option('--standby', STANDBY)

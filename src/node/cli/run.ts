@@ -5,11 +5,14 @@ export type RunCore = (verb: 'start' | 'core', options: NodeOptions) => Promise<
 
 const runOrdinaryCore: RunCore = async (verb, options) => (await import('./core.ts')).runCore(verb, options);
 
-/** @returns undefined for `--help` and for wrong usage, which the whole program explains */
+/**
+ * Parses the options of a node command.
+ * @returns undefined for `--help` and for wrong usage, which the full CLI then handles
+ */
 function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[]): NodeOptions | undefined {
   const flag = { type: 'boolean' } as const;
   try {
-    // An import would also load all lazy parts of this module.
+    // Use getBuiltinModule, because importing node:util would also load all its lazily loaded parts.
     const { values } = process.getBuiltinModule('node:util').parseArgs({
       args: [...args],
       options: {
@@ -32,7 +35,10 @@ function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[])
   }
 }
 
-/** @returns false, and has done nothing, if the arguments are for the whole program */
+/**
+ * Runs `node start`, `node core` or `node server`.
+ * @returns false, without doing anything, if the full CLI must handle the arguments
+ */
 export async function runNode(
   [verb, ...args]: readonly string[],
   runCore: RunCore = runOrdinaryCore,

@@ -19,7 +19,8 @@ export async function runServer({ config: file, heal, standby, exitOnChange }: N
   verifyEd25519WithOpenSsl();
   try {
     const config = readConfig(file);
-    // A service cannot be given --heal for one start. A store in `dataDir` reads this file itself.
+    // A file named `healing` has the effect of --heal, because a service cannot be given a flag for a single
+    // start. A store in `dataDir` reads this file itself.
     const request = join(config.dataDir, 'healing');
     const isAsked = config.database !== undefined && existsSync(request);
     await foreground(

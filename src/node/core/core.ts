@@ -38,17 +38,20 @@ export interface CoreDependencies extends MembershipDependencies {
   readonly timing?: Partial<Timing>;
   /** Without it, this member votes for no withdrawal of a spare. */
   readonly withdrawals?: KnownWithdrawals | undefined;
-  /** For a successor in TPM custody. */
+  /** Set for a successor token in TPM custody. */
   readonly takeover?: TakeoverPort | undefined;
   /** Whether to compare the whole store with the token after each start. By default not. */
   readonly countsLostRecords?: boolean;
-  /** By default code from source, which no entry restricts. */
+  /**
+   * The running code's measurement, and the permitted ones. Default: unmeasured code, with no restriction.
+   */
   readonly code?: RunningCode;
 }
 
 /**
- * Peers keep their cursors into the feed of a store that was lost. A new feed that grew past them between two of
- * their reads would hide its first changes. So it begins at a number from the clock, which grows faster than any feed.
+ * A rebuilt store starts its change feed at the current time multiplied by this factor, which grows faster
+ * than any feed. Peers keep their cursors into the lost store's feed. If the new feed began at 0 and grew
+ * past a cursor between two reads, that peer would miss the first changes.
  */
 const CURSORS_PER_MS = 16;
 
@@ -103,7 +106,7 @@ export class Core implements CorePort {
       (hello) => this.#greeted(hello),
       this.#lists,
     );
-    // If it fails, the first machine tries again and reports the error.
+    // Ignore a failure here. The first protocol machine loads the limits again, and reports the error.
     this.opened = this.#driver.limits.load().catch(() => undefined);
   }
 
@@ -167,11 +170,16 @@ export class Core implements CorePort {
     };
   }
 
-  /** @param request another site's vote to withdraw its spare @throws `no-quorum`, `not-allowed`, `not-signed` */
+  /**
+   * Signs this member's vote to withdraw a spare.
+   * @param request another site's vote to withdraw its spare
+   * @throws `no-quorum`, `not-allowed`, `not-signed`
+   */
   async voteWithdrawal(request: Signed): Promise<Signed> {
     const { withdrawals } = this.#dependencies;
     const driver = this.#driver;
-    // Attack: roll this member back to before the spare's takeover.
+    // Vote only after the rollback check has passed. (Attack: roll this member back to before the spare's
+    // takeover.)
     if (withdrawals === undefined || driver.membership !== 'full' || !driver.merged)
       return fail('no-quorum', 'this node does not vote, or has not heard enough others since its start');
     while (!driver.limits.isLoaded) await driver.limits.load();
@@ -241,7 +249,7 @@ export class Core implements CorePort {
     };
   }
 
-  /** What support may know of an account (support.ts). */
+  /** Returns what support staff may see of an account (support.ts). */
   async account(tenant: string, account: Id): Promise<readonly MethodReport[]> {
     const slots = ALL_METHODS.map((method) => slotId({ tenant, account, method }));
     return (await Promise.all(slots.map((slot) => this.#driver.show(slot)))).flatMap(

@@ -35,27 +35,33 @@ export type EventName =
   | 'restored'
   /** The fleet was restored without this token, which now resynchronises (fleet-snapshots/absence.ts). */
   | 'restore-missed'
-  /** It had a record that the restored fleet has overruled. */
+  /** This token dropped a record that the restored fleet has overruled. */
   | 'record-dropped'
   /** This token was rolled back. It is in quarantine until it resynchronises, or an entry readmits it. */
   | 'rolled-back'
   /** This token resynchronises, and lacks the counters of a peer (tasks/resync.ts). */
   | 'resync-waits'
-  /** It has the counters of enough peers, and votes on everything again. */
+  /** This token has the counters of enough peers, and votes on everything again. */
   | 'resynced'
-  /** A quorum was in quarantine after a power cut, so it goes on with what its token holds (anchored-counters.ts). */
+  /**
+   * A quorum was in quarantine after a power cut, so this node continues with its token's counters
+   * (anchored-counters.ts).
+   */
   | 'unverified-start'
   /** This node has listed its counters for a peer that resynchronises (counter-lists.ts). */
   | 'counters-listed'
-  /** It cannot, because its token counts registrations that neither its store nor its slot index names. */
+  /**
+   * This node cannot list its counters: its token counts registrations that neither its store nor its slot
+   * index names.
+   */
   | 'records-lacking'
-  /** So many records are missing, or behind the token. */
+  /** Records are missing, or behind the token. The line says how many. */
   | 'records-lost'
   /** A successor of this token has started, so this one votes no more. */
   | 'replaced'
   /** A token of a peer certified two successors. The line has the proof. */
   | 'chain-forked'
-  /** The token forgot its last start: after a power cut, or because somebody put it back. */
+  /** The token forgot its last start, after a power cut or because somebody restored an older copy. */
   | 'start-lost'
   /** This node has read the lost records from enough others. */
   | 'healed'
@@ -67,7 +73,10 @@ export type EventName =
   | 'erased'
   /** Every share that this token held at its start has a copy for its spare (tasks/copies.ts). */
   | 'copies-current'
-  /** Nobody can make a TLS handshake with this node, or somebody can again (monitoring/self-check.ts). */
+  /**
+   * `deaf`: nobody can make a TLS handshake with this node. `hears-again`: handshakes work again
+   * (monitoring/self-check.ts).
+   */
   | 'deaf'
   | 'hears-again'
   /** The clocks of this node and of another one began to differ, or agree again. */
@@ -108,9 +117,9 @@ export function openLog(node: string, least: keyof typeof LEVELS, names: NodeNam
     (level: number): Write =>
     (fields, msg) => {
       if (level < LEVELS[least]) return;
-      // Logs are stored on disk too, and the id of a slot is a hash of a subject that can be guessed.
+      // Omit the slot id. Logs are stored on disk too, and the id is a hash of a subject that can be guessed.
       const { slot: _, peer, ...rest } = fields as { slot?: unknown; peer?: unknown };
-      // Fields may quote the server, and must not replace these.
+      // `fields` may quote the untrusted server, so they must not override these values.
       const own = { level, time: Date.now(), node };
       const line = JSON.stringify({ ...own, peer: names.get(peer) ?? peer, ...rest, ...own, msg });
       if (process.stderr.writableLength > BUFFERED_BYTES_MAX) log.dropped += 1;

@@ -22,17 +22,17 @@ import { type HostAgent, requireAgentIfNamed } from './startup/host-agent.ts';
 import { ownMeasurement } from './startup/measurement.ts';
 import { prepareUnlock } from './startup/unlock.ts';
 
-// Without it the core must not start, or the first guess would find out.
+// Load the addon now. If it is missing, the core must fail at its start, and not at the first guess.
 loadProofAddon();
 
 export interface CoreOptions {
-  /** Lets damaged or missing counters begin again. */
+  /** Whether to recreate the counters if they are damaged or missing. */
   readonly heal: boolean;
   /** Lets a token in quarantine take the counters of the others, and vote again. */
   readonly resync?: boolean | undefined;
   /** How to start the server as a child. Without it, the server connects to `core.socket`. */
   readonly server?: ServerCommand;
-  /** In TPM custody. */
+  /** Set only in TPM custody. */
   readonly agent?: HostAgent | undefined;
 }
 
@@ -116,7 +116,10 @@ export async function startCore(
   }
 }
 
-/** Opens the token for the first server, which has taken the store by then, and reads each server's store. */
+/**
+ * Returns the handler of a server's `open` call. The first call opens the token; the server has locked the
+ * store by then. Every call reads that server's store.
+ */
 function opener(withoutPin: Omit<Setup, 'pin'>, pin: Promise<Setup['pin']>, heal: boolean) {
   const { config, log, logEvent } = withoutPin;
   const link = serverLink();
@@ -125,8 +128,8 @@ function opener(withoutPin: Omit<Setup, 'pin'>, pin: Promise<Setup['pin']>, heal
   let opened: Awaited<ReturnType<typeof assemble>> | undefined;
   const open: Serving['open'] = async (serverHeals) => {
     const setup = { ...withoutPin, pin: await pin };
-    // Only once, so that no server can have a refused PIN tried again. A server that heals gains nothing by
-    // it: it cannot damage the counters, and new ones begin in quarantine.
+    // Open the token only once, so that no server can make the core retry a refused PIN. A server gains
+    // nothing by asking to heal: it cannot damage the counters, and new ones begin in quarantine.
     taking ??= takeToken(setup, heal || serverHeals);
     identity.resolve(taking);
     const taken = await identity.promise.catch(async (error: unknown) => {

@@ -35,7 +35,7 @@ export interface CorePort {
   sequences(): Promise<ReadonlyMap<Id, bigint>>;
   /** Returns this member's `node/restored`, if the fleet was restored. */
   restored(): Promise<Signed | undefined>;
-  /** Returns its `node/imported`, if it has imported the snapshot of that restore. */
+  /** Returns this member's `node/imported`, if it has imported the snapshot of that restore. */
   imported(): Promise<Signed | undefined>;
   /** Returns how far this node has read a peer's change feed; 0 for the start. */
   cursor(peer: Id): Promise<number>;
@@ -56,7 +56,10 @@ export interface ServerPort {
   push(slot: Id): Promise<void>;
   /** Asks a peer for a page of its counters (tasks/resync.ts). */
   counters(peer: Id, hello: Signed, page: number): Promise<CountersReply>;
-  /** Collects the certificate of a lock. @returns undefined if there is none now */
+  /**
+   * Collects a quorum's votes to lock a passcode.
+   * @returns the certificate; undefined if none can be formed now
+   */
   seekLock(place: SlotAddress): Promise<readonly Signed[] | undefined>;
 }
 
@@ -73,7 +76,7 @@ export interface MemberHealth {
   readonly lostKeys?: number;
   /** Slots whose record is missing, or behind the token. */
   readonly lostRecords?: number;
-  /** Members of whose tokens one has certified two successors, as far as this process has seen. */
+  /** Members with a token that has certified two different successors, as far as this process has seen. */
   readonly forked?: Id[];
   /** Present while the token resynchronises: why a peer's counters are missing. */
   readonly resync?: ReadonlyMap<Id, Obstacle>;
@@ -104,7 +107,7 @@ export interface MemberHealth {
 
 export interface AccountServiceHealth {
   readonly issuer: string;
-  /** Why it does not answer now. */
+  /** Why the account service is unreachable; undefined if it answers. */
   readonly trouble?: string | undefined;
   /** When its keys were fetched, in milliseconds since 1970; undefined if they are in a file. */
   readonly fetchedMs?: number | undefined;

@@ -20,7 +20,7 @@ export type Timing = Readonly<typeof DEFAULT_TIMING>;
 
 export const DEFAULT_LOCK_DELAY_MS = 60_000;
 
-/** How long the TLS certificate for peers is valid. It is also how long a node's token may be away. */
+/** How long the TLS certificate for peers is valid. It is also how long a node's token may be unavailable. */
 export const LEAF_LIFE_MS = 7 * 86_400_000;
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';

@@ -14,7 +14,8 @@ export const systemTimer: Timer = (ms, run) => {
 };
 
 /**
- * One shared object, because an error takes long to make, and the time of most calls is up after they ended.
+ * The reason for all timeouts. It is shared, because creating an Error is slow, and most timers fire after
+ * their call has ended.
  */
 const LATE = new Error('the time is up');
 

@@ -29,7 +29,8 @@ export function issueLeaf({
   clock,
   lifeMs = LEAF_LIFE_MS,
 }: LeafRequest): Promise<string> {
-  // Backdated, so that a clock may be wrong by a week in either direction before peers refuse the leaf.
+  // Backdated, so that a clock may be wrong by a week in either direction before peers refuse the
+  // certificate.
   const validity = { notBeforeMs: clock() - LEAF_LIFE_MS, notAfterMs: clock() + lifeMs };
   return writeCertificate(
     { kind: 'leaf', issuer: node, subject: 'holdfast peer', publicKey: tlsKey, ...validity },
@@ -52,9 +53,10 @@ const CURVES = [
 const RANDOMS_BYTES = 64;
 
 /**
- * Lets the TLS key sign no bytes of the server's choice but handshakes.
+ * Refuses bytes that are not part of a TLS handshake, so that the server cannot make the TLS key sign
+ * anything else.
  * @param allowsTls12 whether clients see this key. Their listener also speaks TLS 1.2, which signs two random
- *   values and an ephemeral key.
+ * values and an ephemeral key.
  * @throws `not-allowed`
  */
 export function requireHandshake(bytes: Uint8Array, allowsTls12: boolean): void {

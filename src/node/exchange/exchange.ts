@@ -29,7 +29,10 @@ interface Dependencies {
 }
 
 const ACCESS_TOKEN_SECONDS = 900;
-/** For the clocks of provider and exchange. It adds to the time in which a stolen ID token is of use. */
+/**
+ * Allowed clock skew between provider and exchange. It extends the time in which a stolen ID token can be
+ * used.
+ */
 const CLOCK_TOLERANCE_SECONDS = 30;
 const TOKEN_EXCHANGE = 'urn:ietf:params:oauth:grant-type:token-exchange';
 const RELAYED = ['authorization_code', 'refresh_token', 'urn:ietf:params:oauth:grant-type:device_code'];
@@ -70,7 +73,8 @@ export function exchangeFor(config: Config, provider: Provider, keys: Keys): Exc
 }
 
 /**
- * Gives no refresh token. (Attack: a thief turns an ID token that ends soon into a login that never does.)
+ * Exchanges an ID token for an access token, without a refresh token. (Attack: a thief turns an ID token that
+ * expires soon into a login that never does.)
  */
 async function exchangeIdToken(
   dependencies: Dependencies,
@@ -93,7 +97,8 @@ async function exchangeIdToken(
   if (typeof claims === 'string') return refusal('invalid_request', claims);
   if (boundByNonce && !nonceNamesKey(claims['nonce'], jkt))
     return refusal('invalid_request', 'its nonce does not name the key of this device');
-  // (Attack: a thief has a token that is bound to its owner's key, and gets it bound to another.)
+  // Refuse an ID token that is bound to another key. (Attack: a thief has a token that is bound to its
+  // owner's key, and gets it bound to another.)
   if (claims['cnf'] !== undefined && propertiesOf(claims['cnf'])['jkt'] !== jkt)
     return refusal('invalid_request', 'it is bound to another key');
   const client =
@@ -122,7 +127,7 @@ async function relayGrant(
       );
     form.set('refresh_token', refresh);
   }
-  // The provider accepts a code only once. So ask only with the keys that verify its answer.
+  // The provider accepts a code only once. So redeem it only if the keys to verify the answer are available.
   if (!(await provider.hasKeys())) return PROVIDER_AWAY;
   const answer = await relay(dependencies, 'token', form);
   if (answer.status !== 200) return answer;
@@ -158,7 +163,7 @@ async function relay(
   if (clientId === undefined || form.get('client_id') !== clientId) return OTHER_CLIENT;
   const response = await provider.relay(to, clientId, form);
   const body = propertiesOf(await response?.json().catch(() => undefined));
-  // A redirect is not followed, and is no answer.
+  // Treat a redirect like an outage. It is not followed.
   if (response === undefined || response.status >= 500 || (!response.ok && response.status < 400))
     return PROVIDER_AWAY;
   // These errors are about the exchange, not the device. (Attack: somebody sends invented codes until the
@@ -177,13 +182,13 @@ const isAnonymous = (claims: JWTPayload): boolean =>
 export const issuerOf = ({ signAs, issuer }: Config): string => signAs.issuer ?? issuer;
 export const subjectSource = ({ signAs, subjectClaim }: Config): string => signAs.subjectFrom ?? subjectClaim;
 
-/** @returns why a true ID token gets no access token */
+/** @returns why a valid ID token gets no access token; undefined if it gets one */
 function whyUnfit(config: Config, claims: JWTPayload): string | undefined {
   if (isAnonymous(claims) && config.allowAnonymous === false)
     return 'the login is anonymous, and this exchange has allowAnonymous set to false';
   const name = subjectSource(config);
-  // No other claim stands in for it. (Attack: a new provider gives somebody the `sub` that the old one had given
-  // to the owner of an account.)
+  // Never fall back on another claim. (Attack: a new provider gives somebody the `sub` that the old one had
+  // given to the owner of an account.)
   if (claims[name] === undefined)
     return `the ID token lacks the claim ${name}: ask for a scope that has it, or have an administrator set it`;
   return isSubject(claims[name])
@@ -191,7 +196,10 @@ function whyUnfit(config: Config, claims: JWTPayload): string | undefined {
     : `the claim ${name} of the ID token must be a string of 1 to ${SUBJECT_BYTES_MAX} bytes`;
 }
 
-/** Besides whose account it is, the access token says how the person signed in, for the nodes' `requiredClaims`. */
+/**
+ * Signs an access token for a login. Besides the subject, it copies the claims that say how the person signed
+ * in, for the nodes' `requiredClaims`.
+ */
 export async function accessTokenOf(
   { config, keys }: Pick<Dependencies, 'config' | 'keys'>,
   login: JWTPayload,
@@ -215,7 +223,7 @@ async function unsealRefreshToken(
   jkt: string,
 ): Promise<string | undefined> {
   try {
-    // A token that names no provider is from a release that always signed under the provider's name.
+    // A refresh token without a provider is from a release that always signed under the provider's name.
     const { refresh, jkt: owner, provider = issuerOf(config) } = await keys.open(sealed);
     return owner === jkt && provider === config.issuer ? String(refresh) : undefined;
   } catch (error) {

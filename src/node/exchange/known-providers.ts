@@ -1,7 +1,7 @@
 /**
- * Remembers whose users the exchange has signed for under each name, and refuses a change that the configuration
- * does not confirm. An account belongs to a name and a subject. So a new provider's user "42" would otherwise get
- * the account of the old provider's user "42".
+ * Remembers which provider the exchange has used for each issuer name (`iss`), and refuses a change that the
+ * configuration does not confirm. An account is identified by issuer and subject. So a new provider's user
+ * "42" would otherwise get the account of the old provider's user "42".
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,8 +22,8 @@ const knownProvider = v.strictObject({
 type KnownProvider = v.Output<typeof knownProvider>;
 
 /**
- * It believes the first configuration that it sees for a name.
- * @param warn called if that cannot be recorded. Earlier releases ran from a folder that is only readable.
+ * Records the configured provider. The first configuration for an issuer name is trusted.
+ * @param warn called if it cannot be recorded. Earlier releases ran from a read-only folder.
  * @throws `configuration` if the provider or the claim has changed, and nothing confirms that
  */
 export function rememberProvider(config: Config, warn: (message: string) => void): void {
@@ -45,7 +45,10 @@ export function rememberProvider(config: Config, warn: (message: string) => void
   }
 }
 
-/** A setting that is left from an earlier change confirms nothing. */
+/**
+ * Throws unless the configuration confirms the change of provider or claim. A setting left over from an
+ * earlier change does not count.
+ */
 function requireChoice(before: KnownProvider, { issuer, signAs }: Config): void {
   const namesNewClaim = signAs.subjectFrom !== undefined && signAs.subjectFrom !== before.subjectFrom;
   if (namesNewClaim) return;

@@ -51,7 +51,7 @@ export function startExchangeListener(
       origin: [...origins],
       methods: ['GET', 'POST'],
       allowedHeaders: ['content-type', 'dpop'],
-      // A device whose clock is wrong dates its proof by this.
+      // A device whose clock is wrong uses this header for the time in its DPoP proof.
       exposedHeaders: ['date'],
       maxAge: 600,
     }),

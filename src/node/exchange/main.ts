@@ -19,7 +19,7 @@ export interface RunningExchange {
 /** @throws `configuration` naming the key */
 export async function startExchange(config: Config): Promise<RunningExchange> {
   const { clientSecretFile: file, caFile, host, port } = config;
-  // For the whole process, which speaks to nobody but the provider.
+  // Set the CAs for the whole process, which connects to nobody but the provider.
   if (caFile !== undefined) setDefaultCACertificates(readCertificates(caFile, 'caFile').map(String));
   const keys = await keysIn(config.dataDir);
   const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();

@@ -13,7 +13,7 @@ export interface Provider {
    * @returns undefined if the provider does not answer
    */
   relay(to: 'device' | 'token', clientId: string, form: URLSearchParams): Promise<Response | undefined>;
-  /** Whether the keys that verify ID tokens are at hand. */
+  /** Whether the keys that verify ID tokens are available. */
   hasKeys(): Promise<boolean>;
   /** @returns the claims; or why the token is refused; or undefined if its key cannot be fetched */
   verify(idToken: string, expected: JWTVerifyOptions): Promise<JWTPayload | string | undefined>;
@@ -49,7 +49,7 @@ export function providerAt({ issuer, jwksUrl }: Config, secret: string | undefin
     relay: (to, clientId, form) => relay(to, clientId, form).catch(() => undefined),
     async hasKeys() {
       const ageMs = () => Date.now() - (keys.fetchedMs() ?? 0);
-      // Keys that were fetched earlier outlast a short outage.
+      // Ignore a failed refresh, so that the cached keys bridge a short outage.
       if (ageMs() > REFRESH_MS) await keys.refresh().catch(() => undefined);
       return ageMs() < DAY_MS / 2;
     },
@@ -62,7 +62,10 @@ export function providerAt({ issuer, jwksUrl }: Config, secret: string | undefin
   };
 }
 
-/** Names claims, but not their values. */
+/**
+ * Describes why an ID token was refused, naming claims but not their values. Returns undefined if the
+ * provider's key set is at fault.
+ */
 function whyRefused(error: unknown): string | undefined {
   if (error instanceof errors.JWTExpired)
     return `it ${error.claim === 'iat' ? 'is too old' : 'has expired'}: ask the provider for a fresh one`;

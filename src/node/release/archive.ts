@@ -77,7 +77,8 @@ interface Archive {
 }
 
 /**
- * @throws `release-refused` if the archive is cut, has anything but files, or does not begin with a manifest
+ * @throws `release-refused` if the archive is truncated, has anything but files, or does not begin with a
+ * manifest
  */
 export async function readArchive(from: Readable): Promise<Archive> {
   try {

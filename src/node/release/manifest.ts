@@ -15,7 +15,7 @@ import { fail } from '#protocol/errors';
 export const MANIFEST_TYPE = 'holdfast/release/v1';
 /** The manifest is next to the files that it lists. Only its digest identifies it. */
 export const MANIFEST_FILE = 'manifest.json';
-/** Five times the size of today's manifest. */
+/** Size limit of a manifest: five times its current size. */
 export const MANIFEST_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface ReleaseFile {
@@ -121,7 +121,7 @@ function parseJson(encoded: string): object {
     const read: unknown = JSON.parse(encoded);
     if (typeof read === 'object' && read !== null) return read;
   } catch {
-    // The error below covers this.
+    // Fall through to the error below.
   }
   return malformed('the text', 'it is not a JSON object');
 }

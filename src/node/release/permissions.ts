@@ -36,7 +36,7 @@ export function requireRootOwned(path: string): string {
   }
 }
 
-/** Does the same for a folder and everything in it. @returns the real path */
+/** Like `requireRootOwned`, for a folder and everything in it. @returns the real path */
 export function requireRootOwnedTree(folder: string): string {
   const real = requireRootOwned(folder);
   for (const name of readdirSync(real, { recursive: true, encoding: 'utf8' }))

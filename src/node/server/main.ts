@@ -38,7 +38,10 @@ export interface RunningServer {
   /** The actual addresses, even if a configured port was 0. */
   readonly public: Address;
   readonly peer: Address;
-  /** Resolves when this process must end: with the reason, or without one if its parent is stopping. */
+  /**
+   * Resolves when this process must end: with the reason, or without one if its parent, the core, is
+   * stopping.
+   */
   readonly spent: Promise<RestartReason | undefined>;
   /** Accepts nothing new, lets running requests finish within the configured time, and stops. */
   close(): Promise<void>;
@@ -60,7 +63,7 @@ export async function startServer(
   } catch (error) {
     const hasCoreEnded = coreEnds.signal.aborted || error === CORE_GONE;
     await closers.close();
-    // A parent reports why it ends.
+    // If the core is this process's parent, the core reports why it ends.
     if (stop.aborted || (hasCoreEnded && isChild())) return undefined;
     throw hasCoreEnded ? CORE_GONE : error;
   }
@@ -139,7 +142,8 @@ async function assemble(
   let isClosing = false;
   void channel.closed.then(() => {
     if (isClosing) return;
-    // The core was killed. Nothing can be answered without it, and its successor needs the ports.
+    // The core was killed. Exit at once: nothing can be answered without it, and the next server needs the
+    // ports.
     logger.error({}, CORE_GONE.message);
     process.exit(1);
   });
@@ -181,7 +185,7 @@ async function preflight(
 ): Promise<void> {
   checkCertificate(config);
   checkServerFiles(config);
-  // A standby host's addresses may be at the other host still.
+  // Skip this on a standby host, whose addresses may still be assigned to the other host.
   if (!options.standby)
     await checkAddresses([config.public, config.peer, isListening ? undefined : config.metrics]);
   if (config.database) await waitForDatabase(config.database, options);

@@ -32,7 +32,7 @@ export interface ServiceDependencies extends ServerDependencies {
   readonly spares?: KnownSpares;
   /** Present if this node lost its records. It then reads those of the others first. */
   readonly healing?: Healing | undefined;
-  /** After a restore: for how many other nodes healing does not wait. */
+  /** After a restore: returns the number of absent nodes, for which healing does not wait. */
   readonly othersAbsent?: () => Promise<number>;
   readonly timing?: Partial<Timing>;
   readonly random?: Random;
@@ -53,13 +53,16 @@ export class NodeService implements ServicePort, ServerPort {
   readonly #stop = new AbortController();
   /** How many changes of each peer are left to learn. */
   readonly #behind = new Map<Id, number>();
-  /** Peers whose feed was read to its head at least once. */
+  /** Peers whose change feed was read to the end at least once. */
   readonly #caughtUp = new Set<Id>();
   readonly #catchUps = new Map<Id, PeerCatchUp>();
   readonly #progress: RepairProgress;
   /** Runs while this node heals. */
   #healing: Loop | undefined;
-  /** It stays until the next start, because only that reads those records again. */
+  /**
+   * Set if the token had no room for a record. It stays set until the next start, because only a start reads
+   * those records again.
+   */
   #droppedRecords: Health['droppedRecords'];
 
   constructor(dependencies: ServiceDependencies) {
@@ -112,18 +115,22 @@ export class NodeService implements ServicePort, ServerPort {
     this.#droppedRecords ??= this.#healing === undefined ? 'in-service' : 'while-healing';
   }
 
-  /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
+  /**
+   * Ends healing once enough peers' change feeds have been read to the end. Every vote that was used is in at
+   * least one of them.
+   */
   async #heal(healing: Healing): Promise<number | undefined> {
     const absent = this.#dependencies.othersAbsent ? await this.#dependencies.othersAbsent() : 0;
     const behind = [...this.#behind.values()].sort((a, b) => a - b);
     const needed = Math.min(answersToRejoin(this.fleet), this.members.others.length - absent);
-    // While too few feeds have answered, nothing counts as done.
+    // Report no progress while too few peers have answered.
     this.#progress.update(behind[needed - 1] ?? 1);
     const read = behind.filter((changes) => changes === 0).length;
     if (read < needed) return this.#timing.rejoinIntervalMs;
     this.#progress.update(0);
-    // Without all records, the next start heals on. The member votes meanwhile, because the other accounts need it,
-    // and its token has never voted on a slot for which it has no room.
+    // If records were dropped, leave healing unfinished, so that the next start continues it. The member
+    // votes meanwhile, because the other accounts need it, and its token has never voted on a slot for which
+    // it has no room.
     if (this.#droppedRecords === undefined) {
       await healing.done();
       this.#dependencies.logEvent('healed', { read });
@@ -151,7 +158,8 @@ export class NodeService implements ServicePort, ServerPort {
   }
 
   async counters(peer: Id, hello: Signed, page: number): Promise<CountersReply> {
-    // The feed brings proofs far faster than the core would fetch them, one slot at a time.
+    // Read the peer's feed first. It delivers proofs far faster than the core would fetch them, one slot at a
+    // time.
     if (!this.#caughtUp.has(peer))
       return { obstacle: this.members.silence(peer) === undefined ? 'catching-up' : 'unreachable' };
     try {
@@ -172,8 +180,9 @@ export class NodeService implements ServicePort, ServerPort {
   seekLock(place: SlotAddress): Promise<readonly Signed[] | undefined> {
     const { fleet, verify, clock, machines = { coordinateLock } } = this.#dependencies;
     const { peerLimitMs } = this.#timing;
-    // An unreachable member uses up half of the time here, and then `peerLimitMs` at each member, because each asks
-    // the others before it states a lock. The statements must still arrive after that.
+    // Allow three times `peerLimitMs`. An unreachable member causes a wait here, and then one of
+    // `peerLimitMs` at each member, because each asks the others before it votes for a lock. The votes must
+    // still arrive after that.
     const timeouts = { startMs: clock(), lingerMs: peerLimitMs / 4, limitMs: 3 * peerLimitMs };
     return runConversation(
       this.members,
@@ -213,7 +222,7 @@ export class NodeService implements ServicePort, ServerPort {
     return this.#droppedRecords === 'while-healing';
   }
 
-  /** Whether n-q+1 peers, or all that answer, have brought what they have. */
+  /** Whether the feeds of n-q+1 peers, or of all reachable ones, have been read to the end. */
   get #hasReadFeeds(): boolean {
     const isUnread = (peer: Id): boolean =>
       !this.#caughtUp.has(peer) && this.members.silence(peer) === undefined;
@@ -236,7 +245,10 @@ export class NodeService implements ServicePort, ServerPort {
     };
   }
 
-  /** A successor without a spare has signed no node/spare, and shows its incarnation only in its sequences. */
+  /**
+   * Returns each site's incarnation, and whether it has a spare. A successor without a spare has signed no
+   * node/spare, so its incarnation is taken from its commit sequence.
+   */
   async #sites(): Promise<readonly Omit<SpareCount, 'lacking'>[]> {
     const known = this.spares?.all;
     if (!known?.size) return [];

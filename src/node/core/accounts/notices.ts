@@ -15,6 +15,7 @@ import type { NoticesPort } from '../ports.ts';
 import type { Outbox } from '../store/outbox.ts';
 
 /**
+ * Builds the JSON text of the notice for an event.
  * @param time milliseconds since 1970
  * @param active the active registration
  */
@@ -26,9 +27,9 @@ export function noticeOf(
   active?: Registration['core'],
 ): string {
   const { kind, generation, digest, count = 1, change, requester } = event;
-  // Guesses at a recovery code may share a number, so the element tells them apart. (Attack: a thief who has
-  // the code uses it under the number of an earlier guess, and the service drops the notice as one that it
-  // knows.)
+  // Two guesses at a recovery code may have the same attempt number, so the notice's id includes the blinded
+  // element. (Attack: a thief who has the code uses it under the number of an earlier guess, and the service
+  // drops the notice as a duplicate.)
   const isAtCode = kind === 'guess' && place.method.kind === 'recovery-code';
   const vote = isAtCode && attemptVote ? decodeMessage('node/attempt-vote', attemptVote.bytes) : undefined;
   // The history merges all guesses since the last success into one event with a count.
@@ -51,7 +52,8 @@ export function noticeOf(
     way: place.method.kind,
     slot,
     change,
-    // Mixed with the account, so that it does not link the accounts of one device.
+    // Hash the requester together with the account, so that the value does not link the accounts of one
+    // device.
     requester: requester && hash(utf8(`${place.account} ${requester}`)),
     // A tombstone's credential names the fleet to which the slot has moved.
     ...(kind === 'deleted' && active?.credential.length && { movedTo: toHex(active.credential) }),

@@ -90,7 +90,7 @@ export function supportLookup({
 
 /** The state of a recovery method, as one node sees it. */
 export interface MethodReport {
-  /** The recovery method, under the name that the route has for it. */
+  /** The recovery method. The route's JSON calls it `way`. */
   readonly way: MethodKind;
   readonly generation: number;
   readonly state: 'open' | 'locked' | 'erased' | 'deleted' | 'announced';
@@ -100,7 +100,7 @@ export interface MethodReport {
   readonly guessesSkipped?: number;
   /** How long ago each pending replacement or deletion was announced. */
   readonly announcedSeconds: readonly number[];
-  /** How long ago two people of the tenant announced that they free or erase the account. */
+  /** How long ago two of the tenant's staff announced a reset or an erasure of the account. */
   readonly freeingSeconds?: number;
   readonly history: readonly {
     readonly event: string;
@@ -110,7 +110,7 @@ export interface MethodReport {
   }[];
 }
 
-/** @param current the active registration, if there is one */
+/** Summarises a slot for support. @param current the active registration, if there is one */
 export function reportMethod(
   record: SlotRecord,
   current: Registration | undefined,

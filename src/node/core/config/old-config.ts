@@ -2,12 +2,12 @@
 import type { Translation } from '#platform/system';
 import { isObject, renamedKey } from '#platform/system';
 
-/** The longest that today's schema allows. Release 0.1 took access tokens of any lifetime. */
+/** The longest access token lifetime that the current schema allows. Release 0.1 accepted any lifetime. */
 const ACCESS_TOKEN_LIFE_MAX_MS = 30 * 86_400_000;
-/** Longer intervals were allowed once. They now mean the longest. */
+/** Earlier releases allowed longer catch-up intervals. Such values are reduced to this one. */
 const CATCH_UP_INTERVAL_MAX_MS = 20_000;
 
-/** `passes` and `guessDelaysMs` describe a node's only tenant. */
+/** Translates the old top-level keys `passes` and `guessDelaysMs` into a `tenants` list with one tenant. */
 const singleTenant: Translation = (json, refuse) => {
   const { passes, guessDelaysMs, ...rest } = json;
   if (passes === undefined && guessDelaysMs === undefined) return { json };
@@ -35,7 +35,9 @@ const singleTenant: Translation = (json, refuse) => {
   return { json: { ...rest, tenants: [tenant] }, pathOf };
 };
 
-/** The people in `tenants[].keys` had both rights that now have a list each. */
+/**
+ * Copies the old `tenants[].keys` into both `supportKeys` and `erasureKeys`, because it granted both rights.
+ */
 const tenantKeys: Translation = (json, refuse) => {
   if (!Array.isArray(json.tenants)) return { json };
   const translated = new Set<unknown>();

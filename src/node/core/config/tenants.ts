@@ -1,4 +1,4 @@
-/** A node's tenants: who logs their people in, and what each decides for its accounts. */
+/** The configuration of a node's tenants: each tenant's account services, and its rules for accounts. */
 
 import { count, documented, word } from '#platform/system';
 import { fromBase64url } from '#protocol/base';
@@ -214,8 +214,9 @@ export const tenants = v.pipe(
 export type TenantConfig = v.Output<typeof tenant>;
 
 /**
- * @returns the rules of a tenant. Without a name, or for a tenant that left the configuration, these are the
- *   longest times of all: nothing ends early, and nobody can reset an account.
+ * @returns a function that looks up a tenant's rules. Without a name, or for a tenant that is no longer
+ * configured, it returns the longest times of all tenants: no wait ends early, and nobody can reset an
+ * account.
  */
 export function rulesOf(tenants: readonly TenantConfig[]): (name?: string) => TenantRules {
   const rules = new Map<string | undefined, TenantRules>(

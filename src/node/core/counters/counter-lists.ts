@@ -48,7 +48,7 @@ export class CounterLists {
   readonly #driver: Driver;
   readonly #pauseMs: number;
   readonly #nowMs: () => number;
-  /** By the member that asked. */
+  /** The latest job of each member that asked for a list, by member id. */
   readonly #jobs = new Map<Id, Job>();
 
   /** @param pauseMs the least time between two lists for one member */
@@ -119,8 +119,8 @@ export class CounterLists {
     await limits.raise({ floor: 0, fences: new Map([[signer, epochOf(started)]]) });
     syncToken?.();
     await token.counters.beginCensus(signer);
-    // Wait for the requests that began before the fence. They may still accept an old vote of that member, and the
-    // list must include what they count.
+    // Wait for the requests that began before the fence was raised. They may still accept an old vote of the
+    // resynchronising member, and the list must include what they count.
     await locks.drain();
     await token.counters.list(signer, reservedSlots(fleet));
     const list = new ListWriter(hello);
@@ -144,7 +144,10 @@ export class CounterLists {
     return pages;
   }
 
-  /** Yields the slots of the store and these others in ascending groups, each with its `SlotRecord.shown`. */
+  /**
+   * Yields the store's slots, merged with `others`, in ascending batches. Each slot maps to its
+   * `SlotRecord.shown`.
+   */
   async *#slots(others: ReadonlySet<Id>): AsyncGenerator<ReadonlyMap<Id, readonly Signed[] | undefined>> {
     const left = [...others].sort();
     let after: Id | undefined;

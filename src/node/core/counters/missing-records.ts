@@ -6,13 +6,15 @@ import { type Counters, registrationOf } from '#protocol/votes';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import { reservedSlots } from './token-limits.ts';
 
-/** Slots in one call of the token. Commits wait meanwhile, so a count pauses after each. */
+/**
+ * Number of slots to compare in one call to the token. Commits wait during the call, so a pause follows each.
+ */
 const PAGE = 32;
 const PAGE_PAUSE_MS = 10;
 
 export interface Missing {
   readonly slots: readonly Id[];
-  /** How many further slots the token counts, of which nothing here knows the id. */
+  /** How many more slots the token counts whose ids this node does not know. */
   readonly unnamed: number;
 }
 
@@ -33,7 +35,10 @@ export class MissingRecords {
     this.#isHealing = isHealing;
   }
 
-  /** Call it when a request finds no row. The index may be younger than the loss, or lost with the store. */
+  /**
+   * Notes a slot that is active in the token, but for which a request found no row. Also adds it to the slot
+   * index, which may have been created after the row was lost, or lost with the store.
+   */
   meet(slot: Id, { active }: Counters): void {
     if (active === 0 || this.withoutRow.has(slot) || this.#isHealing()) return;
     this.withoutRow.add(slot);
@@ -41,10 +46,10 @@ export class MissingRecords {
   }
 
   /**
-   * Searches the index for slots without a row.
-   * @param listed those that the census has been told of
-   * @param wanted how many others it has found
-   * @returns whether it has added any to `withoutRow`
+   * Searches the slot index for active slots that have no row.
+   * @param listed the slots that the census already knows, which are skipped
+   * @param wanted how many unidentified slots the census has found
+   * @returns whether any slot was added to `withoutRow`
    */
   async search(listed: ReadonlySet<Id>, wanted: number): Promise<boolean> {
     const { store, token, slotIndex } = this.#dependencies;
@@ -67,7 +72,11 @@ export class MissingRecords {
     );
   }
 
-  /** @param census a name that no other running count has @throws if it is stopped */
+  /**
+   * Compares the whole store with the token, and returns the missing records.
+   * @param census an id that no other running count uses
+   * @throws if `stop` is aborted
+   */
   async count(
     census: Id,
     stop?: AbortSignal,
@@ -83,11 +92,15 @@ export class MissingRecords {
     return step.value;
   }
 
-  /** Follows the change feed, in which a slot that changes meanwhile comes again, and compares it with the token. */
+  /**
+   * Yields the pages of the change feed and compares them with the token. Returns the missing records. A slot
+   * that changes during the run appears again.
+   */
   async *checkedFeed(census: Id): AsyncGenerator<readonly Change[], Missing> {
     const missing = yield* this.#followFeed(census);
     const hasNewNames = await this.search(new Set(missing.slots), missing.unnamed);
-    // Only the token can tell that these are the ones. (Attack: the server hides one row, and then another.)
+    // If the search found slots, count again: only the token can confirm that they are the missing ones.
+    // (Attack: the server hides one row, and then another.)
     return hasNewNames ? yield* this.#followFeed(census) : missing;
   }
 

@@ -11,7 +11,7 @@ import { ownPartIn } from '../fleet/entry-check.ts';
 import type { LogEvent } from '../log.ts';
 
 export interface Readmission {
-  /** Number of the entry that began it. */
+  /** Number of the fleet entry that began the readmission. */
   readonly entry: number;
   /** Whether this node is readmitted. */
   readonly self: boolean;
@@ -31,8 +31,10 @@ export function readmissionIn(entry: FleetEntry | undefined, self: Id): Readmiss
 }
 
 /**
- * A pinned entry changes only with a restart, for which custodians must come. So the readmission of a restore ends by
- * itself at the token's next start. It lasts while a node is absent, because the others need it at each start.
+ * Returns the readmission in a pinned entry, unless it belongs to a restore and the token has already
+ * recorded it. A pinned entry changes only with a restart, which needs custodians, so such a readmission ends
+ * by itself at the token's next start. It stays active while a node is absent, because the others need it at
+ * each start.
  * @param followed the latest readmission that the token had recorded when this core started
  */
 export function pinnedReadmissionIn(entry: FleetEntry, self: Id, followed: number): Readmission | undefined {

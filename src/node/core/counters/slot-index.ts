@@ -34,7 +34,7 @@ export class SlotIndex {
     this.#onError = onError;
   }
 
-  /** An id may be there more than once. */
+  /** The number of entries. An id may occur more than once. */
   get length(): number {
     return Math.floor(this.#size() / ENTRY_BYTES);
   }
@@ -44,13 +44,17 @@ export class SlotIndex {
       createCipheriv(CIPHER, this.#key, DEFAULT_IV).update(idToBytes(slot)),
     );
     this.#attempt(() => {
-      // A full disk or a power cut may have left part of an entry, which would shift all later ones.
+      // Remove a partial entry that a full disk or a power cut left, because it would shift all later
+      // entries.
       if (this.#size() % ENTRY_BYTES > 0) truncateSync(this.#file, this.length * ENTRY_BYTES);
       appendFileSync(this.#file, concatBytes(...entries), { mode: 0o600 });
     });
   }
 
-  /** A store that goes back loses its newest rows. Entries that are damaged, or another token's, are left out. */
+  /**
+   * Yields the slot ids, newest first, because a rolled-back store loses its newest rows. Skips entries that
+   * are damaged or belong to another token.
+   */
   *newestFirst(): Generator<Id> {
     const bytes = this.length > 0 ? this.#attempt(() => readFileSync(this.#file)) : undefined;
     if (bytes === undefined) return;

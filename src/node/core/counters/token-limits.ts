@@ -25,10 +25,13 @@ export const RESTORE_SLOTS = {
   clock: slotOf(hash(utf8('restore clock'))),
 };
 
-/** Its generation is the incarnation that a restore names for this node. */
+/** The reserved slot whose generation stores the incarnation that a restore names for this node. */
 export const restoredTokenSlot = (node: Id): Id => slotOf(hash(utf8(`restored token ${node}`)));
 
-/** Its generation is the entry of the last import, and `guess` the sequence of this node's latest vote in that snapshot. */
+/**
+ * The reserved slot for this node's latest vote in the last imported snapshot. Its generation stores the
+ * import's entry number, and `guess` the vote's commit sequence.
+ */
 export const snapshotVoteSlot = (node: Id): Id => slotOf(hash(utf8(`snapshot vote ${node}`)));
 
 export const reservedSlots = (fleet: Fleet): readonly Id[] => [
@@ -38,9 +41,12 @@ export const reservedSlots = (fleet: Fleet): readonly Id[] => [
 ];
 
 export class TokenLimits {
-  /** Undefined if the token never took part in a resynchronisation. Valid only if `isLoaded`. */
+  /**
+   * The floor and the fences. Undefined if the token never took part in a resynchronisation. Valid only if
+   * `isLoaded`.
+   */
   current: Limits | undefined;
-  /** See tasks/apply-readmission.ts. */
+  /** The latest readmission that has been applied to all slots (tasks/apply-readmission.ts). */
   appliedReadmission = 0;
   isLoaded = false;
   /** How many reserved slots the token counts among its slots. */
@@ -64,7 +70,7 @@ export class TokenLimits {
     return this.#loading;
   }
 
-  /** Durable when it resolves. Lower values change nothing. */
+  /** Raises the floor and the fences, and resolves when they are durable. Lower values are ignored. */
   raise({ floor, fences }: Limits): Promise<void> {
     return this.#raise([...fences, [FLOOR, floor]]);
   }
@@ -75,7 +81,7 @@ export class TokenLimits {
 
   #raise(values: readonly (readonly [Id, number])[]): Promise<void> {
     return this.#locks.hold([FLOOR], async () => {
-      // After a failed commit nobody knows what the token holds.
+      // Invalidate the cached values first, because a failed commit leaves the token's state unknown.
       this.isLoaded = false;
       for (const [name, voted] of values) {
         const slot = slotOf(name);

@@ -23,7 +23,7 @@ export function syncTokens(env: NodeJS.ProcessEnv): number {
     ...readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
   ];
   const failures = paths.flatMap((path) => failureToSync(path) ?? []);
-  // SoftHSM removes the files of destroyed objects meanwhile.
+  // Ignore missing files: SoftHSM may remove those of destroyed objects during the sync.
   const failure = failures.find(({ code }) => code !== 'ENOENT');
   if (failure !== undefined) throw failure;
   return paths.length - failures.length;

@@ -12,9 +12,14 @@ interface TokenState {
 }
 
 export class Absence {
-  /** Slots in which a peer has shown a change or a success since the restore, which this member's own record keeps out. */
+  /**
+   * Slots where a peer has a change or a success from after the restore, which this member's own record
+   * blocks.
+   */
   readonly overwritten = new Set<Id>();
-  /** Removals and locks that peers have shown, and that are older than this member's record. A peer may lag. */
+  /**
+   * Deletions and locks that peers have sent, and that are older than this member's record. A peer may lag.
+   */
   readonly closed = new Set<`${Id} at ${number}`>();
   readonly #dependencies: MemberDependencies;
   readonly #state: TokenState;
@@ -25,7 +30,10 @@ export class Absence {
     this.#state = state;
   }
 
-  /** Such a token shows no record and answers no client. It ends that by recording the restore's readmission. */
+  /**
+   * Whether this token missed a restore, and has not yet recorded that restore's readmission. Until then it
+   * serves no record and answers no client.
+   */
   get isReturning(): boolean {
     return this.missedEntry > this.#dependencies.token.counters.readmitted;
   }
@@ -40,14 +48,17 @@ export class Absence {
     return isSurvivor ? this.#missed : entry;
   }
 
-  /** From now on neither the quarantine nor another entry changes the answer. */
+  /**
+   * Remembers the current `missedEntry`, so that neither the quarantine nor another fleet entry can clear it.
+   */
   beginReturn(): void {
     this.#missed = this.missedEntry;
   }
 
   /**
-   * A host that comes back by itself still has its old entry. Then the others' hellos tell of the restore: they have
-   * followed a readmission that this node does not know, and a successor is among them.
+   * Detects a missed restore from the other members' hellos: they have recorded a readmission that this node
+   * does not know, and a successor is among them. A host that comes back by itself still has its old fleet
+   * entry, which does not mention the restore.
    * @param answered the members that have just answered a hello
    */
   learnFromHellos(memory: readonly Signed[], answered: ReadonlyMap<Id, unknown>): void {
@@ -60,7 +71,7 @@ export class Absence {
       .filter(({ readmitted }) => readmitted > known);
     const signers = new Set(hellos.map(({ signer }) => signer));
     if (signers.size < weakQuorum(fleet) || hellos.every(({ incarnation }) => incarnation === 0)) return;
-    // The lowest, because any of them may lie.
+    // Take the lowest entry number, because any of these members may lie.
     this.#missed = Math.max(this.#missed, Math.min(...hellos.map(({ readmitted }) => readmitted)));
   }
 }

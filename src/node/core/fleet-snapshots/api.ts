@@ -19,7 +19,10 @@ export const snapshotOperations = {
     request: v.strictObject({ spares: v.optional(votes) }),
     reply: sealedSnapshotKey,
   },
-  /** `digest` is that of the part so far. The statement follows the last page. */
+  /**
+   * Returns the next page, or the signed statement after the last page. `digest` is the digest of the part so
+   * far.
+   */
   snapshotPage: {
     request: v.strictObject({ digest: id }),
     reply: v.strictObject({ page: v.exactOptional(page), signed: v.exactOptional(signedStatement) }),
@@ -32,38 +35,53 @@ export const snapshotOperations = {
       node: id,
       sealingKey: v.optional(point),
       votes: v.boolean(),
-      /** A spare that runs, and has no slot yet. Only a snapshot or a surviving node can bring its shares. */
+      /**
+       * Whether the token is a running spare that has no slot yet. Only a snapshot or a surviving node can
+       * supply its shares.
+       */
       isNewSuccessor: v.boolean(),
-      /** The one that the fleet entry approves, and whether this token has yet to import it. */
+      /**
+       * The snapshot that the fleet entry approves. `isPending` says whether this token has yet to import it.
+       */
       snapshot: v.optional(id),
       isPending: v.boolean(),
-      /** After the import: for how many other nodes nobody waits. */
+      /**
+       * After the import: the number of other nodes that the entry states as absent. Nobody waits for them.
+       */
       othersAbsent: v.int(0),
     }),
   },
   beginRestore: { request: v.strictObject({ parts: snapshotParts }), reply: empty },
-  /** `first` names the part. */
+  /** Imports one page. `first` is the first digest of the page's part, and identifies that part. */
   restorePage: { request: v.strictObject({ first: id, index: v.int(0), page }), reply: empty },
   endRestore: { request: empty, reply: empty },
 } as const;
 
-/** For a node with a new address. The core writes the request itself, so the caller chooses only host names. */
+/**
+ * Creates a TLS certificate request for a node with a new address. The core writes the request itself, so the
+ * caller chooses only host names.
+ */
 export const certificateRequest = {
   request: v.strictObject({ hosts: v.list(v.pipe(v.string(), v.regex(/^[a-z0-9.-]{1,253}$/)), 1, 32) }),
   reply: v.strictObject({ pem: v.text(16_384) }),
 } as const;
 
-/** What only the snapshot job knows. Nodes keep it for the alerts, and serve it at GET /snapshot-job. */
+/**
+ * Figures that only the snapshot job knows. Nodes keep them for alerts, and serve them at GET /snapshot-job.
+ */
 export const jobReport = v.object({
-  /** How many stored snapshots have outlived the retention. */
+  /** How many stored snapshots are older than the retention period. */
   overdue: v.int(0),
-  /** When the first of the deployment's own certificate authorities ends. */
+  /** When the first of the deployment's own certificate authorities expires. */
   authorityEndsMs: v.optional(v.int(0)),
 });
 
 export type JobReport = v.Output<typeof jobReport>;
 
-/** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
+/**
+ * All routes. The server, not the core, handles the reports of a saved snapshot, and of a drill
+ * (`node/drilled`).
+ */
 export const snapshotApi = {
   ...snapshotOperations,
   certificateRequest,
@@ -74,7 +92,10 @@ export const snapshotApi = {
   },
 } as const;
 
-/** GET /snapshots: for each site with a spare, in milliseconds since 1970; 0 for never. */
+/**
+ * The reply to GET /snapshots: the times of the last snapshot and drill for each site with a spare, in
+ * milliseconds since 1970; 0 for never.
+ */
 export const siteAges = v.array(
   v.object({
     name: v.text(255),

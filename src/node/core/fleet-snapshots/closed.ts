@@ -1,11 +1,17 @@
-/** What a token refuses while it cannot know the fleet's accounts (docs/spec/restore.md, "Before the fleet opens"). */
+/**
+ * Refuses requests while this token cannot know all the fleet's accounts (docs/spec/restore.md, "Before the
+ * fleet opens").
+ */
 
 import type { Id } from '#protocol/base';
 import { type Refusal, refuse } from '#protocol/member';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 
-/** @param slot the one that a request reads; undefined if it brings a record, or names no slot */
+/**
+ * Returns a refusal, or undefined if the request may proceed.
+ * @param slot the slot that the request reads; undefined if the request brings a record, or names no slot
+ */
 export async function refuseWhileClosed(
   { token: { counters } }: MemberDependencies,
   driver: Driver,
@@ -21,5 +27,5 @@ export async function refuseWhileClosed(
   return isKnown ? undefined : tryLater('has replaced a token, and does not know all accounts yet');
 }
 
-/** Every release of the client knows this code. */
+/** Refuses with `no-quorum`, because every release of the client knows that code. */
 const tryLater = (why: string): Refusal => refuse('no-quorum', `this member ${why}`, { starting: true });

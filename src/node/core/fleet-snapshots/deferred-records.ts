@@ -1,6 +1,7 @@
 /**
- * The peers' records that a new successor or a healing member has left out (late-records.ts). It fetches them once it votes, because a
- * readmission would leave it without them. Until then its cursors stay in memory, so a restart finds them again.
+ * Tracks the peers' records that a new successor or a healing member has skipped for now (late-records.ts).
+ * The member fetches them once it votes, because a readmission would leave it without them. Until then its
+ * feed cursors are not saved, so after a restart it reads those records again.
  */
 import type { Id } from '#protocol/base';
 import type { MemberDependencies } from '../member/dependencies.ts';
@@ -10,9 +11,9 @@ type Dependencies = Pick<MemberDependencies, 'fleet' | 'self' | 'isAbsent' | 'st
 
 export class DeferredRecords {
   readonly #dependencies: Dependencies;
-  /** By slot. */
+  /** The highest deferred generation of each slot. */
   readonly #generations = new Map<Id, number>();
-  /** By peer. */
+  /** The unsaved feed cursor of each peer. */
   readonly #cursors = new Map<Id, number>();
 
   constructor(dependencies: Dependencies) {
@@ -45,7 +46,10 @@ export class DeferredRecords {
     return Promise.resolve();
   }
 
-  /** Gives a record up only when all peers have answered, because just one may have it. Ends early if none does. */
+  /**
+   * Fetches the deferred records from the peers. Gives up on a record only when all peers have answered,
+   * because just one may have it. Stops early if no peer answers.
+   */
   async fetch(server: Pick<ServerPort, 'pull'>, stop: AbortSignal): Promise<void> {
     const { fleet, self, isAbsent, token } = this.#dependencies;
     const peers = fleet.nodes.filter(({ id }) => id !== self && !isAbsent?.(id)).length;

@@ -32,7 +32,7 @@ const INVALID_PROOF: readonly Code[] = [
   'wrong-fleet',
 ];
 
-/** What a key or a page of a faulty node causes. */
+/** The error codes that a faulty node's snapshot key or page causes. */
 const UNREADABLE: readonly Code[] = ['malformed', 'share-refused'];
 
 interface ImporterDependencies extends MemberDependencies {
@@ -126,7 +126,8 @@ export class SnapshotImporter {
         fail('store-unavailable', 'the store lacks records that the token counts: run the command again', {
           lost,
         });
-      // Otherwise a power cut could keep the mark, and lose counts.
+      // Sync the token before marking the import as complete. Otherwise a power cut could keep the mark, but
+      // lose guess counts.
       this.#dependencies.syncToken?.();
       await this.#driver.restore.markImported(restored, job.takenMs, job.votes);
       this.#job = undefined;
@@ -144,8 +145,9 @@ export class SnapshotImporter {
   }
 
   /**
-   * Only a spare can tell that a part is unreadable. (Attack: one node signs such a part each day, and no snapshot can be
-   * restored.) The part must still end in its signed digest, so a server cannot drop one by damaging a page.
+   * Skips the rest of an unreadable part. Only a spare can tell that a part is unreadable. (Attack: one node
+   * signs such a part each day, and no snapshot can be restored.) The part must still end in its signed
+   * digest, so a server cannot drop one by damaging a page.
    * @throws the error, unless the other parts have every acknowledged record
    */
   #leaveOut(cursor: Cursor, cursors: readonly Cursor[], error: unknown): void {
@@ -156,7 +158,10 @@ export class SnapshotImporter {
     cursor.cipher = undefined;
   }
 
-  /** These have no proof, so they count only once the parts have ended in their signed digests. */
+  /**
+   * Imports the counters of slots whose records the nodes had lost. These reports have no proof, so they are
+   * used only after every part has matched its signed digest.
+   */
   async #importLostSlots(cursors: readonly Cursor[]): Promise<ReadonlySet<Id>> {
     const reports = cursors.flatMap(({ part: { signer }, lost }) =>
       lost.map((lostSlot) => ({ ...lostSlot, signer })),
@@ -181,8 +186,8 @@ export class SnapshotImporter {
   }
 
   /**
-   * Skips an invalid proof, or one lying node could spoil the whole snapshot.
-   * @returns its registration with verified votes
+   * Imports one proof. Skips an invalid one, because otherwise one lying node could spoil the whole snapshot.
+   * @returns the proof's registration with verified votes
    */
   async #learn(proof: Proof, peer: Id): Promise<ProvenRegistration | undefined> {
     const { fleet, logEvent } = this.#dependencies;

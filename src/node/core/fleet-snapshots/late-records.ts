@@ -1,4 +1,7 @@
-/** Judges registrations that arrive after their tokens were replaced (docs/spec/restore.md, "Late records"). */
+/**
+ * Decides whether to accept a registration that arrives after the tokens that voted for it were replaced
+ * (docs/spec/restore.md, "Late records").
+ */
 
 import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
@@ -47,7 +50,8 @@ export class LateRecords {
   isLate(activeRegistration: ProvenRegistration, from: Sender): boolean {
     const { restore, isNewSuccessor, isMergingLists } = this.#driver;
     if (from === 'peer') {
-      // A resynchronisation ends only when the token has all that the others have, in any order.
+      // A new successor skips the check while it merges counter lists: a resynchronisation ends only when the
+      // token has all that the others have, in any order.
       if (isNewSuccessor) return !isMergingLists;
       if (restore.latest === undefined || this.#dependencies.token.counters.quarantined) return false;
     }
@@ -58,7 +62,7 @@ export class LateRecords {
     );
   }
 
-  /** @returns undefined if the usual rules apply */
+  /** Checks a late registration. @returns a refusal, or undefined if the usual rules apply */
   async check(arrival: Arrival, from: Sender): Promise<Refusal | undefined> {
     const { fleet, token } = this.#dependencies;
     const { restore, isNewSuccessor } = this.#driver;
@@ -79,7 +83,7 @@ export class LateRecords {
         return refuse('stale-generation', 'the owner may rely on the restored key by now');
     }
     if (core.tombstone || isLocked(this.#dependencies, arrival)) return undefined;
-    // It displaces nothing, and says who owns the account.
+    // Accept a peer's record for an empty slot: it replaces nothing, and it says who owns the account.
     if (from === 'peer' && active === 0 && !isNewSuccessor && !restore.isPending) return undefined;
     if (await this.#canBeOpened(arrival, from)) return undefined;
     if (isNewSuccessor) this.#driver.deferred.add(slot, generation);
@@ -89,7 +93,10 @@ export class LateRecords {
     );
   }
 
-  /** For a returning token: notes a peer's registration or success that its own record, from before the restore, keeps out. */
+  /**
+   * For a token that missed a restore: notes in `Absence` a peer's registration or success that the token's
+   * own record, from before the restore, blocks.
+   */
   async noteChange(proof: Proof): Promise<void> {
     const { activeRegistration, confirmation } = proof;
     if (activeRegistration === undefined) return;
@@ -115,7 +122,10 @@ export class LateRecords {
     else this.#driver.absence.closed.add(`${slot} at ${generation}`);
   }
 
-  /** @param active the generation that the token counts */
+  /**
+   * Decides whether a late registration takes precedence over the account's records.
+   * @param active the slot's active generation in the token
+   */
   async #precedenceOf(
     late: ProvenRegistration,
     active: number,
@@ -129,7 +139,8 @@ export class LateRecords {
     const records = await Promise.all(slots.map((slot) => this.#driver.load(slot)));
     const account = records.map((record) => storedVersion(fleet, record));
     const candidate = versionOf(late, registration);
-    // What one member has taken in time, all must take from it.
+    // Apply the time limit only to clients. If one member accepted the record in time, all others must accept
+    // it from that member.
     const isHoldOver =
       from === 'client' &&
       candidate.isClosed &&
@@ -143,7 +154,10 @@ export class LateRecords {
     });
   }
 
-  /** While a store heals, a peer's late record may come before the change that shuts it out. */
+  /**
+   * Whether the store is behind the token in any slot of this account. While a store heals, a peer's late
+   * record may arrive before the change that overrules it.
+   */
   async #lacksRecordOf(place: SlotAddress): Promise<boolean> {
     const { fleet, token } = this.#dependencies;
     const isLacking = async (slot: Id): Promise<boolean> => {
@@ -154,11 +168,15 @@ export class LateRecords {
     return (await Promise.all(accountSlots(place).map(slotId).map(isLacking))).includes(true);
   }
 
-  /** (Attack: with a login alone, send the record without its copies. Then neither passcode would work.) */
+  /**
+   * Whether enough of the current tokens can decrypt their shares of this registration. (Attack: with a login
+   * alone, send the record without its copies. Then neither passcode would work.)
+   */
   async #canBeOpened({ activeRegistration, copies: received }: Arrival, from: Sender): Promise<boolean> {
     const { fleet, self } = this.#dependencies;
     const registration = verifyProvenRegistration(this.#dependencies, activeRegistration);
-    // Only what an activation verifies and keeps. A thief could add altered copies that it drops unread.
+    // Count only the copies that an activation verifies and keeps. A thief could add altered copies, which an
+    // activation drops unread.
     const copies = mergeCopies(this.#dependencies, registration, undefined, received);
     const holders = shareHolders(
       this.#dependencies,

@@ -1,6 +1,7 @@
 /**
- * How far this token is with the restore that the fleet entry states (docs/spec/restore.md). Reserved slots keep
- * that where no server can change it. The generation of `RESTORE_SLOTS` is the number of the entry that began the restore.
+ * Tracks this token's progress in the restore that the fleet entry states (docs/spec/restore.md). The
+ * progress is kept in the token's reserved slots, where no server can change it. The generation of
+ * `RESTORE_SLOTS` is the number of the entry that began the restore.
  */
 import { NO_ID } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
@@ -18,7 +19,10 @@ export class RestoreState {
   #takenSeconds = 0;
   #snapshotVotes: SnapshotVotes | undefined;
   #hasRead = false;
-  /** The clock as the token had it at the start. It counts until this token votes again. */
+  /**
+   * The saved time since the restore, as read from the token at the start. It is used until this token votes
+   * again.
+   */
   #saved = NEW_COUNTERS;
   /** The time since this token first voted after the restore. */
   #clock: (WaitProgress & { readonly entry: number }) | undefined;
@@ -28,7 +32,10 @@ export class RestoreState {
     this.#now = now;
   }
 
-  /** Only a successor can have imported anything. */
+  /**
+   * Whether the state is known. A first token needs no `load`, because only a successor can have imported a
+   * snapshot.
+   */
   get isLoaded(): boolean {
     return this.#hasRead || incarnationOf(this.#dependencies) === 0;
   }
@@ -53,12 +60,12 @@ export class RestoreState {
     return named?.incarnation === incarnationOf(this.#dependencies) ? restored : undefined;
   }
 
-  /** Whether the import is still to come. It errs towards yes until `load`. */
+  /** Whether this token has yet to import the snapshot. Before `load`, it may wrongly be true. */
   get isPending(): boolean {
     return (this.own?.entry ?? 0) > this.#importedEntry;
   }
 
-  /** Whether this token has imported a snapshot, and followed its readmission. */
+  /** Whether this token has imported a snapshot, and recorded the restore's readmission. */
   get isComplete(): boolean {
     return (
       this.#imported !== undefined && this.#dependencies.token.counters.readmitted >= this.#imported.entry
@@ -70,7 +77,10 @@ export class RestoreState {
     return this.latest?.entry === this.#importedEntry ? this.#takenSeconds : 0;
   }
 
-  /** Undefined unless this token imported the latest restore's snapshot. Release 0.6 did not keep them. */
+  /**
+   * The sequence of each node's latest vote in the latest restore's snapshot. Undefined unless this token
+   * imported that snapshot. Release 0.6 did not keep them.
+   */
   get snapshotVotes(): SnapshotVotes | undefined {
     return this.latest?.entry === this.#importedEntry ? this.#snapshotVotes : undefined;
   }
@@ -132,8 +142,9 @@ export class RestoreState {
   }
 
   /**
-   * Starts the clock once this token votes, and saves its seconds now and then, until no account waits any more.
-   * @returns false while the clock has yet to start
+   * Starts measuring the time since the restore once this token votes. Saves it in the token periodically,
+   * until the longest cooling-off time has passed.
+   * @returns false while the measurement has yet to start
    */
   async tick(votes: boolean): Promise<boolean> {
     const {

@@ -15,7 +15,10 @@ export const restoreSigner = (driver: Driver): Signer =>
 export const importSigner = (driver: Driver): Signer =>
   signerOf(driver, 'node/imported', ({ snapshotVotes }) => snapshotVotes && { sequences: snapshotVotes });
 
-/** Every status carries the statement, so the token signs it only when it changes. */
+/**
+ * Returns a function that signs the statement and caches it. Every status carries the statement, so the token
+ * signs only when the content changes.
+ */
 function signerOf<T extends RestoreType>(
   driver: Driver,
   type: T,

@@ -1,6 +1,7 @@
 /**
- * Drops the records of a returning token that the restored fleet has overruled (docs/spec/restore.md, "A node
- * returns"). It runs only inside a resynchronisation, which then gives those slots the others' counts.
+ * Drops the records of a token that missed a restore, if the restored fleet has overruled them
+ * (docs/spec/restore.md, "A node returns"). It runs only during a resynchronisation, which then gives those
+ * slots the other members' counters.
  */
 import { fail, type Id } from '#protocol/base';
 import { accountSlots, perform } from '#protocol/member';
@@ -27,7 +28,10 @@ export class StaleRecords {
   readonly #dependencies: Dependencies;
   readonly #driver: Driver;
   readonly #listed = new Set<Id>();
-  /** Slots in which this token is ahead of the lists, with what those say of them. */
+  /**
+   * Slots in which this token is ahead of the peers' counter lists, each with its entry in those lists, if
+   * any.
+   */
   readonly #ahead = new Map<Id, MergedSlot | undefined>();
 
   constructor(dependencies: Dependencies, driver: Driver) {
@@ -35,11 +39,15 @@ export class StaleRecords {
     this.#driver = driver;
   }
 
-  /** Call it for each slot of the lists, before its counters are raised. */
+  /**
+   * Drops the slot's record if it blocks a peer's change from after the restore. Call it for each slot of the
+   * counter lists, before raising the slot's counters.
+   */
   async dropIfOverwritten(merged: MergedSlot): Promise<void> {
     const { slot, active } = merged.target;
     this.#listed.add(slot);
-    // Lists have no digests, and both sides of the restore may have used the same generation.
+    // Fetch the peers' records. Counter lists have no digests, and this token and the restored fleet may have
+    // used the same generation for different registrations.
     await this.#pull(slot);
     if (this.#driver.absence.overwritten.has(slot)) await this.#drop(slot);
     const { counters } = await this.#driver.run([slot], () => perform('load', { slot }));
@@ -47,7 +55,8 @@ export class StaleRecords {
   }
 
   /**
-   * Call it when the lists have ended. In an account that has not changed, a late record stays, and spreads.
+   * Drops stale records in accounts that have changed since the restore. Call it after the last slot of the
+   * counter lists. In an unchanged account, a late record stays, and spreads to the peers.
    * @returns the slots whose counters must be raised again
    */
   async dropInChangedAccounts(stop: AbortSignal): Promise<readonly MergedSlot[]> {
@@ -64,7 +73,7 @@ export class StaleRecords {
     return dropped;
   }
 
-  /** @returns the slots to drop because of this one's record */
+  /** @returns the slots that must be dropped because of this slot's record */
   async #staleWith(slot: Id): Promise<readonly Id[]> {
     const record = await this.#driver.load(slot);
     const candidate = storedVersion(this.#dependencies.fleet, record);
@@ -75,7 +84,8 @@ export class StaleRecords {
     const precedence = precedenceOf({
       candidate,
       inForce: countedVersion(active, absence.closed.has(`${slot} at ${active}`)),
-      // With an older entry, it knows only of restores that came before its own records.
+      // Pass the restore only if it is the missed one. With an older fleet entry, this node knows only of
+      // restores that came before its own records.
       restore: restore.latest?.entry === absence.missedEntry ? restore.latest : undefined,
       account: await this.#recordsIn(slots),
       agreed: await this.#recordsIn(slots.filter((other) => !this.#ahead.has(other))),
@@ -84,7 +94,7 @@ export class StaleRecords {
     });
     if (precedence === 'overruled') return [slot];
     if (precedence !== 'too-late') return [];
-    // The passcode last, so that a run after a crash finds the deletion again.
+    // Drop the passcode's slot last, so that a run after a crash finds the deletion again.
     const inOrder = [...ALL_METHODS, KEY_HISTORY]
       .map((method) => slotId({ ...record.place, method }))
       .reverse();
@@ -110,7 +120,8 @@ export class StaleRecords {
     const { token, store, logEvent } = this.#dependencies;
     await this.#driver.locks.hold([slot], async () => {
       const record = await store.load(slot);
-      // The token comes first. After a crash it catches up with the row, and the next run drops both.
+      // Reset the token's counters first. After a crash they are restored from the row, and the next run
+      // drops both.
       await token.counters.commit(slot, NEW_COUNTERS);
       if (record !== undefined) await store.save(slot, { place: record.place });
       this.#driver.absence.overwritten.delete(slot);

@@ -29,7 +29,7 @@ interface Item {
 }
 
 interface Job {
-  /** Of the part so far. */
+  /** The digest of the pages written so far. */
   readonly digest: Id;
   readonly pages: AsyncGenerator<string, Signed>;
 }
@@ -45,7 +45,10 @@ export class SnapshotWriter {
     this.#driver = driver;
   }
 
-  /** Ends any earlier job. @param statements `node/spare`, from anybody */
+  /**
+   * Begins a snapshot, and cancels any earlier one.
+   * @param statements `node/spare` statements, from any source
+   */
   begin(statements: readonly Signed[] = []): Promise<SealedSnapshotKey> {
     return this.#inTurn(async () => {
       const { fleet, verify } = this.#dependencies;
@@ -81,7 +84,7 @@ export class SnapshotWriter {
     const time = BigInt(Math.floor(clock() / 1000));
     const first = firstPartDigest(key);
     const written = { last: first, pages: 0, records: 0 };
-    /** For each slot that some spare cannot open: how many can. */
+    /** For each slot that some spare cannot open: the number of spares that can. */
     const incomplete = new Map<Id, number>();
     const losses = { lost: 0, unnamed: 0 };
     for await (const items of this.#pages(losses)) {
@@ -102,7 +105,8 @@ export class SnapshotWriter {
     this.#requireVoting();
     const unrestorable = [...incomplete.values()].filter((spares) => spares < fleet.threshold).length;
     const fields = { ...written, time, first, incomplete: incomplete.size, unrestorable };
-    // Attack: the server leaves a record out, and the operator discards the last snapshot that has it.
+    // If records are missing, sign the snapshot as partial. (Attack: the server leaves a record out, and the
+    // operator discards the last snapshot that has it.)
     return await this.#driver.run([], (member) =>
       losses.lost === 0
         ? signStatement(member, 'node/snapshot', fields)
@@ -110,7 +114,10 @@ export class SnapshotWriter {
     );
   }
 
-  /** Yields the feed, and then what it lacked. @param losses is filled in */
+  /**
+   * Yields the pages of the change feed, and then the records that were missing from it.
+   * @param losses receives the numbers of lost records
+   */
   async *#pages(losses: Record<'lost' | 'unnamed', number>): AsyncGenerator<readonly Item[]> {
     const { slots, unnamed } = yield* this.#driver.missing.checkedFeed(CENSUS);
     losses.lost = unnamed;
@@ -124,7 +131,10 @@ export class SnapshotWriter {
     }
   }
 
-  /** @returns a peer's record, or else the token's counters */
+  /**
+   * Fetches a missing record from the peers.
+   * @returns that record, or else the token's counters, marked as lost
+   */
   async #fetch(slot: Id): Promise<Item> {
     await this.#dependencies.server.pull(slot);
     const { counters, record } = await this.#driver.run([slot], () => perform('load', { slot }));
@@ -134,7 +144,7 @@ export class SnapshotWriter {
     return { slot, proof: { ...proof, lost } };
   }
 
-  /** How many of the recipients have all that they need of this slot. */
+  /** Returns how many of the snapshot's spares have all that they need to restore this slot. */
   #sparesFor(proof: Proof, { recipients }: SealedSnapshotKey): number {
     const { fleet } = this.#dependencies;
     const { activeRegistration, lock } = proof;

@@ -1,6 +1,7 @@
 /**
  * Decides whether a node serves a bundle. The bundle must be acceptable to clients now, list this node's
- * fleet, and be newer than the served one. The pinned roots decide, whoever brings it. Pure functions.
+ * fleet, and be newer than the served one. The pinned roots decide, no matter who offers the bundle. Pure
+ * functions.
  */
 
 import { fastVerify, verifyMlDsa44 } from '#platform/openssl';
@@ -38,7 +39,10 @@ export interface CheckedBundle {
   /** The text of the newest root in the bundle. Later offers must follow from it. */
   readonly roots: string;
   readonly rank: Rank;
-  /** Whether that root demands more cosigners of a registration than this node does of a bundle. */
+  /**
+   * Whether that root sets its own cosigner threshold for registrations, above what this node requires of a
+   * bundle.
+   */
   readonly hasThreshold: boolean;
 }
 
@@ -49,9 +53,10 @@ export interface CheckedBundle {
 const OFFER_CHECKS: readonly CheckName[] = ['roots', 'validity', 'freshness', 'spread'];
 
 /**
- * @param how `offered` now, or `kept` in the store, of any age
+ * Verifies a bundle.
+ * @param how `offered` for a new bundle, or `kept` for a stored one, which may be of any age
  * @param fleet the id of this node's fleet; it is the hash of all its keys, so the bundle lists the fleet
- *   with these keys or not at all
+ * with these keys or not at all
  * @throws `untrusted-bundle` naming the failed check
  */
 export function checkBundle(
@@ -66,7 +71,8 @@ export function checkBundle(
     // Clients decide themselves whether they accept simulated tokens. Serving such a bundle hides nothing.
     policy: { minCosigners: policy.minCosigners, freshnessMs: policy.freshnessMs, allowSimulated: true },
     nowMs,
-    // This node's fleet may be retiring. Its clients then need a bundle with the next fleet.
+    // Verify as for a recovery, because this node's fleet may be retiring. Its clients then need a bundle
+    // with the next fleet.
     purpose: { kind: 'recover', fleet },
     verify: policy.verify,
   };
@@ -87,8 +93,9 @@ export function checkBundle(
 }
 
 /**
- * Whether a bundle with the served entry and root would end registrations earlier than the served one. (Attack: anybody
- * takes the log's newest cosignatures, removes all cosigners but one, and offers that bundle to the nodes.)
+ * Whether an offered bundle has the same entry and root as the served one, but would stop being fresh enough
+ * for registrations sooner. (Attack: anybody takes the log's newest cosignatures, removes all cosigners but
+ * one, and offers that bundle to the nodes.)
  */
 export function shortensRegistrations(offered: CheckedBundle, served: CheckedBundle, nowMs: number): boolean {
   const isSame = offered.entry.digest === served.entry.digest && offered.roots === served.roots;
@@ -105,7 +112,10 @@ function requirePassed(checks: readonly Check[]): void {
     });
 }
 
-/** @throws `configuration` if the pinned root is none */
+/**
+ * Reads the policy from the configuration.
+ * @throws `configuration` if `transparency.rootFile` is not a valid root
+ */
 export function publicationPolicy({ transparency }: Config): PublicationPolicy | undefined {
   if (transparency === undefined) return undefined;
   const { rootFile, minCosigners, freshnessMs } = transparency;

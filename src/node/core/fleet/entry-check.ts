@@ -1,7 +1,7 @@
 /**
- * Checks whether a fleet entry tells the truth about this node, by the token itself and the running code. The
- * node checks the configured entry at its start, and each new entry before its identity key signs it. Clients
- * decide by the entry whether to trust a fleet, and only the node itself knows what its token is.
+ * Checks whether a fleet entry describes this node correctly, by comparing it with the token and the running
+ * code. The node checks the configured entry at its start, and each new entry before its identity key signs
+ * it. Clients decide by the entry whether to trust a fleet, and only the node itself knows what its token is.
  */
 
 import type { TokenDescription } from '#hsm/token';
@@ -33,7 +33,10 @@ export interface OwnDescription {
   /** The node's name in the configuration and in the previous entry. */
   readonly name: string;
   readonly sealingKey: Uint8Array;
-  /** With the model that entries must name, which may be from before an update (`listedAs`). */
+  /**
+   * The token's description. Its model is the one that entries must name, which may be from before an update
+   * (`listedAs`).
+   */
   readonly description: TokenDescription;
   /** Undefined for the node's first token, which is the one that entries describe. */
   readonly successor?: Incarnation | undefined;
@@ -99,7 +102,7 @@ export function requireAccurateEntry(
   own: OwnDescription,
 ): void {
   const { description, measurement, successor } = own;
-  // Clients decide by the entry's word on the first token whether they trust this node.
+  // Clients decide whether to trust this node by the entry's description of its first token.
   if (successor !== undefined && description.simulated && !node.token.simulated)
     fail('untrue-entry', 'this token is simulated, and must not replace one that is not', {
       node: node.name,
@@ -166,9 +169,10 @@ export function requireOwnTokens({ entryFleet, node }: OwnPart, own: OwnDescript
 }
 
 /**
- * An entry has no room for the certificates, so the nodes that sign it vouch for them. (Attack: with the
- * entry-signing keys, a retired token lists its successor as withdrawn.)
- * @param fleet the object under which this node keeps what it knows of chains
+ * Checks that this node knows every withdrawal of a spare that the entry lists. An entry has no room for the
+ * certificates, so the nodes that sign it vouch for them. (Attack: with the entry-signing keys, a retired
+ * token lists its successor as withdrawn.)
+ * @param fleet the `Fleet` object that holds this node's knowledge of succession chains
  * @throws `untrue-entry`
  */
 export function requireKnownWithdrawals(listed: EntryFleet, fleet: Fleet): void {

@@ -29,7 +29,7 @@ export class OwnSuccession {
   readonly self: Id;
   /** Undefined for a first token. */
   readonly successor: Incarnation | undefined;
-  /** Returns undefined too if the file has not changed. */
+  /** Reads the succession file. Returns undefined if it is missing or has not changed. */
   readonly #read: () => ReturnType<typeof readOwn> | undefined;
   #known: ReturnType<typeof readOwn> | undefined;
   #text: string | undefined;
@@ -57,9 +57,10 @@ export class OwnSuccession {
   }
 
   /**
-   * Takes up a spare that a ceremony has certified since the start: the first, or one after a withdrawal.
-   * @returns the `node/spare` for clients: this token's, or else the one that names it. Never a later one,
-   *   whose signer is not running yet.
+   * Reads the succession file again, and adopts a spare that a ceremony has certified since the start: the
+   * first spare, or one after a withdrawal.
+   * @returns the `node/spare` statement for clients: this token's own, or else the one that names this token.
+   * Never a later one, whose signer is not running yet.
    * @throws as the constructor
    */
   refresh(): Spare | undefined {
@@ -108,8 +109,8 @@ function readOwn(file: string, text: string, entry: FleetEntry, identityKey: Uin
 }
 
 /**
- * A successor's counters begin in quarantine, at the epoch of its incarnation. This also holds for counters
- * that were healed, which know nothing of incarnations.
+ * Quarantines a new successor's counters, and advances them to the first epoch of its incarnation. This also
+ * applies to counters that were healed, because healing ignores incarnations.
  */
 export async function enterEpoch(counters: TokenCounters, { incarnation }: Incarnation): Promise<void> {
   const first = BigInt(incarnation) << INCARNATION_SHIFT;

@@ -1,4 +1,4 @@
-/** Which token each site has now, as far as this member knows. */
+/** Works out which token each site has now, as far as this member knows. */
 import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import { incarnationOf } from '#protocol/statements';
@@ -15,7 +15,7 @@ export function incarnationAt(
   return Math.max(dependencies.fleet.successors.inForce(site), named?.incarnation ?? 0);
 }
 
-/** Leaves out the other sites that the entry states as absent. */
+/** Returns the current token of each site, except for other sites that the entry states as absent. */
 export function presentTokens(
   dependencies: MemberDependencies,
   restored: Restored | undefined,

@@ -1,6 +1,6 @@
 /**
- * The file in which a core keeps its votes on withdrawals. Nobody else can tell it these, so there are two copies.
- * Each has a checksum, and a version number that shows a lost write.
+ * The file in which a core keeps its votes to withdraw spares. No other node can restore these votes, so
+ * there are two copies. Each has a checksum, and a version number that reveals a lost write.
  */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -36,7 +36,7 @@ function readCopy(path: string): Version | 'absent' | 'damaged' {
   return encode(version) === content ? version : 'damaged';
 }
 
-/** @param onRepair hears of each copy that was written again from the other */
+/** @param onRepair called for each copy that was rewritten from the other copy */
 export function withdrawalsFile(path: string, onRepair: (why: string) => void): WithdrawalsFile {
   const paths = [path, `${path}.mirror`];
   let latest = 0;

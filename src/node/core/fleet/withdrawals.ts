@@ -19,7 +19,7 @@ export class KnownWithdrawals {
   #certificates: readonly WithdrawalVotes[];
   #requests: readonly Signed[];
 
-  /** Make it before any chain is verified. */
+  /** Loads the withdrawals from the file. Construct this before verifying any succession chain. */
   constructor(fleet: Fleet, verify: Verify, file: WithdrawalsFile) {
     this.#fleet = fleet;
     this.#verify = verify;
@@ -31,7 +31,7 @@ export class KnownWithdrawals {
     for (const request of this.#requests) recallWithdrawal(fleet, verify, request);
   }
 
-  /** @returns all certificates that this member knows */
+  /** Merges and saves the received certificates. @returns all certificates that this member knows */
   learn(received: readonly WithdrawalVotes[]): readonly WithdrawalVotes[] {
     const merged = mergeWithdrawals(this.#fleet, this.#verify, received, this.#certificates);
     if (merged !== this.#certificates) this.#save(merged, this.#requests);

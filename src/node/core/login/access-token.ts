@@ -76,7 +76,7 @@ const CACHE_MAX = 4096;
 /** How long an access token stays valid here after the issuer withdrew the key that signed it. */
 const CACHE_MS = 60_000;
 const CLOCK_TOLERANCE_SECONDS = 5;
-/** Limit of registration/slot.ts. */
+/** The same limit as in registration/slot.ts. */
 export const SUBJECT_BYTES_MAX = 255;
 
 export const isSubject = (value: unknown): value is string =>
@@ -96,7 +96,7 @@ interface Verified {
   readonly account: Id;
   readonly binding: Binding;
   readonly existingAccountOnly: boolean;
-  /** The client key that it names, once it was seen. */
+  /** The client key that the access token names. It is cached after the first successful check. */
   clientKey?: { readonly bytes: Uint8Array; readonly id: Id };
   /** Milliseconds since 1970. */
   readonly expiresMs: number;
@@ -147,8 +147,8 @@ export function accessTokenVerifier(
 }
 
 /**
- * Remembers the client key of an access token, because computing its thumbprint takes a square root, and an access
- * token is used many times.
+ * Checks that the access token names this client key, and returns the key's id. The result is cached, because
+ * computing a thumbprint takes a square root, and an access token is used many times.
  */
 function boundKey(verified: Verified, clientKey: Uint8Array): Id {
   const { clientKey: cached, binding } = verified;

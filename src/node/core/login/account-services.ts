@@ -1,4 +1,4 @@
-/** The account services whose passes a node accepts, from the configuration. */
+/** The account services whose access tokens a node accepts, from the configuration. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -86,7 +86,8 @@ function keysOf(
   logEvent: LogEvent,
 ): IssuerKeys {
   if (jwksFile === undefined) {
-    // Keys that came under a private authority must not outlive it.
+    // Include the private CA in the cache file's name, so that keys fetched under it are not used once it is
+    // removed.
     const authority = authorityIn(caFile);
     const source = authority === undefined ? (jwksUrl ?? issuer) : `${jwksUrl ?? issuer}\n${authority}`;
     const kept = sealedFile(dataDir, `account-service-${hash(utf8(source)).slice(0, 16)}`, sealer, (why) =>

@@ -1,6 +1,6 @@
 /**
- * A `fetch` for documents of a server that has a private authority, or is behind a proxy. The global one takes
- * these only for all servers, and the HTTP client would bring undici into the core.
+ * A `fetch` for documents from a server that has a private CA, or is behind a proxy. The global `fetch`
+ * accepts these settings only for all servers at once, and the HTTP client would load undici into the core.
  */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -10,7 +10,7 @@ import { connectThrough } from './tunnel.ts';
 
 export type FetchDocument = (url: string, init: Pick<RequestInit, 'signal'>) => Promise<Response>;
 
-/** It follows no redirect. @param ca certificates in PEM, the only authorities that it trusts */
+/** Returns a `fetch` that follows no redirect. @param ca certificates in PEM; only these CAs are trusted */
 export function fetchTrusting(ca: string | undefined, proxy?: string): FetchDocument {
   return async (url, { signal }) => {
     if (!url.startsWith('https:')) return fetch(url, { signal: signal ?? null, redirect: 'manual' });

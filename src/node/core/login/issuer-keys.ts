@@ -20,8 +20,8 @@ import type { FetchDocument } from './fetch-trusting.ts';
 
 const ANSWER_MS = 3_000;
 /**
- * Minimum time between two fetches for unknown keys. (Attack: passes that name invented keys keep the account
- * service busy.)
+ * Minimum time between two fetches for unknown keys. (Attack: access tokens that name invented keys keep the
+ * account service busy.)
  */
 const POLL_INTERVAL_MS = 1_000;
 
@@ -78,7 +78,7 @@ async function metadataOf(issuer: string, options: RequestInit, fetcher: FetchDo
     v.url(),
     v.check((text) => new URL(text).protocol === protocol, 'expected a URL that TLS protects'),
   );
-  // (Attack: the metadata of another issuer, section 4.3.)
+  // The metadata must name this issuer. (Attack: the metadata of another issuer, section 4.3.)
   const metadata = v.object({
     issuer: v.literal(issuer),
     jwks_uri: url,
@@ -110,7 +110,7 @@ export function issuerKeys(
   let savedMs = cache.uat;
   let trouble: string | undefined;
 
-  /** Awaits a use of `remote` that may have fetched keys. */
+  /** Awaits a call to `remote`, and saves the keys if that call fetched them. */
   async function fetching<T>(work: Promise<T>): Promise<T> {
     const found = await work;
     if (cache.uat !== savedMs) {

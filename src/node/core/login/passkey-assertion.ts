@@ -11,7 +11,10 @@ const ALGORITHMS = {
   RS256: { type: 'rsa', curve: undefined, digest: 'sha256' },
 } as const;
 
-/** A counter that does not rise is reported, not refused (quorum/member/passkey.ts). */
+/**
+ * Verifies the assertion. A signature counter that has not risen is reported, not refused
+ * (quorum/member/passkey.ts).
+ */
 export function verifyAssertion(
   credential: PasskeyCredential,
   assertion: Assertion,

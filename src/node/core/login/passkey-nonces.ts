@@ -17,8 +17,8 @@ import { u64 } from '#protocol/fields';
 const LIFETIME_MS = 600_000;
 const USED_MAX = 262_144;
 /**
- * (Attack: somebody with a passkey and many devices uses up what the node can remember, and nobody else gets
- * an answer.)
+ * Maximum number of remembered nonces for one account. (Attack: somebody with a passkey and many devices uses
+ * up what the node can remember, and nobody else gets an answer.)
  */
 const USED_BY_ACCOUNT_MAX = 1_024;
 const MAC_BYTES = 24;

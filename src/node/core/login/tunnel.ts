@@ -1,4 +1,7 @@
-/** TLS through an HTTP proxy. With Node's own, a proxy that resets a refused connection would crash the process. */
+/**
+ * Connects with TLS through an HTTP proxy. With Node's built-in proxy support, a proxy that resets a refused
+ * connection would crash the process.
+ */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { isIP, type Socket } from 'node:net';

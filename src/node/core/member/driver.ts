@@ -62,17 +62,17 @@ export class Driver {
   /** While the store lacks records, the member does not vote. */
   isHealing = false;
   #membership: Membership = 'none';
-  /** Whether enough others have reported what they remember since this start. tasks/rejoin.ts sets it. */
+  /** Whether enough peers have sent their rollback evidence since this start. tasks/rejoin.ts sets it. */
   merged = false;
   /** The time at which this process found that the token had lost a start. tasks/rejoin.ts sets it. */
   startLostMs: number | undefined;
   /** Whether a successor of this token has started. tasks/rejoin.ts sets it. */
   isReplaced = false;
-  /** Whether a resynchronisation has enough lists, and works through them. tasks/resync.ts sets it. */
+  /** Whether a resynchronisation is merging the peers' counter lists. tasks/resync.ts sets it. */
   isMergingLists = false;
   /** Slots whose share an earlier token of this member had, and this one lacks. tasks/copies.ts sets it. */
   readonly lostShares = new Map<Id, 'lost-here' | 'lost-by-fleet'>();
-  /** The latest readmission of which the others know that this token has recorded it (tasks/hello.ts). */
+  /** The latest readmission that the peers know this token has recorded (tasks/hello.ts). */
   announcedReadmission = 0;
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
@@ -87,7 +87,7 @@ export class Driver {
   /** Slots that the store lists as due for a lock, as far as this process knows. */
   readonly #rescheduled = new Set<Id>();
 
-  /** @param onDue called when a saved slot must be looked at, with the time */
+  /** @param onDue called with the due time when a saved slot needs a background task */
   constructor(dependencies: MemberDependencies, onDue: (dueMs: number) => void) {
     this.#dependencies = dependencies;
     this.limits = new TokenLimits(dependencies.fleet, dependencies.token.counters);
@@ -286,8 +286,8 @@ export class Driver {
   }
 
   /**
-   * Saves the slot as due for a lock if its guesses are used up. An old disk that was rolled back may not list
-   * it, and then nobody would seek the lock. Once per slot and process.
+   * Saves the slot as due for a lock if its guesses are used up, once per slot and process. A rolled-back
+   * disk may not list it as due, and then nobody would collect the votes for the lock.
    */
   async #rescheduleLock(slot: Id, record: SlotRecord, counters: Counters): Promise<void> {
     if (this.#rescheduled.has(slot) || this.#dueAction(slot, record, counters)?.what !== 'lock') return;
@@ -316,7 +316,7 @@ export class Driver {
     const applied = this.limits.appliedReadmission >= readmitted ? inToken : undefined;
     const raised = current && raiseForReadmission(readmitted, recalled, noted, current, applied);
     const { counters, record } = raised ?? { counters: recalled, record: noted };
-    // The token comes first, so that the raised count holds whatever happens to the disk.
+    // Write to the token first, so that the raised count holds whatever happens to the disk.
     if (counters !== found) await token.counters.commit(slot, counters);
     if (record !== stored) await this.#store(slot, record, counters);
     return { counters, record };

@@ -1,8 +1,11 @@
 /**
- * Decides when the background tasks must look at a slot, and why. `lock`: all guesses are used up, so seek a
- * lock's certificate. `erase`: the grace time is over, so erase the shares. `note`: store the progress of a
- * waiting time. `forget`: delete the history of a deleted slot. This depends only on counts and clocks, never
- * on whether a guess was right.
+ * Decides when the background tasks must next handle a slot, and what they must do:
+ * - `lock`: all guesses are used up, so collect a quorum's votes to lock the passcode.
+ * - `erase`: the grace time is over, so erase the shares.
+ * - `note`: store the progress of a waiting time.
+ * - `forget`: delete the history of a deleted slot.
+ *
+ * This depends only on counts and clocks, never on whether a guess was right.
  */
 
 import {
@@ -30,7 +33,10 @@ export interface DueRules {
   readonly expiryMs?: number;
 }
 
-/** @param current the active registration, if the stored proof verifies */
+/**
+ * Returns the slot's earliest due action, if any.
+ * @param current the active registration, if the stored proof verifies
+ */
 export function nextDueAction(
   record: SlotRecord,
   current: Registration | undefined,
@@ -60,8 +66,9 @@ function lockOrErase(
 }
 
 /**
- * The owner of a deleted slot may read its history as long as anybody could have cancelled the deletion. Then it is
- * deleted. With an announcement it is kept until that has expired, because the owner sees it only there.
+ * Schedules the removal of a deleted slot's history. The owner may read it for as long as anybody could have
+ * cancelled the deletion. If the slot has an announcement, the history is kept until that has expired,
+ * because the owner sees the announcement only there.
  */
 function forgetting(
   { grace, announcements = [] }: SlotRecord,

@@ -15,7 +15,7 @@ export class LastCounted {
   readonly #beganMs: number;
   /** Ordered by time, the oldest first. Holds only slots with unconfirmed guesses. */
   readonly #atMs = new Map<Id, number>();
-  /** The counters before the last commit, of slots where it failed. */
+  /** For each slot whose last commit failed: the counters before that commit. */
   readonly #uncertain = new LruCache<Id, Counters>(UNCERTAIN_MAX);
 
   /**

@@ -40,7 +40,10 @@ import type { Holding, InventoryPage, MemberPort } from './ports.ts';
 import { completedProof, newParts, slotsOf } from './proof-diff.ts';
 import { verifyAhead } from './verify-ahead.ts';
 
-/** Requests that begin something. A member that refuses one has counted nothing. */
+/**
+ * Requests that begin an operation, and that an overloaded member may refuse. A member that refuses one has
+ * counted nothing.
+ */
 const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
   'status',
   'register-vote',
@@ -108,8 +111,9 @@ export class MemberService implements MemberPort {
   }
 
   /**
-   * Loads all slots of the account if this status begins a routine reading. The client asks for their events next,
-   * and so one message to the store serves both requests. Each request gets the errors when it loads its slots.
+   * Prefetches all slots of the account if this status request begins a client's routine check. The client
+   * asks for their events next, so one message to the store serves both requests. Errors are ignored here,
+   * because each request gets them when it loads its slots.
    */
   #prefetchEvents({ caller, request }: SignedRequest): void {
     if (tryVerify(() => decodeMessage('client/request', request.bytes))?.generation !== FROM_QUORUM) return;
@@ -137,8 +141,8 @@ export class MemberService implements MemberPort {
     );
     if (request.op === 'hello' && !isRefusal(reply))
       this.#onHello(decodeMessage('node/hello', request.hello.bytes));
-    // A member that was not asked for its answer has not seen the certificate yet. If it fails to keep it,
-    // the acknowledgement still holds, and catch-up tries again.
+    // Store the attempt's certificate, which a member that was not asked for its answer has not seen yet. If
+    // that fails, the acknowledgement still holds, and catch-up tries again.
     if (request.op === 'confirm' && !isRefusal(reply))
       await this.learn({ attempt: { votes: request.confirmed.votes } }).catch((error: unknown) => {
         if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
@@ -177,7 +181,8 @@ export class MemberService implements MemberPort {
     const slot = slotId(request.caller.place);
     const closed = this.#mayBeClosed && (await refuseWhileClosed(this.#dependencies, this.#driver, slot));
     if (closed) fail(closed.refused, closed.message, closed.evidence);
-    // Each backup reads the events, and few accounts have an announcement. So only those take the locks.
+    // Lock the slots only if the account has an announcement. Few accounts have one, and each backup reads
+    // the events.
     const { place } = request.caller;
     const slots = accountSlots(place).map(slotId);
     const records = await Promise.all(slots.map((each) => this.#dependencies.store.load(each)));
@@ -239,8 +244,8 @@ export class MemberService implements MemberPort {
   }
 
   /**
-   * Verifies no signature. A stored proof that is invalid differs from an honest peer's, so it counts as
-   * lacking, and `learn` finds the fault.
+   * Returns the slots whose summaries show something that this member may lack. It verifies no signature: an
+   * invalid stored proof differs from an honest peer's, so its slot is returned, and `learn` finds the fault.
    */
   async lacking(summaries: ReadonlyMap<Id, Summary>): Promise<readonly Id[]> {
     const { store } = this.#dependencies;
@@ -286,8 +291,9 @@ export class MemberService implements MemberPort {
   }
 
   /**
-   * Before this member states a lock, it asks the others whether they know a success that it missed, because
-   * it accepts no more confirmations afterwards. This matters only if the guesses are used up here.
+   * Fetches the peers' proofs of a slot before this member votes to lock it, and returns how many answered.
+   * They may know a success that it missed, and it accepts no confirmations after its vote. This matters only
+   * if the guesses are used up here.
    */
   async #beforeLock(slot: Id): Promise<number> {
     const counters = await this.#dependencies.token.counters.read(slot);

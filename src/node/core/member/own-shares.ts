@@ -26,7 +26,10 @@ interface HeldShare {
   readonly copies?: readonly Signed[] | undefined;
 }
 
-/** The ways in which the share may open here; none if it is gone. */
+/**
+ * Returns the token calls that may decrypt this member's share, in the order to try them; none if the share
+ * is gone.
+ */
 function callsFor(dependencies: ShareHolder, { registration, copies }: HeldShare): readonly OpenCall[] {
   const { fleet, self } = dependencies;
   const position = shareIndex(fleet, self) - 1;
@@ -48,8 +51,8 @@ function callsFor(dependencies: ShareHolder, { registration, copies }: HeldShare
 }
 
 /**
- * One copy from the previous token, and one from the depositor. A hostile depositor could list more, to keep the
- * token busy.
+ * Maximum number of copies to try: one from the previous token, and one from the depositor. A hostile
+ * depositor could list more, to keep the token busy.
  */
 const COPIES_TRIED = 2;
 
@@ -69,7 +72,8 @@ export async function evaluateShare(
     try {
       return await dependencies.token.evaluate(sealed, context, element, copy);
     } catch (error) {
-      // `malformed` can mean that the depositor put an invalid point into this copy. The next way may still work.
+      // `malformed` can mean that the depositor put an invalid point into this copy. The next call may still
+      // work.
       const mayTryNext = copy !== undefined && error instanceof HoldfastError;
       if (!(mayTryNext && ['share-refused', 'malformed'].includes(error.code))) throw error;
     }

@@ -37,8 +37,8 @@ export interface Holding {
    */
   readonly share: 'held' | 'missing' | 'erased' | 'deleted' | 'moved';
   /**
-   * For each node, the latest incarnation for which this member has its share with a copy; 0 for none. Empty
-   * if the record is behind the token, and so says nothing.
+   * For each node: the latest incarnation for which this member has a copy of that node's share; 0 for none.
+   * Empty if the record is behind the token, and so says nothing.
    */
   readonly copies?: readonly number[];
 }
@@ -48,10 +48,10 @@ export interface SpareCount {
   readonly node: Id;
   /** The name in the fleet entry. */
   readonly name?: string;
-  /** Of the active token. */
+  /** The incarnation of the site's active token. */
   readonly incarnation: number;
   readonly hasSpare: boolean;
-  /** The site's shares of which no other node has a copy for the next incarnation. */
+  /** How many of the site's shares have no copy for the next incarnation at any other node. */
   readonly lacking: number;
 }
 
@@ -123,11 +123,11 @@ export interface StatusOutcome extends Replies {
   readonly activeRegistration?: ProvenRegistration;
   /** The lock's certificate of that registration, if this node has one. */
   readonly lock?: readonly Signed[];
-  /** Its copies for spares. */
+  /** That registration's copies of shares for spares. */
   readonly copies?: readonly Signed[];
   /** This node's `node/restored`. */
   readonly restored?: Signed;
-  /** Its `node/imported`. */
+  /** This node's `node/imported`. */
   readonly imported?: Signed;
 }
 

@@ -36,7 +36,10 @@ export function completedProof(record: SlotRecord | undefined): Proof {
   return record.activationAck === undefined ? rest : record;
 }
 
-/** Copies are learned with their registration. */
+/**
+ * Returns the received registration with its copies, if either is new. Copies are learned only together with
+ * their registration.
+ */
 function newRegistration(
   stored: Proof,
   { activeRegistration, copies }: Proof,
@@ -50,7 +53,10 @@ function newRegistration(
     : {};
 }
 
-/** The activation names slot, generation and digest, and there is one for each. */
+/**
+ * Whether both are the same registration, and the received one adds no share. Comparing activations is
+ * enough: each names slot, generation and digest, and a registration has only one.
+ */
 function isSameRegistration(stored: ProvenRegistration | undefined, received: ProvenRegistration): boolean {
   return (
     stored !== undefined &&
@@ -60,8 +66,8 @@ function isSameRegistration(stored: ProvenRegistration | undefined, received: Pr
 }
 
 /**
- * Locks of one generation are in the order of the last success before them. A damaged one counts as none, so
- * that it keeps nothing else from being learnt.
+ * Returns the numbers by which locks are ordered: the generation, and the last success before the lock. A
+ * damaged lock counts as none, so that it does not block learning anything else.
  */
 function lockOf([vote]: readonly Signed[] = []): Numbered | undefined {
   const stated = vote && tryVerify(() => decodeMessage('node/lock-statement', vote.bytes));
@@ -78,7 +84,8 @@ function covers(stored: Numbered | undefined, received: Numbered | undefined): b
 }
 
 /**
- * Acknowledgements are new if the known confirmation has none. A member that stated a lock alone needs them.
+ * Whether the stored confirmation makes the received one redundant. Received acknowledgements are new if the
+ * stored confirmation has none. A member that alone voted for a lock needs them.
  */
 function coversConfirmation(stored: Confirmed | undefined, received: Confirmed): boolean {
   const had = confirmedOf(stored);

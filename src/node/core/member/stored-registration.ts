@@ -6,14 +6,15 @@ import { verifyProvenRegistration } from '#protocol/votes';
 import type { MemberDependencies } from './dependencies.ts';
 
 /**
- * The function returns the registration if a quorum voted for it, its depositor activated it, and it belongs to this
- * slot. (Attack: somebody who can write to the disk activates their own unlock key, confirms wrong
- * guesses with it, and then restores the row.)
+ * Returns a function that verifies a stored registration: a quorum voted for it, its depositor activated it,
+ * and it belongs to this slot. Otherwise the function returns undefined. (Attack: somebody who can write to
+ * the disk activates their own unlock key, confirms wrong guesses with it, and then restores the row.)
  */
 export function storedRegistrations(
   dependencies: MemberDependencies,
 ): (slot: Id, activeRegistration: ProvenRegistration) => Registration | undefined {
-  // The store returns the same object for an unchanged row, and one operation reads it several times.
+  // Cache by object identity. The store returns the same object for an unchanged row, and one operation reads
+  // it several times.
   const proven = new WeakMap<ProvenRegistration, Registration>();
   return (slot, activeRegistration) => {
     try {

@@ -1,6 +1,7 @@
 /**
- * Has other threads verify the signatures of a registration before the member learns it. They are a third of
- * the work of a core that heals. This decides nothing: the machine verifies them as ever, and finds them cached.
+ * Verifies a registration's signatures on other threads before the member learns it. They are a third of a
+ * healing core's work. This only fills a cache: the protocol machine still verifies them, and finds the
+ * results there.
  */
 import type { Id } from '#protocol/base';
 import { nodeOf } from '#protocol/fleet';
@@ -16,7 +17,7 @@ export async function verifyAhead(
 ): Promise<void> {
   if (ahead === undefined || activeRegistration === undefined) return;
   const { unlockKey } = registrationOf(activeRegistration, fleet).core;
-  // A successor's key is known only after its chain was followed.
+  // Skip successors, because a successor's key is known only after its chain has been verified.
   const keyOf = (node: Id, { chain }: Signed) => (chain ? undefined : nodeOf(fleet, node)?.identityKey);
   const votes = activeRegistration.votes.map((signed) => {
     const { signer } = decodeMessage('node/register-vote', signed.bytes);

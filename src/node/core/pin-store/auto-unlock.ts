@@ -1,4 +1,7 @@
-/** How a core uses its stored PIN: it starts with it, falls back on custodians, and keeps the store in order. */
+/**
+ * Manages a core's stored PIN: starts with it if possible, otherwise asks custodians, and keeps the stored
+ * copy up to date.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type PinStoreStatus, writePinStoreStatus } from '#hsm/config';
 import { fail, type Secret } from '#protocol/base';
@@ -8,7 +11,10 @@ import { revokeStoredPin, StoredPin } from './stored-pin.ts';
 import { openPinStore } from './stores.ts';
 
 const RETRY_MS = 10_000;
-/** A store that has lost the PIN must be noticed while the core still has it. */
+/**
+ * How often to check that the store still has the PIN. A loss must be noticed while the core still has the
+ * PIN in memory.
+ */
 const CHECK_MS = 3_600_000;
 
 /** @returns undefined if the host is not to store its PIN @throws `configuration` */
@@ -47,11 +53,15 @@ export class AutoUnlock {
     this.#log = log;
     this.#stop = stop;
     report({ state: 'pending' });
-    // In Compose the status outlives the core, and the next one may need custodians.
+    // Reset the status when the core stops. In Docker Compose the status outlives the core, and the next core
+    // may need custodians.
     stop.addEventListener('abort', () => report({ state: 'pending' }));
   }
 
-  /** @param fromCustodians its signal is aborted if a store that was out of reach answers first */
+  /**
+   * Returns the stored PIN, or else the one from the custodians.
+   * @param fromCustodians its signal is aborted if an unreachable store answers before the custodians come
+   */
   async obtain(fromCustodians: (stop: AbortSignal) => Promise<Secret<string>>): Promise<Secret<string>> {
     const loaded = await this.#load();
     const { pin, isFromStore } = loaded
@@ -124,7 +134,10 @@ export class AutoUnlock {
     return why;
   }
 
-  /** A failing disk must neither waste the custodians' visit, nor hide the exit code of a refused PIN. */
+  /**
+   * Runs `write`, and only logs a failure. A failing disk must neither waste the custodians' visit, nor hide
+   * the exit code of a refused PIN.
+   */
   #orWarn(write: () => void): void {
     try {
       write();

@@ -17,7 +17,10 @@ import type { PinStore } from './stores.ts';
 const KEY_FILE = 'stored-pin.key';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-/** One power cut during a login calls nobody, and an HSM that locks at the third wrong PIN stays open. */
+/**
+ * The stored PIN is not used after this many unfinished logins. So one power cut during a login needs no
+ * custodians, and an HSM that locks at the third wrong PIN is not locked.
+ */
 const UNFINISHED_LOGINS_MAX = 2;
 
 const consent = v.strictObject({
@@ -32,7 +35,7 @@ export type Consent = v.Output<typeof consent>;
 const keyFile = v.strictObject({ consent, key: v.string(), unfinishedLogins: v.int(0) });
 type KeyFile = v.Output<typeof keyFile>;
 
-/** @returns whether there was one */
+/** Revokes the stored PIN by deleting its key. @returns whether there was a key */
 export function revokeStoredPin(dataDir: string): boolean {
   const file = join(dataDir, KEY_FILE);
   if (!existsSync(file)) return false;
@@ -41,7 +44,10 @@ export function revokeStoredPin(dataDir: string): boolean {
   return true;
 }
 
-/** An HSM may count a wrong PIN although it answers with a general error, or not at all. */
+/**
+ * Whether the HSM may have counted a wrong PIN. It may do so although it answers with a general error, or not
+ * at all.
+ */
 function mayBeRefusal(error: unknown): boolean {
   if (!(error instanceof HoldfastError)) return true;
   const call = error.evidence['call'];
@@ -68,7 +74,10 @@ export class StoredPin {
     return decrypt(state, await this.#store.read());
   }
 
-  /** Custodians have given the PIN, and knew that it would be stored. */
+  /**
+   * Creates a new key for the stored PIN. Call it when custodians have given the PIN, knowing that it would
+   * be stored.
+   */
   recordConsent(): void {
     this.#writeKey({ consent: this.#consent, key: randomBytes(32).toString('hex'), unfinishedLogins: 0 });
   }
@@ -89,14 +98,17 @@ export class StoredPin {
     if (isWrongPin(error)) revokeStoredPin(this.#dataDir);
   }
 
-  /** Makes sure that the next start will get this PIN, which the token has accepted. @throws why it will not */
+  /**
+   * Stores this PIN, which the token has accepted, and checks that it can be read back.
+   * @throws if the next start would not get the PIN
+   */
   async save(pin: Secret<string>): Promise<void> {
     const state = this.#requireKey();
     if (state.unfinishedLogins > 0) this.#writeKey({ ...state, unfinishedLogins: 0 });
     const holdsPin = (line: string): boolean => decrypt(state, line)?.reveal() === pin.reveal();
     const line = await this.#store.read().catch((error: unknown) => {
       if (this.#store.mayBeShared) throw error;
-      // After its TPM was cleared, a host can only write the credential again.
+      // Treat an unreadable credential as empty. After its TPM was cleared, a host can only write it again.
       return '';
     });
     if (holdsPin(line)) return;
@@ -114,7 +126,7 @@ export class StoredPin {
     try {
       return v.parse(keyFile, JSON.parse(text));
     } catch {
-      // Custodians can still start the node.
+      // Treat a damaged file as missing, so that custodians can still start the node.
       return undefined;
     }
   }

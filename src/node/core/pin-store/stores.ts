@@ -11,7 +11,7 @@ import * as v from '#protocol/schema';
 import type { PinStoreConfig } from './config.ts';
 
 export interface PinStore {
-  /** @returns an empty text if nothing is stored */
+  /** @returns an empty string if nothing is stored */
   read(): Promise<string>;
   /** Resolves when the line will survive a power cut. */
   write(line: string): Promise<void>;
@@ -19,7 +19,7 @@ export interface PinStore {
   readonly mayBeShared: boolean;
 }
 
-/** A TPM can take many seconds. */
+/** Time limit for one call to a store. A TPM can take many seconds. */
 const TIMEOUT_MS = 60_000;
 const SERVICE_ACCOUNT = '/var/lib/holdfast-service-account';
 
@@ -39,14 +39,17 @@ function fileStore(file: string): PinStore {
   };
 }
 
-/** Only root can use systemd's keys, so deploy/pin-store.sh does that for the core. */
+/**
+ * Stores the PIN as a systemd credential. Only root can use systemd's keys, so the core asks
+ * deploy/pin-store.sh over a socket.
+ */
 function credentialStore(path: string, protection: string, signal: AbortSignal): PinStore {
   async function call(command: string): Promise<string> {
     const socket = connect({ path, signal, timeout: TIMEOUT_MS });
     socket.once('timeout', () => socket.destroy(new Error(`${path} does not answer`)));
     socket.write(`${command}\n`);
     const answer = await readAll(socket);
-    // Warnings of systemd-creds come first.
+    // Search all lines for the result, because warnings of systemd-creds come before it.
     const result = /^ok (.*)$/m.exec(answer)?.[1];
     if (result === undefined) throw new Error(answer.trim() || `${path} gave no answer`);
     return result;
@@ -60,9 +63,9 @@ function credentialStore(path: string, protection: string, signal: AbortSignal):
 
 const secret = v.object({ data: v.optional(v.object({ pin: v.optional(v.string()) })) });
 
-/** Through the API, because a pod cannot write to a mounted Secret. */
+/** Stores the PIN in a Kubernetes Secret. It uses the API, because a pod cannot write to a mounted Secret. */
 function secretStore(name: string, signal: AbortSignal): PinStore {
-  // The kubelet renews the token, so each call reads it again.
+  // The kubelet renews the service account's token, so each call reads it again.
   const mounted = (file: string): string => readFileSync(`${SERVICE_ACCOUNT}/${file}`, 'utf8').trim();
   async function call(method: string, body?: object): Promise<string> {
     const sent = request({
@@ -80,7 +83,7 @@ function secretStore(name: string, signal: AbortSignal): PinStore {
       timeout: TIMEOUT_MS,
     });
     sent.once('timeout', () => sent.destroy(new Error('the API of Kubernetes does not answer')));
-    // After the headers, the response reports a broken connection too.
+    // Ignore the request's error event here. After the headers, the response reports a broken connection too.
     sent.on('error', () => undefined).end(body && JSON.stringify(body));
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
     const answer = await readAll(response);

@@ -1,12 +1,12 @@
 /**
  * Calls in both directions over one stream, as lines of JSON:
  *
- *   {"id": 7, "op": "proof", "body": ...}    a call
- *   {"id": 7, "result": ...}                 its answer, or {"id": 7, "error": {code, message, evidence}}
+ * {"id": 7, "op": "proof", "body": ...}    a call {"id": 7, "result": ...}                 its answer, or
+ * {"id": 7, "error": {code, message, evidence}}
  *
  * Each side numbers its own calls. The messages of one tick go out in one write. The other side may be
  * hostile, so every body and result is parsed by its schema, and all that it can make this side hold is
- * bounded. A line that is no message ends the connection.
+ * bounded. A line that is not a valid message ends the connection.
  */
 
 import type { Duplex } from 'node:stream';
@@ -115,7 +115,8 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
       if (this.#partial.length + end - from > this.#side.lineBytesMax)
         return this.close('a line is too long');
       const isWhole = found >= 0 && this.#partial === '';
-      // Latin-1 keeps the bytes, also of a character that the chunk cuts in two.
+      // Buffer partial lines as Latin-1, which preserves every byte even if a chunk ends inside a UTF-8
+      // character.
       if (!isWhole) this.#partial += chunk.toString('latin1', from, end);
       if (found < 0) return;
       const line = isWhole
@@ -155,7 +156,7 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
     } catch (thrown) {
       if (!(thrown instanceof HoldfastError)) onBug(thrown);
       const { code, message, evidence } = thrown instanceof HoldfastError ? thrown : BUG;
-      // The message may quote the body, and a longer one would end the connection.
+      // Truncate the message. It may quote the body, and one that is too long would end the connection.
       this.#send(JSON.stringify({ id, error: { code, message: message.slice(0, MESSAGE_MAX), evidence } }));
     } finally {
       this.#running -= 1;

@@ -157,9 +157,15 @@ export type CoreWait = v.Output<typeof coreWait>;
 
 /** What the server asks of the core. */
 export const coreOperations = {
-  /** What the core waits for before it can open its token. Earlier cores lack this, and listen only then. */
+  /**
+   * Returns what the core waits for before it can open its token. Cores of earlier releases lack this
+   * operation, and listen only once that wait is over.
+   */
   waits: operation(nothing, maybe(coreWait)),
-  /** Precedes all further calls, once the server has the store. The first one ever makes the core take the token. */
+  /**
+   * The server calls this once it has the store, before all the operations below. The first such call makes
+   * the core open the token.
+   */
   open: operation(
     v.strictObject({ version: count, heal: flag }),
     v.strictObject({
@@ -167,7 +173,10 @@ export const coreOperations = {
       tlsKey: point,
       slots: count,
       quarantined: flag,
-      /** A successor that has counted nothing yet. Its empty store heals without being told to. */
+      /**
+       * Whether the token is a successor that has counted nothing yet. Its empty store then heals without
+       * --heal.
+       */
       takesOver: v.optional(flag),
       served: v.optional(served),
     }),
@@ -192,7 +201,7 @@ export const coreOperations = {
   keepCursor: operation(v.strictObject({ peer: id, cursor: count }), nothing),
 
   ...snapshotOperations,
-  /** Earlier cores lack this. */
+  /** Cores of earlier releases lack this operation. */
   restored: operation(nothing, maybe(signedStatement)),
   imported: operation(nothing, maybe(signedStatement)),
 
@@ -202,14 +211,20 @@ export const coreOperations = {
   live: operation(exactly(32), signedStatement),
   /** This member's `node/spare`, from its succession file. */
   spare: operation(nothing, maybe(signedStatement)),
-  /** Each side gives all certificates of withdrawn spares that it knows. Earlier cores lack these two. */
+  /**
+   * Each side gives all certificates of withdrawn spares that it knows. Cores of earlier releases lack these
+   * two operations.
+   */
   withdrawals: operation(withdrawals, withdrawals),
   voteWithdrawal: operation(signedStatement, signedStatement),
 
-  /** A new TLS certificate for peers, in PEM. That of a successor is followed by its links. */
+  /**
+   * Returns a new TLS certificate for peers, in PEM. A successor's is followed by the certificates of its
+   * succession chain.
+   */
   certificate: operation(nothing, v.string()),
   handshake: operation(binary(256), exactly(64)),
-  /** Earlier cores lack this. */
+  /** Cores of earlier releases lack this operation. */
   certificateRequest,
 
   notices: operation(v.strictObject({ tenant, limit: v.int(0, 100) }), maybe(noticeMessage)),
@@ -246,7 +261,7 @@ export const serverOperations = {
     list(v.object({ name: sealed, changed: count }), SMALL_ROWS_MAX),
   ),
   names: operation(v.strictObject({ after: sealed, limit }), list(sealed, SMALL_ROWS_MAX)),
-  /** The next page of the listing. The body says whether to begin a new one. */
+  /** Returns the next page of due slots. If the body is true, the listing starts again from the beginning. */
   due: operation(flag, list(v.object({ name: sealed, due: orNull(sealed) }), SMALL_ROWS_MAX)),
   members: operation(
     nothing,

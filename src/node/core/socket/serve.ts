@@ -105,7 +105,8 @@ export function serve(stream: Duplex, { link, open, waits = () => undefined, log
 
 function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'waits' | 'open' | 'start'> {
   const member = () => current().core.member;
-  // A page has up to a thousand records, so the core holds only one page of each kind at a time.
+  // Run only one request of each kind at a time. A page has up to a thousand records, which the core holds in
+  // memory.
   const feedTurn = oneAtATime();
   const inventoryTurn = oneAtATime();
   return {

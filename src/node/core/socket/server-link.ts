@@ -1,4 +1,7 @@
-/** The core's view of the server that is connected now: its rows and its peers. Servers come and go. */
+/**
+ * The core's access to the currently connected server: its database rows and its peers. The server can change
+ * while the core runs.
+ */
 import { HoldfastError } from '#protocol/base';
 import type { ServerPort } from '../ports.ts';
 import type { Rows } from '../store/tables.ts';
@@ -40,7 +43,8 @@ function rowsOver(call: Call<ServerOperations>): Rows {
     }
   }
   return {
-    // The server knows these two, and checks them before it calls the core (core-socket/core-client.ts).
+    // Constants, because the server knows the real values and checks them before it calls the core
+    // (core-socket/core-client.ts).
     isCurrent: true,
     isFull: false,
     slots: async (names) => {

@@ -1,4 +1,7 @@
-/** Gives the core one server after the other: children that it starts, or those that connect to its socket. */
+/**
+ * Connects the core to one server at a time: either a child process that it starts, or a process that
+ * connects to its socket.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -21,10 +24,10 @@ export interface Servers {
   close(): Promise<void>;
 }
 
-/** The arguments of Node for a server. @param isFirst false once a server has started */
+/** Returns the arguments with which Node runs a server. @param isFirst false once a server has started */
 export type ServerCommand = (isFirst: boolean) => readonly string[];
 
-/** A child could not start or stop. It has printed why. */
+/** The server's child process failed to start or to stop. It has already printed the reason. */
 export class ServerFailed extends HoldfastError {
   readonly exitCode: number;
 
@@ -74,7 +77,8 @@ export function spawnServers(
         why: messageOf(error),
         hasStarted: false,
       }));
-      // A server that refuses to start refuses again, until somebody corrects what it has named.
+      // A server that exits with an error before it has started will fail again, until somebody corrects the
+      // problem that it printed.
       const refused = code !== 0 && !hasStarted;
       if (isEnding || (refused && !keepsPin())) return code;
       log.warn({ why }, 'the server ended: the core starts a new one');

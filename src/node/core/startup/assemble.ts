@@ -35,19 +35,22 @@ import type { HostAgent } from './host-agent.ts';
 import { activeEntry, ownCode } from './measurement.ts';
 import { memberToken } from './member-token.ts';
 
-/** With the ten seconds that a call may take, an idle node knows of a silent HSM within fifteen. */
+/**
+ * How often an idle node checks its HSM. A call may take ten seconds, so the node notices an unresponsive HSM
+ * within fifteen.
+ */
 const HEARTBEAT_MS = 3_000;
 
-/** What the core knows before any server has spoken. */
+/** What the core knows before any server has connected. */
 export interface Setup {
   readonly config: Config;
   readonly entry: FleetEntry;
   readonly policy: PublicationPolicy | undefined;
   readonly measurement: Id;
   readonly pin: Secret<string>;
-  /** If the host stores its PIN. */
+  /** Set if the host stores its PIN. */
   readonly autoUnlock?: AutoUnlock | undefined;
-  /** In TPM custody. */
+  /** Set only in TPM custody. */
   readonly agent: HostAgent | undefined;
   readonly clock: Clock;
   readonly log: Log;
@@ -72,7 +75,8 @@ export async function takeToken(setup: Setup, heal: boolean) {
     isDefault: countersDir === undefined,
     heal,
   };
-  // Only a new core compares the counters with the anchor. (Attack: swap them while the token is unavailable.)
+  // In TPM custody, do not reconnect to the token, because only a newly started core compares the counters
+  // with the TPM's anchor. (Attack: swap the counters while the token is unavailable.)
   let mayReconnect = agent === undefined;
   let sealing: string | undefined;
   const watch = {
@@ -112,8 +116,9 @@ export async function takeToken(setup: Setup, heal: boolean) {
     await requireOpensCopies(token);
     await enterEpoch(token.counters, successor);
   }
-  // Earlier releases wrote class `device` for HA groups into entries that are still active. A member that has
-  // left its group may be behind the others.
+  // Treat a high-availability (HA) group as class `host`, because an HSM that has left its group may be
+  // behind the others. Earlier releases wrote class `device` for HA groups into entries that are still
+  // active.
   const tokenClass = [token.description, recorded].some(isHaGroup) ? 'host' : description.class;
   mayReconnect ||= tokenClass === 'device';
   const guarded = await agent?.guardCounters(token.counters, tokenClass);
@@ -156,7 +161,8 @@ export async function assemble(
     logEvent('store-not-believed', { what: 'withdrawals', why }),
   );
   const withdrawals = new KnownWithdrawals(fleet, fastVerify(), file);
-  // The chains that this node has seen come before any that a peer sends.
+  // Load the succession chains from the stored evidence now, so that they take precedence over any that a
+  // peer sends.
   verifyEvidence({ fleet, verify: fastVerify() }, await store.memory());
   const core = makeCore(setup, identity, link, store, publication, withdrawals);
   await core.opened;
@@ -286,8 +292,8 @@ function makeCore(
 }
 
 /**
- * Keeps the bundle where the server cannot write, too. (Attack: the server hides the bundle that replaced
- * stolen keys, or that names another fleet.)
+ * Wraps the store, so that the bundle is also kept in a file that the server cannot write. (Attack: the
+ * server hides the bundle that replaced stolen keys, or that names another fleet.)
  */
 function withOwnCopy(store: StoreWithOutbox, file: string): PublicationDependencies['store'] {
   return {

@@ -21,8 +21,8 @@ export interface GuardedCounters {
 }
 
 /**
- * An agent names its socket to the core that it starts. If that core ran with unguarded counters, the operator could
- * restore an old disk and guess again.
+ * Refuses to start if an appliance's agent started this core (HOLDFAST_ANCHOR is set), but the core does not
+ * use the agent. With unguarded counters, the operator could restore an old disk and guess again.
  * @throws `configuration`
  */
 export function requireAgentIfNamed(env: NodeJS.ProcessEnv, agent: HostAgent | undefined): void {

@@ -1,7 +1,7 @@
 /**
- * The code that this node runs, and the code that others say they run. The launcher (src/node/release/launch.ts)
- * verifies a release and passes on its measurement. A node that was started from source has none, and its
- * trace says that this is for development.
+ * The code that this node runs, and the code that others say they run. The launcher
+ * (src/node/release/launch.ts) verifies a release and passes on its measurement. A node that was started from
+ * source has none, and its log says that this is for development.
  *
  * What a node says about itself only detects drift, such as a node that an upgrade forgot. It proves nothing,
  * because changed code would report the expected measurement. So a node refuses to run code of its own that

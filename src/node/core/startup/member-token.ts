@@ -3,7 +3,10 @@ import type { Token, TokenCounters } from '#hsm/token';
 import type { fastVerify } from '#platform/openssl';
 import type { MemberDependencies } from '../member/dependencies.ts';
 
-/** The type leaves no part optional, because a member would quietly do without it. */
+/**
+ * Returns the token functions for a member. The type makes all of them required, because a member would
+ * silently run without a missing one.
+ */
 export function memberToken(
   token: Token,
   counters: TokenCounters,
@@ -17,7 +20,8 @@ export function memberToken(
     evaluate,
     copy,
     sealingKey,
-    // This node's own votes come back in every quorum certificate, and need no verification.
+    // Cache each signature as valid. This node's own votes come back in every quorum certificate, and need no
+    // verification.
     sign: async (bytes) => {
       const signature = await token.sign(bytes);
       verify.know(token.identityKey, bytes, signature);

@@ -16,7 +16,10 @@ import { checkAccountService } from '../login/account-services.ts';
 import { activeEntry, ownCode } from './measurement.ts';
 import { requireWritableFolder } from './writable.ts';
 
-/** Several fleets may have a node of this name. Only the token says which one this is. */
+/**
+ * Finds the fleet that lists a node with this name. If several do, the result is a guess, because only the
+ * token says which node this is.
+ */
 export function namedFleet(config: Config, { fleets }: FleetEntry): EntryFleet {
   const named = fleets.filter(({ nodes }) => nodes.some(({ name }) => name === config.self));
   const fitting = named.findLast(({ nodes }) => nodes.length === Object.keys(config.peers).length + 1);
@@ -37,7 +40,10 @@ export function checkCoreFiles(config: Config): void {
     checkAccountService(service);
 }
 
-/** Checks the code, unless the active entry may be one that only the server's store has. */
+/**
+ * Checks that the active entry permits the running code. Skips the check if that entry may be one that only
+ * the server's store has.
+ */
 export function checkCode(config: Config, entry: FleetEntry, measurement: Id): void {
   if (entry.fleets.length > 1) return;
   const own = namedFleet(config, entry);
@@ -49,7 +55,7 @@ export function checkCode(config: Config, entry: FleetEntry, measurement: Id): v
   try {
     served = checkBundle(readFileSync(copy, 'utf8'), policy, 'kept', own.fleet.id, Date.now()).entry;
   } catch (error) {
-    // The node reports such a bundle later, and starts without it.
+    // Ignore an invalid bundle here. The node reports it later, and starts without it.
     if (error instanceof HoldfastError) return;
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
  * What a core does before it opens its token: it checks what needs no PIN, waits until the token is there,
- * and only then asks custodians. The server learns what it waits for, and tells `/ready`.
+ * and only then asks custodians. The server can ask what the core waits for, and reports that at `/ready`.
  */
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,19 +15,24 @@ const POLL_INTERVAL_MS = 2_000;
 type UnlockSetup = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log' | 'autoUnlock'>;
 
 export interface Unlock {
-  /** Answers a server, which asks only once its own checks have passed. */
+  /** Returns what the core waits for. A server calls this only after its own checks have passed. */
   readonly waits: () => CoreWait | undefined;
   /** @param afterServer whether custodians are asked only after a server has called `waits` */
   pin(afterServer: boolean): Promise<Secret<string>>;
 }
 
-/** Reads a PIN that needs no people at once, so that no child inherits its descriptor. @throws `configuration` */
+/**
+ * Runs the checks that need no PIN. If the PIN needs no custodians, reads it at once, so that no child
+ * process inherits its file descriptor.
+ * @throws `configuration`
+ */
 export async function prepareUnlock(setup: UnlockSetup, stop: AbortSignal): Promise<Unlock> {
   const { config, entry, measurement, log, autoUnlock } = setup;
   const { pin: source, label } = config.token;
   const obtain = (signal: AbortSignal) =>
     obtainPin(config.token, { logger: log, stop: signal, storesPin: config.pinStore?.protection });
-  // A PIN in a file costs nothing, and the start itself makes the same checks.
+  // Check early only if `token.pin` is configured. A PIN in a file costs no effort to give again, and the
+  // start itself makes the same checks.
   if (source !== undefined) {
     namedFleet(config, entry);
     checkCoreFiles(config);

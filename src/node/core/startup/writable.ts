@@ -1,4 +1,4 @@
-/** Finds out in advance whether this process can use a folder that it makes if it is missing. */
+/** Checks in advance that this process can write to a folder, or create it if it is missing. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fail } from '#protocol/base';

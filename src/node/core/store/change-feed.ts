@@ -13,7 +13,7 @@ import type { ChangeRow, Rows, SealedRecord } from './tables.ts';
 /** About 5 MB. In a repair, a peer may show a change minutes after this member has saved it. */
 const SUMMARIES_MAX = 16_384;
 
-/** Each returns undefined for what cannot be read. */
+/** Seals and unseals the parts of a row. `slotOf` and `proofIn` return undefined for unreadable data. */
 export interface RowOpener {
   nameOf(slot: Id): Uint8Array;
   slotOf(name: Uint8Array): Id | undefined;
@@ -23,7 +23,7 @@ export interface RowOpener {
 export class ChangeFeed {
   readonly #rows: Pick<Rows, 'latest' | 'changes' | 'slots'>;
   readonly #opener: RowOpener;
-  /** By their cursors. */
+  /** The most recent changes, by cursor. */
   readonly #recent = new LruCache<number, Change>(CACHED_MAX);
   readonly #summaries = new LruCache<Id, Summary>(SUMMARIES_MAX);
 
@@ -32,7 +32,10 @@ export class ChangeFeed {
     this.#opener = opener;
   }
 
-  /** Remembers a change once `write` has stored it. If that fails, nobody knows what the row holds. */
+  /**
+   * Runs `write`, and then caches the change. If the write fails, the row's content is unknown, so nothing is
+   * cached.
+   */
   async write(cursor: number, slot: Id, record: SlotRecord, write: () => Promise<void>): Promise<void> {
     this.#summaries.drop(slot);
     await write();
@@ -65,7 +68,8 @@ export class ChangeFeed {
       else if (recent) changes.push(recent);
       else unread.push({ ...row, slot });
     }
-    // Not from the cache of records, which may be older than the cursor while a write is under way.
+    // Read from the database, because the record cache may be older than the cursor while a write is under
+    // way.
     const records = await this.#rows.slots(unread.map(({ name }) => name));
     for (const [i, { changed, slot }] of unread.entries()) {
       const proof = records[i] && this.#opener.proofIn(slot, records[i]);

@@ -35,9 +35,9 @@ interface Ring {
   readonly context: string;
   /** The number of the latest notice. */
   latest: number;
-  /** The latest notice that was written. */
+  /** The number of the latest notice that was written. */
   written: number;
-  /** The latest notice that was delivered or lost. */
+  /** The number of the latest notice that was delivered or lost. */
   gone: number;
   lost: number;
 }
@@ -97,7 +97,7 @@ export class Outbox {
       const rows = await this.#tables.notices(ring.queue, ring.gone, limit);
       const opened = rows.flatMap((row) => this.#open(ring, row) ?? []);
       if (opened.length > 0 || rows.length === 0) return opened;
-      // Otherwise damaged rows would hold up all notices after them for good.
+      // Remove unreadable rows as lost. Otherwise they would block all later notices permanently.
       await this.remove(tenant, rows, true);
     }
     return [];

@@ -6,8 +6,8 @@ import { type Id, LruCache } from '#protocol/base';
 import type { SlotRecord } from '#protocol/member';
 
 /**
- * Number of cached records, about 10 MB. A conversation loads its slot five times, and reading a row costs a
- * hundred times as much as a hit.
+ * Number of cached records, about 10 MB. One exchange with a client loads its slot five times, and reading a
+ * row costs a hundred times as much as a hit.
  */
 export const CACHED_MAX = 1024;
 /** Most slots of an account are empty. They are kept apart, so that they push out no record. */
@@ -38,10 +38,13 @@ export class RecordCache {
     return found === 'empty' ? undefined : found;
   }
 
-  /** Keeps the record once `write` has stored it. If that fails, nobody knows what the store holds. */
+  /**
+   * Runs `write`, and then caches the record. If the write fails, the store's content is unknown, so nothing
+   * is cached.
+   */
   async write(slot: Id, record: SlotRecord, write: () => Promise<void>): Promise<void> {
     this.#drop(slot);
-    // A read that began meanwhile may have the row from before.
+    // Drop the cache entry again, because a read that began during the write may have fetched the old row.
     await write().finally(() => this.#drop(slot));
     this.#records.keep(slot, record);
   }

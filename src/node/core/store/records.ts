@@ -59,10 +59,10 @@ export async function openRecords(
 export interface StoreWithOutbox extends Store {
   readonly outbox: Outbox;
   /**
-   * Reads the rows again, because another server brings them. What this process remembers of other members
-   * stays, and goes back to the rows if they lack it.
+   * Reloads the rows after a new server has connected. What this process remembers of other members is kept,
+   * and is written back if the rows lack it.
    * @throws `configuration` if another token sealed the rows. The node could read nothing, and would treat
-   *   its memory as lost.
+   * its memory as lost.
    */
   read(): Promise<void>;
 }
@@ -83,9 +83,15 @@ class Records implements StoreWithOutbox {
   readonly #records: RecordSealer;
   readonly #onUnreadable: OnUnreadable;
   #index = new MemoryIndex();
-  /** Set as soon as somebody asked for an inventory. From then on, new slots go into the index. */
+  /**
+   * Resolves when all slots are in `#index`. It is set by the first request for an inventory. From then on,
+   * `save` adds new slots to the index.
+   */
   #indexed: Promise<void> | undefined;
-  /** Set as soon as somebody asked for the accounts of a tenant. From then on, new accounts are added. */
+  /**
+   * The number of accounts of each tenant. It is set by the first call of `accounts`. From then on, `save`
+   * counts each new account.
+   */
   #counted: Promise<Map<string, number>> | undefined;
   /** The result of `#counted`, once all records are read. */
   #accounts: ReadonlyMap<string, number> | undefined;
@@ -223,8 +229,8 @@ class Records implements StoreWithOutbox {
   }
 
   /**
-   * Rows are ordered by their sealed names, and this order differs between nodes. So their slots are sorted
-   * here.
+   * Adds all slots to the in-memory index, which sorts them. The rows are ordered by their sealed names, and
+   * that order differs between nodes.
    */
   async #indexAll(): Promise<void> {
     for await (const names of this.#names())
@@ -275,7 +281,7 @@ class Records implements StoreWithOutbox {
     const newer = evidence.filter(({ node, sequence }) => sequence > this.#known(node).sequence);
     if (newer.length === 0) return;
     await this.#tables.write(newer.map((seen) => this.#rowOf(seen)));
-    // Only when the data is durable, because callers act on it.
+    // Update the in-memory state only after the write is durable, because callers act on it.
     for (const { node, sequence, by } of newer) {
       const known = this.#known(node);
       if (sequence > known.sequence) this.#members.set(node, { ...known, sequence, by });
@@ -367,7 +373,10 @@ class Records implements StoreWithOutbox {
     return fromUtf8(this.#sealer.open(`${column} ${slot}`, sealed ?? new Uint8Array()));
   }
 
-  /** Handles damaged or forged rows. They must cost the slot a catch-up, and never stop the process. */
+  /**
+   * Runs `parse`, and returns undefined for a damaged or forged row. Such a row is reported and left to
+   * catch-up. It must never stop the process.
+   */
   #readable<T>(slot: Id | undefined, parse: () => T): T | undefined {
     try {
       return parse();

@@ -98,7 +98,10 @@ export function differsOnlyInGuesses(before: SlotRecord, record: SlotRecord): bo
   );
 }
 
-/** Caches the JSON of each part. A conversation saves a record three times, and most parts stay the same. */
+/**
+ * Caches the JSON of each part. One exchange with a client saves a record three times, and most parts stay
+ * the same.
+ */
 const encodedParts = new WeakMap<object, string>();
 
 export function encodeRow(record: SlotRecord): Row {
@@ -107,7 +110,10 @@ export function encodeRow(record: SlotRecord): Row {
 
 const encodeProof = (parts: Proof): string => encodeParts(proofParts, parts);
 
-/** The same text as in a row, to be hashed. It is never read again, so its parts are not checked once more. */
+/**
+ * Encodes a proof for hashing, with the same text as in a row. The text is never parsed, so its parts are not
+ * validated again.
+ */
 export const proofText = (parts: Proof): string =>
   encodeParts(proofParts, parts, (type, part) => encodedParts.get(part) ?? encodeText(type, part));
 
@@ -129,7 +135,7 @@ function encodeParts(
 function encodePart(type: v.Schema, part: object): string {
   const cached = encodedParts.get(part);
   if (cached !== undefined) return cached;
-  // An event changes one line of the history.
+  // Encode and cache each line of the history separately, because an event changes only one line.
   const text =
     type === own.entries.history && Array.isArray(part)
       ? `[${part.map((line) => encodePart(slotEvent, line)).join()}]`

@@ -23,7 +23,10 @@ import { IV_BYTES, type Sealer } from './sealer.ts';
 import type { SealedRecord } from './tables.ts';
 
 const KEEP = new Uint8Array();
-/** The texts have a few kilobytes. zlib's default tables take longer to clear than these take to compress. */
+/**
+ * Compression options for texts of a few kilobytes. Clearing zlib's default tables would take longer than
+ * compressing such a text.
+ */
 const SMALL = { level: 1, windowBits: 13, memLevel: 6, chunkSize: 2048 };
 
 export class RecordSealer {
@@ -36,8 +39,9 @@ export class RecordSealer {
   }
 
   /**
+   * Seals a record as the columns of its row.
    * @param stored the record that the slot's row holds now, if it is known
-   * @returns an empty `proof` and `own` if the row keeps them
+   * @returns the columns; `proof` and `own` are empty if the stored ones stay unchanged
    */
   seal(slot: Id, record: SlotRecord, stored: SlotRecord | undefined): SealedRecord {
     const context = stored && differsOnlyInGuesses(stored, record) ? this.#contexts.get(stored) : undefined;
@@ -72,7 +76,10 @@ export class RecordSealer {
     return fromUtf8(this.#sealer.open(`${column} ${slot}`, sealed));
   }
 
-  /** An earlier release leaves the column as it is when it writes the others. It then does not open. */
+  /**
+   * Unseals the `guesses` column, and ignores it if that fails. An earlier release leaves this column
+   * unchanged when it writes the others, and then it no longer matches them.
+   */
   #guesses(slot: Id, row: SealedRecord): Partial<SlotRecord> {
     const { guesses } = row;
     const opened = guesses && tryVerify(() => this.#sealer.open(contextOf(slot, row), guesses));
@@ -80,6 +87,9 @@ export class RecordSealer {
   }
 }
 
-/** A sealed value begins with its MAC. */
+/**
+ * Returns the sealing context that binds `guesses` to one `proof` and `own`. It contains their MACs, with
+ * which sealed values begin.
+ */
 const contextOf = (slot: Id, { proof, own }: SealedRecord): string =>
   `guesses ${slot} ${toHex(proof.subarray(0, IV_BYTES))} ${toHex(own.subarray(0, IV_BYTES))}`;

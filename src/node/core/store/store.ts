@@ -19,8 +19,8 @@ import type { Notice } from './outbox.ts';
 export type Seen = Pick<Evidence, 'node' | 'sequence' | 'by'>;
 
 /**
- * Ascending by slot, so that inventories of several members are compared side by side without holding any of
- * them whole.
+ * A page of records in ascending order of slots, so that several members' inventories can be compared without
+ * holding any of them in memory.
  */
 export interface RecordPage {
   readonly records: readonly { readonly slot: Id; readonly record: SlotRecord }[];
@@ -42,7 +42,7 @@ export interface Store {
    * @throws `overloaded` if too many writes wait; then nothing was written
    */
   save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void>;
-  /** Lets the cursors of an empty store begin above this one. */
+  /** Makes an empty store number its changes from above this cursor. */
   beginFeedAt(cursor: number): void;
   /**
    * Returns slots whose proof changed after this cursor; 0 for all.
@@ -60,7 +60,7 @@ export interface Store {
   seen(node: Id): Promise<bigint>;
   /** Keeps the highest sequence of each member, with the statement that proves it. */
   saw(evidence: readonly Seen[]): Promise<void>;
-  /** Returns all these statements. They are not verified again. */
+  /** Returns all statements that `saw` has kept. They are not verified again. */
   memory(): Promise<readonly Signed[]>;
   /** Returns the cursor up to which this node has learned a peer's changes; 0 for the start. */
   cursor(peer: Id): Promise<number>;

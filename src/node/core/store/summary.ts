@@ -33,14 +33,17 @@ export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary 
   };
 }
 
-/** Each member keeps the copies in the order in which it got them. */
+/** Sorts the copies, because each member stores them in the order in which it received them. */
 function sorted(copies: readonly Signed[]): readonly Signed[] {
   const inOrder = copies.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes));
-  // The same array need not be encoded again.
+  // Return the original array if it was already sorted, so that its cached encoding is reused.
   return inOrder.every((copy, i) => copy === copies[i]) ? copies : inOrder;
 }
 
-/** A copy, because a view would keep an allocation outside of the heap. */
+/**
+ * Hashes a proof without its attempt and confirmation. The 16 bytes are copied, because a view would keep an
+ * off-heap allocation alive.
+ */
 const digestOfRest = ({ attempt: _, confirmation: __, ...rest }: Proof): Uint8Array =>
   new Uint8Array(hash('sha256', proofText(rest), 'buffer').subarray(0, 16));
 

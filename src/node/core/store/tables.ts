@@ -26,17 +26,21 @@ export interface SlotRow extends SealedRecord {
 
 export type Write =
   /**
-   * `changed` is a new value, which is used only if the proof changed. So peers fetch each slot's latest
-   * proof once. An empty `proof` keeps `proof` and `own`. Then `changed` is used unless it is 0.
+   * Writes a slot's row. `changed` is a new cursor, which is stored only if the proof changed, so peers fetch
+   * each slot's latest proof once. If `proof` is empty, the stored `proof` and `own` are kept, and `changed`
+   * is stored unless it is 0.
    */
   | ({ readonly kind: 'slot' } & SlotRow)
   /** Does nothing if the sequence is not higher than the known one. */
   | { readonly kind: 'saw'; readonly node: Blob; readonly sequence: Blob; readonly signed: Blob }
   | { readonly kind: 'cursor'; readonly node: Blob; readonly cursor: number }
   | { readonly kind: 'bundle'; readonly bundle: string }
-  /** A known text that was sealed with the token of this store. */
+  /** A known text, sealed with the token. It shows which token the store belongs to. */
   | { readonly kind: 'mark'; readonly mark: Blob }
-  /** Does nothing if the place has a later notice. `notice` is null once it was delivered (outbox.ts). */
+  /**
+   * Does nothing if this position in the ring buffer has a later notice. `notice` is null once it was
+   * delivered (outbox.ts).
+   */
   | ({ readonly kind: 'notice'; readonly notice: Blob | null } & NoticePosition);
 
 interface NoticePosition {

@@ -1,7 +1,7 @@
 /**
- * Raises the guess counts of passcodes after a readmission, and then notes that in the token
- * (docs/spec/protocol.md, "Readmission"). Until then only each record says whether its count was raised, so a store
- * that is lost or goes back would have it raised again.
+ * Raises the guess counts of passcodes after a readmission, and then records in the token that this is done
+ * (docs/spec/protocol.md, "Readmission"). Until then only each record says whether its count was raised, so a
+ * store that is lost or rolled back would cause a second raise.
  */
 import { type Id, utf8 } from '#protocol/base';
 import { perform } from '#protocol/member';
@@ -31,7 +31,8 @@ export function applyReadmissionTask(
     const startMs = performance.now();
     if (!(await raiseAll(dependencies, driver, stop)))
       return Math.max(dueIntervalMs, PAUSE_FACTOR * (performance.now() - startMs));
-    // Otherwise a power cut could keep the note, and lose counts.
+    // Sync the token first. Otherwise a power cut could keep the "applied" record, but lose the raised
+    // counts.
     dependencies.syncToken?.();
     await driver.limits.markApplied(readmitted);
     return dueIntervalMs;
@@ -39,8 +40,9 @@ export function applyReadmissionTask(
 }
 
 /**
- * The token confirms that no slot is left out. (Attack: the server hides a record until the note is made.)
- * @returns whether all are raised
+ * Raises the guess count of every slot. The token confirms that no slot is left out. (Attack: the server
+ * hides a record until the readmission is marked as applied.)
+ * @returns whether all counts are raised
  */
 async function raiseAll(dependencies: Dependencies, driver: Driver, stop: AbortSignal): Promise<boolean> {
   const feed = driver.missing.checkedFeed(CENSUS);

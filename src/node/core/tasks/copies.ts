@@ -18,7 +18,7 @@ import type { RepairProgress } from './repair-progress.ts';
 import type { Turn } from './tasks.ts';
 
 const PAGE = 100;
-/** After pages that needed no copy, as at most starts. */
+/** Pause after a page that needed no copy. At most starts, no page needs one. */
 const SCAN_PAUSE_MS = 20;
 /** How often up to one page of refused shares is tried again. Any depositor can add to them. */
 const RETRY_MS = 60_000;
@@ -36,13 +36,19 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
   let recent: number | undefined;
   let backlog: { readonly cursor: number; readonly end: number } | undefined;
   let made = 0;
-  /** Of the spare that the cursors are for. A replacement needs all copies again. */
+  /**
+   * The withdrawal count of the spare that the cursors belong to. If it changes, the spare was replaced, and
+   * needs all copies again.
+   */
   let withdrawals: number | undefined;
   /** Slots whose share did not open, in the order of their last try. */
   const refused = new Set<Id>();
   let retriedMs = performance.now();
 
-  /** The succession file may be from before the withdrawal, and that spare may be stolen. */
+  /**
+   * Whether the spare was withdrawn. The succession file may be older than the withdrawal, and that spare may
+   * be stolen.
+   */
   const isGivenUp = ({ incarnation, spareSealingKey }: Spare): boolean =>
     dependencies.fleet.successors.isWithdrawn(dependencies.self, incarnation + 1, spareSealingKey);
 
@@ -61,7 +67,10 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
     return outcome === 'made';
   };
 
-  /** If it throws, the cursor stays, and the page is read again. */
+  /**
+   * Copies the shares of one page of the feed. If this throws, the cursor does not advance, and the page is
+   * read again.
+   */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
     const { changes, next, head } = await store.changesAfter(after, PAGE);
     await pacer.each(changes, ({ slot, proof }) => copySlot(spare, slot, proof, stop));
@@ -78,7 +87,8 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
   return async (stop) => {
     if (dependencies.spare === undefined) return undefined;
     const spare = dependencies.spare();
-    // A copy takes the token four times as long as a record, and the fleet needs this member's vote first.
+    // Make no copies while healing. A copy takes the token four times as long as a record, and the fleet
+    // needs this member's vote first.
     if (spare === undefined || driver.isHealing) return intervalMs;
     if (isGivenUp(spare)) return intervalMs;
     const pauseMs = pacer.beginStep();
@@ -114,7 +124,10 @@ function isLostByFleet(
   return fleet.nodes.length - 1 - holders.length >= weakQuorum(fleet);
 }
 
-/** A depositor's copy is not enough, because nobody has tried it. */
+/**
+ * Whether this member has yet to copy its share for the spare. A depositor's copy does not count, because
+ * nobody has tested it.
+ */
 function needsCopy({ activeRegistration, copies }: Proof, { signer, spareSealingKey }: Spare): boolean {
   return (
     activeRegistration !== undefined &&
@@ -124,7 +137,11 @@ function needsCopy({ activeRegistration, copies }: Proof, { signer, spareSealing
   );
 }
 
-/** @returns `refused` if the share does not open here; `lost` if it also did in an earlier token of this member */
+/**
+ * Copies this member's share of one slot for the spare.
+ * @returns `refused` if this token cannot decrypt the share; `lost` if it cannot, although an earlier token
+ * of this member could
+ */
 async function copy(
   dependencies: MemberDependencies,
   driver: Driver,

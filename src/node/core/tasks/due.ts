@@ -1,6 +1,6 @@
 /**
- * Looks at slots that are due (core/member/due-slots.ts). The store only says where to look. Locks and erasures
- * depend on the token's counters and on certificates.
+ * The task that handles due slots (core/member/due-slots.ts). The store only says which slots to check. Locks
+ * and erasures depend on the token's counters and on certificates.
  */
 
 import type { Id } from '#protocol/base';
@@ -26,7 +26,7 @@ type Locking = Pick<ServerPort, 'seekLock' | 'push'>;
 /** Maximum number of slots in one turn. */
 const BATCH = 16;
 
-/** @returns a turn for `startLoop` */
+/** Creates the task. @returns one iteration of it, for `startLoop` */
 export function dueTask(
   dependencies: MemberDependencies,
   driver: Driver,
@@ -92,12 +92,14 @@ async function lock(
   const { logEvent, machines = MACHINES } = dependencies;
   const slot = slotId(address);
   const certificate = await server.seekLock(address);
-  // The server could bring the lock of another slot, which the driver would not hold.
+  // Check that the certificate is for this slot. The server could return another slot's, and the driver would
+  // not hold that slot's mutex.
   const fits = certificate?.every(({ bytes }) => decodeMessage('node/lock-statement', bytes).slot === slot);
   if (
     !(certificate && fits && (await driver.run([slot], (member) => machines.learnLock(member, certificate))))
   ) {
-    // Members seek a lock at the same time. Another one may have brought its certificate meanwhile.
+    // All members try to lock the passcode at the same time. Another one may already have sent its
+    // certificate.
     if ((await driver.load(slot))?.lock !== undefined) return true;
     logEvent('lock-postponed', { slot });
     return false;

@@ -32,7 +32,7 @@ export interface HelloOptions {
   readonly syncToken: () => void;
 }
 
-/** @param isOwn as in `RejoinOptions` */
+/** Sends a hello, and returns the verdict on the answers. @param isOwn as in `RejoinOptions` */
 type SayHello = (fields: HelloFields, isOwn: (sequence: bigint) => boolean) => Promise<RejoinVerdict>;
 
 export function helloSender(
@@ -41,7 +41,7 @@ export function helloSender(
   server: Pick<ServerPort, 'greet'>,
   options: HelloOptions,
 ): SayHello {
-  /** Of one start, the others keep only the first hello. */
+  /** The first hello of the current start. The other members keep only that one. */
   let first: HelloFields | undefined;
   return async (fields, isOwn) => {
     if (first?.started !== fields.started) first = fields;
@@ -53,8 +53,8 @@ export function helloSender(
     const timeouts = { startMs: 0, lingerMs: 0, limitMs: 0 };
     const verdict = replay(machines.rejoin(fleet, verify, asking, timeouts), answers);
     const present = fleet.nodes.length - 1 - (options.readmission()?.othersAbsent ?? 0);
-    // A verdict with `above` means that the others know this epoch or a later one from a start that the token has
-    // forgotten. They have not kept this hello then, so it has announced nothing.
+    // A verdict with `above` means that the others know this epoch or a later one from a start that the token
+    // has forgotten. In that case they have not stored this hello, so it has announced nothing.
     if (!('above' in verdict) && verdict.newSince.size >= Math.min(weakQuorum(fleet), present))
       driver.announcedReadmission = Math.max(driver.announcedReadmission, first.readmitted);
     return verdict;

@@ -1,4 +1,7 @@
-/** Repeats a task, one turn at a time. The pause can be interrupted, and `stop` waits for the running turn. */
+/**
+ * Repeats a task, one iteration (a turn) at a time. The pause between turns can be interrupted, and `stop`
+ * waits for the running turn.
+ */
 
 import { systemTimer } from '../timers.ts';
 

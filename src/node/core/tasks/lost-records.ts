@@ -1,6 +1,7 @@
 /**
- * Counts the slots whose record is missing, or behind the token, and asks the peers for them. A store goes back only
- * while its server is down, so this runs after each start of a server, and then until no record is lacking.
+ * Counts the slots whose record is missing, or behind the token, and asks the peers for them. A store can be
+ * rolled back only while its server is down, so this runs after each start of a server, and then until no
+ * record is lacking.
  */
 import type { Id } from '#protocol/base';
 import type { Change } from '#protocol/member';
@@ -21,7 +22,7 @@ export function lostRecordsTask(dependencies: Dependencies, driver: Driver, timi
   let logged = 0;
   return async (stop) => {
     const { quarantined, slots } = dependencies.token.counters;
-    // A resynchronisation or an import may bring counters without records.
+    // Wait while in quarantine, because a resynchronisation or an import may bring counters without records.
     if (quarantined) return timing.rejoinIntervalMs;
     if (slots === 0) return undefined;
     const startMs = performance.now();
@@ -33,14 +34,18 @@ export function lostRecordsTask(dependencies: Dependencies, driver: Driver, timi
       logged = missing.counted;
     }
     const pauseMs = Math.max(timing.dueIntervalMs, PAUSE_FACTOR * (performance.now() - startMs));
-    // Catch-up does not bring a damaged row again if the cursors have survived.
+    // Fetch these slots directly. Catch-up does not fetch a damaged row again if the feed cursors have
+    // survived.
     for (const slot of driver.isHealing ? [] : found.slots)
       if (stop.aborted || (await dependencies.server.pull(slot)) === 0) break;
     return pauseMs;
   };
 }
 
-/** The slot index lacks records from earlier releases, and all of them on a new host. */
+/**
+ * Counts the missing records, and fills the slot index if it has fewer entries than the store has records.
+ * The index lacks records from earlier releases, and all records on a new host.
+ */
 async function countAndIndex(
   { self, slotIndex }: Dependencies,
   { missing }: Driver,

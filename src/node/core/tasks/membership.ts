@@ -32,7 +32,7 @@ export class MembershipTasks {
   readonly #options: RejoinTaskOptions;
   readonly #announce: () => Promise<void>;
   #resync: Resync | undefined;
-  /** Undefined once it has come to an end. */
+  /** The rejoin task; undefined once it has finished. */
   #rejoin: Turn | undefined;
   #loops: Readonly<Record<'rejoin' | 'readmission', Loop>> | undefined;
 
@@ -75,7 +75,10 @@ export class MembershipTasks {
     this.#loops?.readmission.wake();
   }
 
-  /** The readmission that comes with a restore waits for the whole import. */
+  /**
+   * Returns the active readmission. One that belongs to a restore is withheld until the whole snapshot is
+   * imported.
+   */
   readmission(): Readmission | undefined {
     const readmission = this.#dependencies.readmission?.();
     const { own, isPending } = this.#driver.restore;
@@ -126,8 +129,8 @@ export class MembershipTasks {
     const { token, tokenClass, allowUnverified } = this.#dependencies;
     const driver = this.#driver;
     const { readmitted } = token.counters;
-    // These need no announcement: a token of class `device` is not rolled back with its disk, and in TPM custody
-    // the host itself records and limits rollbacks.
+    // Two cases need no announcement: a token of class `device` is not rolled back with its disk, and in TPM
+    // custody the host itself records and limits rollbacks.
     if (tokenClass === 'device' || allowUnverified !== undefined) driver.announcedReadmission = readmitted;
     if (votes && driver.announcedReadmission < readmitted) await this.#announce();
     return driver.announcedReadmission >= readmitted;

@@ -1,5 +1,5 @@
 /**
- * Paces work on many slots, such as healing, so that it uses all that people's requests leave free.
+ * Paces work on many slots, such as healing, so that it uses the capacity that user requests leave free.
  *
  * It works on several slots at once: they then share messages and writes, and keep all sessions of the token
  * busy. Their number rises with each quick slot, and falls with each slow one. So a slow token gets no queue
@@ -7,12 +7,18 @@
  */
 
 const AT_ONCE_MAX = 100;
-/** How long a slot may take while people use this node, and while nobody does. */
+/** Target time for one slot: while the node is serving users, and while it is idle. */
 const SLOT_MS_MAX = { inUse: 250, idle: 1_500 };
 const IDLE_AFTER_MS = 10_000;
-/** A few requests hardly slow the work, and twenty in a second take half of its time. */
+/**
+ * Pause for each user request. A few requests hardly slow the work, and twenty a second take half of its
+ * time.
+ */
 const PAUSE_PER_REQUEST_MS = 25;
-/** However many requests come, the work gets a third of the time. */
+/**
+ * A pause is at most this multiple of the step before it. So the work gets a third of the time, however many
+ * requests come.
+ */
 const PAUSE_FACTOR_MAX = 2;
 
 export interface PacerDependencies {
@@ -47,9 +53,9 @@ export class Pacer {
   }
 
   /**
-   * Begins the items in their order. After a failure it begins no more.
-   * @param work returns whether there was something to do. Otherwise its time says nothing about the token.
-   * @throws the first error, once no item runs any more
+   * Runs `work` on several items at once, starting them in order. After a failure it starts no more.
+   * @param work returns whether there was something to do. If not, its duration is ignored.
+   * @throws the first error, once all running items have ended
    */
   async each<T>(items: readonly T[], work: (item: T) => Promise<boolean>): Promise<void> {
     const errors: unknown[] = [];
@@ -79,7 +85,10 @@ export class Pacer {
     if (errors.length > 0) throw errors[0];
   }
 
-  /** Begins a step of the work. @returns a function that says, at its end, how long to leave the node to people */
+  /**
+   * Starts timing a step of the work.
+   * @returns a function to call at the step's end; it returns how long to pause for user requests
+   */
   beginStep(): () => number {
     const beganMs = this.#nowMs();
     return () => {

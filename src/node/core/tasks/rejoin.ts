@@ -20,20 +20,26 @@ import type { Turn } from './tasks.ts';
 
 export interface RejoinTaskOptions extends HelloOptions {
   readonly intervalMs: number;
-  /** While it returns none, only a readmission ends a quarantine. */
+  /** Returns the resynchronisation, if one is allowed. Without one, only a readmission ends a quarantine. */
   readonly resync?: () => Resync | undefined;
-  /** Asked if no resynchronisation can end, because a quorum does not vote (anchored-counters.ts). */
+  /**
+   * Asks the host to allow an unverified start. Called if no resynchronisation can finish, because a quorum
+   * does not vote (anchored-counters.ts).
+   */
   readonly allowUnverified?: (() => Promise<boolean>) | undefined;
 }
 
-/** A host allows only a few unverified starts. So first wait this many turns for members that are still starting. */
+/**
+ * How many turns to wait for members that are still starting, before asking for an unverified start. A host
+ * allows only a few of those.
+ */
 const PATIENCE = 20;
 
 export function firstMembership(tokenClass: 'device' | 'host', quarantined: boolean): Membership {
   return tokenClass === 'device' && !quarantined ? 'full' : 'none';
 }
 
-/** @returns a turn for `startLoop` */
+/** Creates the task. @returns one iteration of it, for `startLoop` */
 export function rejoinTask(
   dependencies: MemberDependencies,
   driver: Driver,
@@ -45,7 +51,8 @@ export function rejoinTask(
   const sayHello = helloSender(dependencies, driver, server, options);
   const { foundSequence, vouchedSequence } = token.counters;
   const votesAtOnce = driver.membership === 'full';
-  // If the token votes from the start, others see its commits before anybody vouches for it.
+  // The sequence that the hello reports as found in the token. If the token votes from the start, others see
+  // its commits before anybody vouches for it.
   let found = votesAtOnce ? foundSequence : vouchedSequence;
   let { sequence: started } = token.counters;
   let synced: bigint | undefined;
@@ -119,8 +126,8 @@ export function rejoinTask(
     driver.membership = 'none';
     await token.counters.quarantine();
     await driver.locks.drain();
-    // Begin a new epoch. The reporters fence only earlier epochs, and must also refuse the votes that this token
-    // has given since its start.
+    // Begin a new epoch. The peers that send their counter lists fence only earlier epochs, and must also
+    // refuse the votes that this token has given since its start.
     await restart(token.counters.sequence);
     hasBegunReturn = true;
     logEvent('restore-missed', { entry: absence.missedEntry });
@@ -141,18 +148,19 @@ export function rejoinTask(
       logEvent('replaced', { by: Number(latest >> INCARNATION_SHIFT) });
       return undefined;
     }
-    // Take in what the others remember before this member vouches for anybody, because its own store may have
-    // lost it.
+    // Merge the others' rollback evidence before this member vouches for anybody, because its own store may
+    // have lost that evidence.
     await driver.run([], (member) => mergeEvidence(member, verdict.memory));
-    // Take from the others which readmission this token has used. Otherwise a host could roll the token back to
-    // before it again and again, and the same fleet entry would readmit it each time.
+    // Record the readmission that the others say this token has used. Otherwise a host could roll the token
+    // back to before it again and again, and the same fleet entry would readmit it each time.
     await token.counters.readmit(verdict.readmitted, false);
-    // The others have not kept this hello, so they do not know of this start yet.
+    // Say hello again at once. The others have not stored this hello, so they do not know of this start yet.
     if (verdict.readmitted > fields.readmitted) return 0;
     driver.merged ||= verdict.newSince.size >= options.answers;
     absence.learnFromHellos(verdict.memory, verdict.newSince);
     if (absence.isReturning && !hasBegunReturn) return 0;
-    // Only a resynchronisation finds the records that the restored fleet has overruled.
+    // A token that missed a restore ignores the readmission while it can resynchronise, because only a
+    // resynchronisation finds the records that the restored fleet has overruled.
     const readmission = absence.isReturning && resync?.isPossible ? undefined : options.readmission();
     const isFound = verdict.kind === 'rolled-back' || token.counters.quarantined;
     const mayReturn = readmission?.self && (!isFound || isNew(readmission));
@@ -171,7 +179,8 @@ export function rejoinTask(
       if (driver.membership !== 'full')
         logEvent('readmitted', { entry: readmission.entry, answered: verdict.newSince.size });
       driver.membership = 'full';
-      // Continue asking until this member may vouch for others. A lost member may come back and need it.
+      // Keep sending hellos until this member may vouch for others. A lost member may come back and need
+      // that.
       return driver.merged ? undefined : options.intervalMs;
     }
     if (verdict.kind === 'rolled-back' && !token.counters.quarantined) {

@@ -1,15 +1,18 @@
-/** How far a step of a repair is, and how long it will take at its recent rate. */
+/** Tracks the progress of a repair step, and estimates the remaining time from its recent rate. */
 import * as v from '#protocol/schema';
 import type { MemberDependencies } from '../member/dependencies.ts';
 
-/** A successor takes all three. Healing is the first alone, and a new spare needs only the last. */
+/**
+ * The steps of a repair. A successor runs all three, healing only the first, and a new spare needs only the
+ * last.
+ */
 const REPAIR_STEPS = ['records', 'counters', 'copies'] as const;
 
 export interface Repair {
   readonly step: (typeof REPAIR_STEPS)[number];
-  /** Of the work that was left when this process began the step. */
+  /** Percentage done, of the work that was left when this process began the step. */
   readonly percent: number;
-  /** Absent while the work does not shrink. */
+  /** Absent while the remaining work is not decreasing. */
   readonly secondsLeft?: number;
 }
 
@@ -22,7 +25,7 @@ export const repairs: v.Schema<readonly Repair[]> = v.array(
 );
 
 const LOG_EVERY_MS = 10_000;
-/** The rate is that of the last minute. */
+/** Number of samples from which the rate is computed. They cover the last minute. */
 const SAMPLES_MAX = 6;
 
 export class RepairProgress {
@@ -60,7 +63,7 @@ export class RepairProgress {
       return;
     }
     this.#left = left;
-    // More work than ever: the estimate begins anew.
+    // Restart the estimate if more work is left than ever before.
     if (left > this.#total) this.#samples = [];
     this.#total = Math.max(this.#total, left);
     const atMs = this.#nowMs();

@@ -27,8 +27,8 @@ import type { HelloFields } from './hello.ts';
 import { RepairProgress } from './repair-progress.ts';
 
 /**
- * For how many turns to wait for further lists once there are enough: each one takes influence from a liar.
- * A peer that is at work gets longer than one that does not answer.
+ * How many turns to wait for further counter lists once there are enough. Each extra list reduces a liar's
+ * influence. A peer that is still preparing or catching up gets longer than an unreachable one.
  */
 const PATIENCE = { atWork: 40, unreachable: 2 };
 const AT_WORK: readonly Obstacle[] = ['preparing', 'catching-up'];
@@ -44,19 +44,22 @@ interface Request {
 }
 
 export class Resync {
-  /** Why there is no list of a peer. */
+  /** For each peer whose counter list is missing: the reason. */
   readonly obstacles = new Map<Id, Obstacle>();
   readonly progress: RepairProgress;
   /**
-   * The readmission that the reporters have recorded. A token that missed a restore records it only at the very
-   * end, so that after a crash it still sees that it missed the restore, and starts over.
+   * The readmission that the peers' counter lists report. A token that missed a restore records it only at
+   * the very end, so that after a crash it still sees that it missed the restore, and starts over.
    */
   readmitted = 0;
   readonly #dependencies: MemberDependencies & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
   readonly #driver: Driver;
   readonly #random: Random;
   #request: Request | undefined;
-  /** Who reported numbers that nothing supports. They stay named until a whole run finds none of theirs. */
+  /**
+   * Peers that reported numbers which no certificate and too few other nodes support. A peer stays here until
+   * a complete run finds no such number from it.
+   */
   #named: ReadonlySet<Id> = new Set();
 
   constructor(
@@ -70,14 +73,17 @@ export class Resync {
     this.#random = random;
   }
 
-  /** Whether enough peers give lists, or are about to. */
+  /** Whether enough peers provide counter lists, or are about to. */
   get isPossible(): boolean {
     const { fleet } = this.#dependencies;
     const hindered = [...this.obstacles.values()].filter((why) => !AT_WORK.includes(why));
     return fleet.nodes.length - 1 - hindered.length >= weakQuorum(fleet);
   }
 
-  /** @returns true when the token has all that a full voter needs */
+  /**
+   * Fetches and merges the peers' counter lists.
+   * @returns true when the token has all that a full voter needs
+   */
   async turn(fields: HelloFields, stop: AbortSignal): Promise<boolean> {
     const { fleet, self, token } = this.#dependencies;
     const request = await this.#requestFor(fields);
@@ -108,7 +114,8 @@ export class Resync {
     for (const peer of others.filter((id) => named.has(id) || first.some(({ head }) => head.signer === id)))
       this.#note(peer, undefined);
     if (named.size > 0) {
-      // A reporter keeps its list, so only a new request can bring other numbers.
+      // Make a new request in the next turn. A peer caches its list, so only a new request can bring other
+      // numbers.
       this.#request = undefined;
       return false;
     }
@@ -148,7 +155,10 @@ export class Resync {
     this.obstacles.set(peer, why);
   }
 
-  /** @returns the reporters of numbers that nothing supports; undefined if too few lists were read to their ends */
+  /**
+   * Raises the counters of all slots in the lists.
+   * @returns the peers that reported unsupported numbers; undefined if too few lists were read to the end
+   */
   async #raiseAll(
     request: Request,
     merge: ListMerge,

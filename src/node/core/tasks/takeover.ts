@@ -1,6 +1,6 @@
 /**
- * A successor in TPM custody tries every share once it votes, and tells its agent how many it lacks. Only if that is
- * none does the replaced host destroy its keys (docs/spec/custody.md).
+ * In TPM custody, a successor tests every share once it votes, and tells its agent how many it lacks. The
+ * replaced host destroys its keys only if none is lacking (docs/spec/custody.md).
  */
 import type { Id } from '#protocol/base';
 import type { Proof } from '#protocol/member';
@@ -20,7 +20,10 @@ export interface TakeoverPort {
 
 const PAGE = 48;
 const PAGE_PAUSE_MS = 20;
-/** A copy may still arrive from a node that was down, and the HSM may have refused a good share. */
+/**
+ * How long to wait before testing the lacking shares again. A copy may still arrive from a node that was
+ * down, and the HSM may have refused a good share.
+ */
 const RETRY_MS = 10 * 60_000;
 
 export function takeoverTask(
@@ -45,7 +48,7 @@ export function takeoverTask(
       await agent.tookOver(`${LACKING_UNKNOWN}`);
       return undefined;
     }
-    // A slot that changes, as by a new copy, comes again in the feed.
+    // A slot that changes, for example by getting a new copy, appears again in the feed.
     const { changes, next, head } = await dependencies.store.changesAfter(cursor, PAGE);
     for (const { slot, proof } of changes) await tryShare(slot, proof);
     const hasMore = next > cursor && next < head;
@@ -62,10 +65,17 @@ export function takeoverTask(
   };
 }
 
-/** A later resynchronisation proves nothing, because its reporters may have been readmitted with the same gaps. */
+/**
+ * Whether the last report is final. "Unknown" is final too: a later resynchronisation proves nothing, because
+ * the peers in it may have been readmitted with the same gaps.
+ */
 const isFinal = (lacking: number | undefined): boolean => lacking === 0 || lacking === LACKING_UNKNOWN;
 
-/** A readmission lets a token vote with an empty store, and a fleet snapshot lacks all that came after it. */
+/**
+ * Whether this token is known to count every slot: it has resynchronised, and was not restored from a
+ * snapshot. A readmission lets a token vote with an empty store, and a fleet snapshot lacks all that came
+ * after it.
+ */
 async function knowsAllSlots({ self }: MemberDependencies, { limits, restore }: Driver): Promise<boolean> {
   while (!limits.isLoaded) await limits.load();
   await restore.load();

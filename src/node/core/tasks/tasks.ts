@@ -18,7 +18,7 @@ export class Tasks {
     this.#timer = timer;
   }
 
-  /** A task that keeps failing for one reason is logged once. */
+  /** Starts a task. Repeated failures with the same reason are logged only once. */
   start(task: string, turn: Turn, retryMs: number): Loop {
     let before = '';
     const failed = (error: unknown) => {

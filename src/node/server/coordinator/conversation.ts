@@ -33,7 +33,7 @@ export interface MemberAccess {
 }
 
 /**
- * How long a call may continue after the conversation, in milliseconds. Aborting it would close the
+ * How long a call may continue after the conversation, in milliseconds. Aborting the call would close the
  * connection, and the next call would need a new TLS handshake with both tokens.
  */
 const LATE_MS = 1_000;
@@ -54,7 +54,10 @@ export async function runConversation<T>(
   }
 }
 
-/** One shared object, because a new error for each conversation costs as much as a message. */
+/**
+ * The reason for all aborts. It is shared, because a new Error for each conversation costs as much as a
+ * message.
+ */
 const ENDED = new Error('the conversation is over');
 
 class Conversation {
@@ -74,7 +77,8 @@ class Conversation {
     this.#members = members;
     this.#stop = stop;
     if (stop.aborted) this.#abort();
-    // AbortSignal.any would keep a reference to every conversation in the long-lived signal.
+    // Use a listener, because AbortSignal.any would keep a reference to every conversation in the long-lived
+    // signal.
     stop.addEventListener('abort', this.#abort);
   }
 
@@ -123,7 +127,8 @@ class Conversation {
     this.#open += 1;
     const reply = await this.#reply(to, request, behindIn);
     this.#open -= 1;
-    // A later request replaces the earlier one. A late vote must not count as the answer to it.
+    // Drop the reply if a later request went to this member. A late vote must not count as the answer to that
+    // request.
     if (this.#over || this.#latest.get(to) !== turn) return;
     this.#arrivals.push({ from: to, reply });
     this.#wake?.();

@@ -47,10 +47,13 @@ export interface CoordinatorLimits {
   readonly answerLingerMs: number;
   /** The same for messages that every member should get: a registration, an activation, a confirmation. */
   readonly recordLingerMs: number;
-  /** `only` for clients that cannot verify successors. */
+  /** `only` counts only the nodes' first tokens. It is for clients that cannot verify successors. */
   readonly originals?: 'only';
   readonly isByReplacement?: Timeouts['isByReplacement'];
-  /** For clients that know no withdrawals. For others, only a registration avoids them. */
+  /**
+   * Whether to avoid statements by the replacement of a withdrawn spare. Set for clients that do not support
+   * withdrawals. For other clients, only a registration avoids them.
+   */
   readonly avoidsReplacements?: boolean;
 }
 
@@ -100,7 +103,8 @@ export class Coordinator implements CoordinatorPort {
       record = await this.#dependencies.core.member.proofOf(slot);
     }
     const { activeRegistration, lock, copies } = record ?? {};
-    // Only successors restore. The others' reports still serve if this core is older, or its token is away.
+    // Only successors can have been restored. Errors are ignored: the others' statuses are still useful if
+    // this core is of an older release, or its token is unavailable.
     const hasSuccessor = replies.said.some(({ signed }) => signed.chain !== undefined);
     const restored = hasSuccessor && (await this.#dependencies.core.restored().catch(() => undefined));
     const hasNotice = restored && request.caller.place.method.kind === 'passcode';
@@ -120,7 +124,8 @@ export class Coordinator implements CoordinatorPort {
       { ...request, op: 'register-vote' },
       slotId(request.caller.place),
       this.#limits.recordLingerMs,
-      // The account's other devices may be of an earlier release, and must be able to verify the certificate.
+      // Prefer votes of first tokens. The account's other devices may run an earlier release, and must be
+      // able to verify the certificate.
       'preferred',
     );
   }
@@ -160,8 +165,8 @@ export class Coordinator implements CoordinatorPort {
   }
 
   async cancel(address: SlotAddress, cancelled: Cancelled): Promise<CancelOutcome> {
-    // Members do not sign that they have stored an objection. A client that wants to be sure reads the events
-    // (client/cancel.ts).
+    // Members do not sign that they have stored a cancellation. A client that wants to be sure reads the
+    // events (client/cancel.ts).
     const { done, refused } = await this.#everyone(
       (member) => member.cancel(address, cancelled),
       () => true,
@@ -305,7 +310,7 @@ function mustBeOf(address: SlotAddress, slot: Id): void {
 
 // Tells a client's first try of an attempt from a repeat. A client asks its coordinator for the status, and
 // then sends the attempt. If that brings too few right answers, it sends the same attempt to other nodes,
-// without a status. In doubt an attempt counts as a repeat, which costs only work.
+// without a status. If in doubt, an attempt counts as a repeat, which costs only work.
 
 const REMEMBERED_MAX = 4096;
 

@@ -71,7 +71,7 @@ export class FleetMembers implements MemberAccess {
     return this.#heardMs.get(node);
   }
 
-  /** Why a member is out of reach; undefined if it answered the last call. */
+  /** Returns why a member is unreachable; undefined if it answered the last call. */
   silence(node: Id): string | undefined {
     return this.#unreachable.get(node);
   }
@@ -87,7 +87,8 @@ export class FleetMembers implements MemberAccess {
     if (node === this.#dependencies.self) {
       const calls = this.others.map((other) => this.#learnFrom(other, slot, signal));
       const waitForOthers = () => new Promise<void>((resolve) => void this.timer(OTHERS_LINGER_MS, resolve));
-      // Somebody is waiting. Once one member has answered, one that hangs must not delay the rest.
+      // A client is waiting. So once one member has answered, wait only briefly for the others, in case one
+      // hangs.
       const first = Promise.any(
         calls.map(async (call) => (await call) || Promise.reject(new Error('unreachable'))),
       );
@@ -124,7 +125,8 @@ export class FleetMembers implements MemberAccess {
       if (proof !== undefined) await this.#dependencies.core.member.teach(proof);
       return true;
     } catch (error) {
-      // Without a proof, the error is the peer's. (Attack: it answers `token-full`, so that healing never ends.)
+      // Count `token-full` only if a proof arrived. Otherwise the error came from the peer. (Attack: it
+      // answers `token-full`, so that healing never ends.)
       if (proof !== undefined && error instanceof HoldfastError && error.code === 'token-full') dropped?.();
       // If the proof does not verify, the member counts as unreachable too.
       this.#failed(node, slot, error);

@@ -49,7 +49,10 @@ export async function reachCore(
   }
 }
 
-/** Waits until the core has its token in reach, and its PIN. A store that was taken before would serve nobody. */
+/**
+ * Waits until the core can reach its token and has the PIN. Taking the store earlier would lock it while this
+ * node cannot serve anybody.
+ */
 export async function waitForPin(
   { call }: CoreChannel,
   stop: AbortSignal,
@@ -66,7 +69,10 @@ export async function waitForPin(
   }
 }
 
-/** What the core's calls need. The server has them only later in its start, before the core asks. */
+/**
+ * What the server needs to answer the core's calls. These are functions, because tables and peers exist only
+ * later in the server's start, before the core first calls.
+ */
 export interface Served {
   readonly tables: () => Tables;
   readonly peers: () => ServerPort;

@@ -16,7 +16,10 @@ import type { CoreChannel } from './connect.ts';
 type CoreCall = Call<CoreOperations>;
 type CoreHealth = Result<CoreOperations, 'health'>;
 
-/** `/ready` and the metrics must answer while the core hangs. After this time its token counts as away. */
+/**
+ * Time limit for the core's health report. `/ready` and the metrics must answer even if the core hangs. After
+ * this time its token counts as unavailable.
+ */
 const HEALTH_MS = 5_000;
 
 export class CoreClient implements CorePort {
@@ -43,7 +46,8 @@ export class CoreClient implements CorePort {
     this.#call = call;
     this.#tables = tables;
     this.latest = health;
-    // The core answers from its cache, which is stale if a standby host may have taken the store.
+    // Refuse calls if a standby host may have taken over the store, because the core would answer from a
+    // stale cache.
     const ifCurrent = async <T>(send: () => Promise<T>): Promise<T> =>
       tables.isCurrent ? send() : fail('store-unavailable', 'the database of the store does not answer');
     this.member = memberOver((op, body) => {

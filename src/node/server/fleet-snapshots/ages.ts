@@ -1,6 +1,6 @@
 /**
- * When the operator last saved a snapshot, and drilled each spare. Both are dated by the snapshot's signed time, so
- * repeating an old report gains nothing. They count only for the spares that the sites have now.
+ * Tracks when the operator last saved a snapshot, and last drilled each spare. Both use the snapshot's signed
+ * time, so replaying an old report gains nothing. They count only for the sites' current spares.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,11 +16,11 @@ import { type JobReport, jobReport, type SiteAges } from '../../core/fleet-snaps
 import type { NodeNames } from '../../core/log.ts';
 import type { KnownSpares } from '../replication/spares.ts';
 
-/** By the id of a spare's sealing key. */
+/** Times in milliseconds, by the id of a spare's sealing key. */
 const times = v.record(v.string(), v.int(0));
 const saved = v.object({
   snapshotMs: times,
-  /** Of the newest snapshot that lacks records. */
+  /** The time of the newest snapshot that lacks records. */
   partialMs: v.optional(times),
   drilledMs: times,
   image: v.optional(v.string()),
@@ -29,7 +29,10 @@ const saved = v.object({
 
 const CLOCK_SKEW_MAX_MS = 86_400_000;
 
-/** A time from when the clocks were ahead would silence the alerts until it has passed. */
+/**
+ * Returns 0 for a time too far in the future. Such a time, from when the clocks were ahead, would silence the
+ * alerts until it has passed.
+ */
 const unlessFuture = (atMs = 0): number => (atMs > Date.now() + CLOCK_SKEW_MAX_MS ? 0 : atMs);
 
 interface AgesDependencies {
@@ -38,7 +41,10 @@ interface AgesDependencies {
   readonly spares: Pick<KnownSpares, 'all'>;
   readonly names: NodeNames;
   readonly dataDir: string;
-  /** Of an appliance. Another one makes all drills due, because a spare's host may have missed that upgrade. */
+  /**
+   * The measurement of an appliance's image. If it changes, all drills become due, because a spare's host may
+   * have missed that upgrade.
+   */
   readonly image?: string | undefined;
 }
 
@@ -51,7 +57,7 @@ export class SnapshotAges {
     this.#dependencies = dependencies;
     this.#file = join(dependencies.dataDir, 'snapshots.json');
     const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '';
-    // The next reports replace a damaged file.
+    // Ignore a damaged file. The next reports replace it.
     const {
       snapshotMs = {},
       partialMs,

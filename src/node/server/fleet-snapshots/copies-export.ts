@@ -30,7 +30,10 @@ const drillPage = {
 const PAGE = 200;
 const PAGE_MS = 60_000;
 
-/** Each export has its own. Whoever can only list the folder learns no secret. */
+/**
+ * Returns the file that proves write access for one export. Its name has only the secret's hash, so listing
+ * the folder reveals no secret.
+ */
 const proofFile = (secret: Id, dataDir: string): string => join(dataDir, `export-${hash(idToBytes(secret))}`);
 
 /** Answers POST /copies. */
@@ -45,7 +48,8 @@ export function serveCopies(
     const { fleet, member } = service;
     const node = fleet.nodes.find(({ id }) => names.get(id) === site)?.id;
     if (node === undefined) return { status: 404, text: '{}' };
-    // `operator shares` calls a spare current once any other node has each copy, and that may not be this one.
+    // Catch up first. `operator shares` reports a spare as current once any other node has each copy, and
+    // that node may not be this one.
     if (after === 0) await service.catchUp();
     const { changes, next, head } = await member.changes(after, PAGE);
     const shares = changes.flatMap(({ proof }) => drillShareOf(fleet, node, proof) ?? []);
@@ -67,7 +71,8 @@ export async function exportCopies(
   const secret = idFromBytes(randomBytes(32));
   const out = openSync(file, 'wx', 0o600);
   try {
-    // Attack: the server's user leaves a link there, through which root would write.
+    // `wx` refuses an existing path. (Attack: the server's user leaves a link there, through which root would
+    // write.)
     writeFileSync(proofFile(secret, dataDir), '', { flag: 'wx' });
     let shares = 0;
     for (let after: number | undefined = 0; after !== undefined; ) {

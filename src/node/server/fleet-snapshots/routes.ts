@@ -30,7 +30,8 @@ export function snapshotRoutes({
   secretDigest,
 }: SnapshotRouteDependencies): Record<string, Page> {
   const beginSnapshot = (): Promise<unknown> => {
-    // The token has no counters for those records, so the core would sign the part as whole.
+    // Refuse if healing dropped records. The token has no counters for them, so the core would sign its part
+    // as complete.
     if (vault.isPartlyHealed) fail('token-full', 'this node had no room for some records while it healed');
     return call('beginSnapshot', { spares: spares.statements });
   };
@@ -58,7 +59,8 @@ export function snapshotRoutes({
 
 /** @throws `not-allowed` */
 export function requireSecret(headers: SignedHttpMessage['headers'], secretDigest: string | undefined): void {
-  // Otherwise the next refusal would advise a digest that lets everybody in.
+  // Refuse a short or missing secret here. Otherwise the error below would suggest configuring a digest that
+  // lets everybody in.
   const secret =
     /^Bearer ([!-~]{32,})$/.exec(String(headers['authorization']))?.[1] ??
     fail('not-allowed', 'expected a bearer token of at least 32 characters');

@@ -1,6 +1,6 @@
 /**
- * Clients of release 0.2 refuse a whole response if one statement in it has a chain. To them a replaced
- * node must look like a dead one.
+ * Adapts responses for clients of release 0.2, which refuse a whole response if one statement in it has a
+ * succession chain. To them a replaced node must look like a dead one.
  */
 import type { Envelope } from '#protocol/api';
 import type { Signed } from '#protocol/statements';

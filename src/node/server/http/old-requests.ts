@@ -8,10 +8,10 @@ const UPDATE =
   'this client is too old for this fleet: update Holdfast on this device. No guess was counted, and your key is safe';
 
 /**
- * A registration begins with three bytes of lengths, which are four letters in base64url. Its tag follows.
+ * The tag of a format 1 registration, in base64url. It follows three length bytes, which are four characters.
  */
 const FORMAT_1_TAG = toBase64url(utf8('holdfast/v1/registration'));
-/** A bare point of 33 bytes. Today a proof comes with it. */
+/** The base64url length of a format 1 element: a bare point of 33 bytes. The current format adds a proof. */
 const FORMAT_1_ELEMENT_LETTERS = 44;
 
 interface Body {
@@ -21,9 +21,10 @@ interface Body {
 }
 
 /**
+ * Refuses a request in format 1.
  * @param json the body of a request, not validated yet
- * @throws `malformed`. That client shows the message of only a few codes, and takes others for a node that is
- * down.
+ * @throws `malformed`. A 0.1 client shows the message of only a few codes, and treats the others as a node
+ * that is down.
  */
 export function refuseFormat1(json: unknown): void {
   const { registration, standing: activeRegistration, element } = (json ?? {}) as Body;
@@ -37,10 +38,10 @@ export function refuseFormat1(json: unknown): void {
 }
 
 /**
- * A request for the status has the same body in both formats, so it cannot be refused. But that client cannot
- * read the registration in the answer, sends nothing further, and tells its user to try again later. It does
- * show the name of a member that it does not know, and all later clients ignore such members
- * (docs/spec/client.md).
+ * Adds the update notice to a status answer, as the name of a JSON member. A status request is the same in
+ * both formats, so it cannot be refused. But a 0.1 client cannot read the registration in the answer, sends
+ * nothing further, and tells its user to try again later. Its error does show the name of an unknown JSON
+ * member, and all later clients ignore such members (docs/spec/client.md).
  * @param answer an envelope with a registration, as JSON text
  */
 export function withUpdateNotice(answer: string): string {

@@ -7,7 +7,10 @@ import { type Page, textBody } from '#platform/server';
 import { OPERATOR_PATH } from '../../core/fleet-snapshots/api.ts';
 import { requireSecret } from '../fleet-snapshots/routes.ts';
 
-/** None of them changes a record or names an account. Restores stay on the private network. */
+/**
+ * The pages that are served. None of them changes a record or names an account. Restores stay on the private
+ * network.
+ */
 const SERVED = [
   '/health',
   '/ready',
@@ -24,7 +27,10 @@ const SERVED = [
   '/snapshot/reportJob',
 ];
 
-/** A count of a large store takes longer than this listener and load balancers let a connection be silent. */
+/**
+ * How often to send "102 Processing". Counting a large store takes longer than the idle timeouts of this
+ * listener and of load balancers.
+ */
 const PROGRESS_MS = 30_000;
 
 export interface OperatorRoutes {
@@ -32,7 +38,10 @@ export interface OperatorRoutes {
   readonly secretDigest: string | undefined;
 }
 
-/** @param limit the rate limit for strangers. A snapshot makes a request for every few records. */
+/**
+ * @param limit the rate limit for requests without the secret. Others are exempt, because a snapshot makes a
+ * request for every few records.
+ */
 export function addOperatorRoutes(
   app: Express,
   { pages, secretDigest }: OperatorRoutes,

@@ -21,7 +21,7 @@ import type { MemberHealth } from '../../core/ports.ts';
 export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {
   /** Lost records that a peer may still bring. */
   readonly recordsToFetch?: number;
-  /** When the token first had no room for a peer's record. */
+  /** Set if the token has had no room for a peer's record. It says in which phase that first happened. */
   readonly droppedRecords?: 'while-healing' | 'in-service';
   readonly peers: readonly {
     readonly node: Id;
@@ -31,7 +31,7 @@ export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {
     readonly heardMs?: number;
     /** How many of its changes this node has not learned yet, as of the last poll. */
     readonly behind?: number;
-    /** The measurement in its last hello; undefined if this node did not hear it. */
+    /** The measurement in the peer's last hello; undefined if this node did not receive one. */
     readonly measurement?: Id;
     /** Why it cannot be reached; undefined if it answered the last call. */
     readonly silence?: string;
@@ -45,7 +45,10 @@ export interface TokenHealth {
   readonly failing?: { readonly call: string; readonly returned: string } | undefined;
   /** Whether the disk with the token's files, or with the counters, is full. */
   readonly isDiskFull?: boolean;
-  /** Why a host that is to store its PIN would need custodians at its next start. */
+  /**
+   * Why the PIN is not stored, although the host is configured to store it. The next start would then need
+   * custodians.
+   */
   readonly pinNotStored?: string | undefined;
   /** Number of calls so far. */
   readonly calls: number;
@@ -62,7 +65,7 @@ export interface ServicePort {
   readonly clients: CoordinatorPort;
   /** For clients that cannot verify successors. By default `clients`. */
   readonly earlierClients?: CoordinatorPort;
-  /** For clients that verify successors, but know no withdrawals. By default `clients`. */
+  /** For clients that verify successors, but do not support withdrawals of spares. By default `clients`. */
   readonly clientsWithoutWithdrawals?: CoordinatorPort;
   readonly spares?: SparesPort | undefined;
   health(): Promise<Health>;
@@ -92,7 +95,7 @@ export interface PublicationPort {
   live(nonce: Uint8Array): Promise<Signed>;
 }
 
-/** See ../spares.ts. */
+/** The known spares and withdrawals. See ../spares.ts. */
 interface SparesPort {
   readonly statements: readonly Signed[];
   readonly withdrawals?: readonly WithdrawalVotes[];

@@ -35,13 +35,16 @@ function isForEveryone({ method, path }: Request): boolean {
   return method === 'GET' && ['/v1/bundle', '/v1/live', '/v1/quote'].includes(path);
 }
 
-/** A low `requestsPerMinute` must not fail a load balancer's checks, or double what a browser's requests count. */
+/**
+ * Minimum rate limit for health checks and other requests. A low `requestsPerMinute` must not fail a load
+ * balancer's checks, or make a browser's preflights count against its requests.
+ */
 const OTHERS_PER_MINUTE_MIN = 600;
 
 /**
- * Limits what the routes for clients and for the operator do not: health checks, preflights, the description and
- * unknown paths. Health checks are counted apart, and those of a known proxy not at all, because its clients may
- * seem to have its address.
+ * Rate-limits the requests that the client and operator routes do not: health checks, preflights, the API
+ * description and unknown paths. Health checks have their own limit. Those from a known proxy have none,
+ * because its clients may seem to have its address.
  */
 function limitOtherRequests({
   requestsPerMinute,

@@ -46,7 +46,7 @@ export interface PublicDependencies extends NodeHealth {
   /** The fleet entry as one line of JSON. */
   readonly entryLine: string;
   readonly publication: PublicationPort;
-  /** `Core.voteWithdrawal`. */
+  /** Signs this node's vote to withdraw a spare (`Core.voteWithdrawal`). */
   readonly voteWithdrawal?: (request: Signed) => Promise<Signed>;
 }
 
@@ -132,7 +132,8 @@ async function stageOf(
 ): Promise<Stage> {
   if (operation === 'confirm' || operation === 'activate' || operation === 'cancel') return 'finishing';
   if (!isFirst(operation)) return 'continuing';
-  // Both begin with a status. The difference matters only if somebody has to wait.
+  // Registrations and recoveries both begin with a status request. Look up which one this is only if the node
+  // is busy, because it matters only then.
   const isEmpty =
     admission.isBusy && (await vault.member.proofOf(slotId(place)))?.activeRegistration === undefined;
   return isEmpty ? 'registering' : 'recovering';
@@ -224,11 +225,12 @@ export function addPublicRoutes(
       const sender = { account, address: clientAddress(request), device: caller.clientKeyId };
       const outcome = await queues.run(sender, onLeft, async () => {
         await limitTenant(tenant);
-        // Requests that wait for their own account do not count. Otherwise one flood would have everybody shed.
+        // Count the request for load shedding only now, after the wait in its account's queue. Otherwise a
+        // flood on one account would get everybody refused.
         return isFirst(operation) ? shedder.count(accessToken, admit) : admit();
       });
       const answer = encodeText(envelope, { ...bundle, ...outcome });
-      // Our later clients all send this header.
+      // Only a client of release 0.1 may need the update notice, and all later ones send this header.
       const mayBeOld =
         outcome.activeRegistration !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
       response
@@ -247,7 +249,7 @@ export function addPublicRoutes(
   }
   app.get('/v1/fleet', (_, response) => void response.type('application/json').send(entryLine));
   addPublicationRoutes(app, vault.self, publication, costly);
-  // The request proves itself, so it needs no login.
+  // The request is self-authenticating, so it needs no login.
   app.post('/v1/withdrawal', costly, ...jsonBody(PUBLIC_BODY_BYTES_MAX), async ({ body }, response) => {
     const request = decodeJson(signedStatement, body, 'the body');
     const signed =

@@ -60,7 +60,10 @@ export function addPublicationRoutes(
   });
 }
 
-/** On an appliance, the agent names its socket. Browsers do not accept the certificate of the agent's own port. */
+/**
+ * Asks the appliance's agent for a TPM quote, over the socket that the agent names. The node relays quotes
+ * because browsers do not accept the certificate of the agent's own port.
+ */
 function askAgent(nonce: Id): Promise<IncomingMessage> {
   const socketPath = process.env['HOLDFAST_QUOTES'] ?? fail('not-found', 'this node is not an appliance');
   const { get } = process.getBuiltinModule('node:http');

@@ -102,7 +102,10 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
 const lacksShares = ({ lostSharesAccepted = 0 }: NodeHealth, { lostShares = 0 }: Health): boolean =>
   lostShares > lostSharesAccepted;
 
-/** Neither damage to one account, nor tokens that fill up together, must take all nodes out of service. */
+/**
+ * Whether this node lacks shares or records that its peers can serve. Losses that affect all nodes do not
+ * count: neither damage to one account, nor tokens that fill up together, may take all nodes out of service.
+ */
 function lacksWhatPeersHave({ lostSharesAccepted = 0 }: NodeHealth, health: Health): boolean {
   const { lostShares = 0, lostKeys = 0, recordsToFetch = 0, droppedRecords } = health;
   return (
@@ -162,7 +165,7 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
   ];
 }
 
-/** The longest trouble that `/ready` may report. */
+/** Maximum length of a problem description in `/ready`. */
 const TROUBLE_LENGTH_MAX = 512;
 
 function databaseTrouble({ database }: NodeHealth, { store }: Health): readonly string[] {
@@ -191,7 +194,10 @@ function resyncTrouble(
   return tell('resync-waits', [needs, ...peers, ...progress].join('; '));
 }
 
-/** A certificate that is renewed in time never reaches the last tenth of its life. */
+/**
+ * Warn when less than this fraction of a certificate's lifetime is left. One that is renewed in time never
+ * gets there.
+ */
 const LATE = 0.1;
 const MANY_DESCRIPTORS = 0.9;
 
@@ -215,7 +221,10 @@ function hostTroubles({
   return [ends, few].filter((warning) => warning !== undefined);
 }
 
-/** Moving the counters restarts each node, so there must be time to call the custodians. */
+/**
+ * Warn when the token is this full. Moving the counters to disk restarts each node, so there must be time to
+ * call the custodians.
+ */
 const FILL_WARNING_PERCENT = 70;
 
 function fillTrouble({ fillPercent = 0 }: Health): readonly string[] {
@@ -262,7 +271,10 @@ export function troublesIn({ troubles = [] }: Readiness): readonly string[] {
   return [...new Set(troubles.map(troubleName))];
 }
 
-/** Only the log has these: earlier releases refuse an answer of `/ready` with a member that they do not know. */
+/**
+ * Returns the remedies for a node's problems. They go only to the log, because earlier releases refuse a
+ * `/ready` answer with an unknown JSON member.
+ */
 function adviceFor(state: Readiness): readonly string[] {
   const own = state.stopping ? undefined : stateProblem(state);
   return [...(own === undefined ? [] : [own]), ...troublesIn(state)].flatMap((name) => remedyFor(name) ?? []);

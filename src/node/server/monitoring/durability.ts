@@ -26,7 +26,7 @@ export function meterDurability(
 ): Durability {
   const gauge = (name: string, help: string, labelNames: string[] = []) => {
     const made = new Gauge({ name: `holdfast_${name}`, help, labelNames, registers: [registry] });
-    // Before the first count there is no value, and 0 would look like one.
+    // Report no value before the first count, because 0 would look like a real result.
     if (labelNames.length === 0) made.remove();
     return made;
   };
@@ -49,10 +49,10 @@ export function meterDurability(
     const counts = await vault.shares();
     dueMs = performance.now() + Math.max(PAUSE_MIN_MS, PAUSE_FACTOR * (performance.now() - startMs));
     const spares = counts.spares?.map((spare) => ({ ...spare, name: nameOf(spare.node) }));
-    // A count leaves out the spares that it cannot vouch for.
+    // Clear the old values, because a count omits the spares whose state it cannot confirm.
     hasSpare.reset();
     lacking.reset();
-    // In a fleet without spares nothing would renew the values.
+    // Set no metrics in a fleet without spares, because nothing would refresh them.
     if (spares === undefined) return counts;
     for (const [shares, slots] of counts.slots.entries()) keys.set({ shares }, slots);
     atRisk.set(counts.slots.slice(0, counts.threshold + 1).reduce((sum, slots) => sum + slots, 0));
@@ -70,7 +70,7 @@ export function meterDurability(
     refresh: () => {
       if (isCounting || performance.now() < dueMs || !vault.spares?.statements.length) return;
       isCounting = true;
-      // If it fails, the time of the last count shows it.
+      // Ignore a failure. It shows in the timestamp of the last count.
       void count()
         .catch(() => undefined)
         .finally(() => {

@@ -57,7 +57,10 @@ function descriptorsUsed(): number {
   }
 }
 
-/** The connection itself, and the pair of sockets between the TLS thread and the main thread. */
+/**
+ * File descriptors per connection: its socket, and the socket pair between the TLS thread and the main
+ * thread.
+ */
 const PER_CONNECTION = 3;
 /** An upper bound for the descriptors of files, the token's module and the database. */
 const OTHERS = 200;

@@ -193,8 +193,9 @@ function meterTenants(registry: Registry, { accountServices, notices }: TenantsH
 }
 
 /**
- * @param support answers the tenants' support
- * @param dataDir where an export leaves its secret
+ * Returns the pages of the metrics listener.
+ * @param support answers the requests of the tenants' support staff
+ * @param dataDir the folder in which `export-copies` leaves its proof of write access
  */
 export function operatorPages(
   { registry }: RequestMetrics,
@@ -214,7 +215,7 @@ export function operatorPages(
   const refresh = async () => {
     readExpiries();
     const { repairs } = await readHealth();
-    // A count would slow the repair, and be out of date when that ends.
+    // Count no shares during a repair. The count would slow it, and be out of date when it ends.
     if (repairs === undefined) durability.refresh();
   };
   const shares = {
@@ -245,9 +246,12 @@ export function operatorPages(
   };
 }
 
-// The dates at which something that people must renew ends, as metrics. `holdfast doctor` lists the same.
+// Metrics for the expiry dates of things that people must renew. `holdfast doctor` lists the same dates.
 
-/** @returns a function that updates the metrics. One without a date has no value, since 0 would look like one. */
+/**
+ * @returns a function that updates the metrics. A metric whose date is unknown has no value, since 0 would
+ * look like a date.
+ */
 function meterExpiries(registry: Registry, node: NodeHealth): () => void {
   const gauge = (name: string, help: string) => {
     const made = new Gauge({ name: `holdfast_${name}_timestamp_seconds`, help, registers: [registry] });
@@ -281,7 +285,10 @@ function meterExpiries(registry: Registry, node: NodeHealth): () => void {
 
 type Dates = readonly [entryMs?: number, rootMs?: number | undefined, sequence?: number];
 
-/** The core has verified the bundle. If this server cannot read it, all other metrics must still be served. */
+/**
+ * Reads the expiry dates and the entry number from a bundle that the core has verified. Returns none if this
+ * server cannot parse it, so that all other metrics are still served.
+ */
 function datesOf(text: string, pinnedRoot: string | undefined): Dates {
   try {
     const { entry, roots } = parseBundle(text);

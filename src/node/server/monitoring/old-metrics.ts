@@ -1,7 +1,7 @@
 /** Metrics under the names that earlier releases gave them, for the dashboards and alerts that use those. */
 import { Gauge, type Registry } from 'prom-client';
 
-/** @param labels the old name of each label, by today's */
+/** Registers a metric again under its old name. @param labels maps each current label name to its old name */
 function alias(
   registry: Registry,
   old: string,

@@ -39,7 +39,8 @@ export async function countShares(
     const spares = sites.map((site) => ({ ...site, lacking: 0 }));
     const onLive = (generations: Generations) => countLacking(spares, generations, unreachable.length === 0);
     const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page, onLive);
-    // With fewer answers, there may be slots that none of these members knows.
+    // If too few members answer, there may be slots that none of them knows. Then a spare is not reported as
+    // current.
     const known = spares.filter(
       ({ hasSpare, lacking }) => answering.length > liarsMax || !hasSpare || lacking > 0,
     );
@@ -59,9 +60,10 @@ type HoldingOf = Holding & { readonly node: Id };
 type Generations = readonly (readonly HoldingOf[])[];
 
 /**
- * A spare lacks a share unless another node has its copy, because a site may lose its disk with its token. A
- * site that does not answer may have held any share, and so may a successor that has not read the slot yet.
- * @param generations of one slot: the holdings of each generation that may be active
+ * Counts one slot against each spare that lacks its share. A spare lacks a share unless another node has its
+ * copy, because a site may lose its disk with its token. A site that does not answer may have held any share,
+ * and so may a successor that has not read the slot yet.
+ * @param generations the slot's holdings, for each generation that may be active
  */
 function countLacking(
   spares: (Omit<SpareCount, 'lacking'> & { lacking: number })[],
@@ -76,7 +78,10 @@ function countLacking(
   }
 }
 
-/** A site whose record is behind its token gets its share back from any node that has the record. */
+/**
+ * Whether the site has lost its share for good. If its record is only behind its token, it gets the share
+ * back from any node that has the record.
+ */
 function isGone(site: Id, holdings: readonly HoldingOf[], allAnswer: boolean): boolean {
   const own = holdings.find(({ node }) => node === site);
   if (own === undefined || own.share === 'held') return false;
@@ -162,7 +167,7 @@ class Cursor {
   async head(): Promise<HoldingOf | undefined> {
     while (this.#at >= this.#page.length && !this.#ended) {
       const { holdings, next } = await (this.#ahead ?? this.#read());
-      // A member that repeats slots would keep the count going for ever.
+      // Require ascending slots, because a member that repeats slots would keep the count running for ever.
       const from = this.#next;
       if (
         from !== undefined &&
@@ -172,7 +177,7 @@ class Cursor {
       }
       [this.#page, this.#at, this.#next, this.#ended] = [holdings, 0, next, next === undefined];
       this.#ahead = this.#ended ? undefined : this.#read();
-      // If the count ends before it needs that page, nobody hears of its failure.
+      // Avoid an unhandled rejection if the count ends before it needs the prefetched page.
       this.#ahead?.catch(() => undefined);
     }
     const holding = this.#page[this.#at];

@@ -12,20 +12,23 @@ import { tokenBucket } from './token-bucket.ts';
 
 export interface Sender {
   readonly account: Id;
-  /** In IPv6, its subnet. */
+  /** The client's IP address; in IPv6, its subnet. */
   readonly address: string;
   readonly device: Id;
 }
 
 /** How many requests of an account may always run. With one, a slow request would hold up the account. */
 const RUNNING_MIN = 2;
-/** A device reads all slots of its account at once. */
+/** Maximum number of running requests of one account. A device reads all slots of its account at once. */
 const RUNNING_MAX = 16;
-/** How many requests may start beyond `RUNNING_MIN`: enough for the readings of a rotation, but not for a flood. */
+/**
+ * How many requests may start beyond `RUNNING_MIN`: enough for the reads of a key rotation, but not for a
+ * flood.
+ */
 const BURST = 128;
 const BURST_PER_SECOND = 2;
 
-/** One shared object, because a refusal must cost little. */
+/** A shared error object, because a refusal must be cheap. */
 const OVERLOADED = new HoldfastError('overloaded', 'too many requests of this account are waiting', {
   secondsLeft: 2,
 });
@@ -39,7 +42,7 @@ export class AccountQueues {
   readonly #waitingMax: number;
   readonly #mayBurst: (account: Id) => boolean;
   readonly #running = new Map<Id, number>();
-  /** None is empty. */
+  /** The waiting requests of each account. Empty queues are removed. */
   readonly #queues = new Map<Id, FairQueue<Waiter>>();
   #waiting = 0;
 

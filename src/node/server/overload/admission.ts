@@ -21,16 +21,16 @@ export type Stage = (typeof STAGES)[number];
 
 export interface Work {
   readonly tenant: string;
-  /** Requests for one account share a place. They wait for each other's slots anyway. */
+  /** Requests for one account count as one against the limit. They wait for each other's slots anyway. */
   readonly account: Id;
   readonly stage: Stage;
-  /** How long it has been at this node already. A busy core is slow to check an access token. */
+  /** How long the request has already been at this node. A busy core is slow to check an access token. */
   readonly waitedMs?: number;
 }
 
 /**
- * The part of the limit that a stage may fill. What was begun goes first, or the work on it would be wasted.
- * A confirmation is never refused: without it a right passcode costs a guess.
+ * The multiple of the limit that each stage may fill. Operations that have begun go first, or the work on
+ * them would be wasted. A confirmation is never refused: without it a right passcode costs a guess.
  */
 const SHARE: Readonly<Record<Stage, number>> = {
   finishing: Number.POSITIVE_INFINITY,
@@ -38,16 +38,19 @@ const SHARE: Readonly<Record<Stage, number>> = {
   recovering: 1,
   registering: 0.6,
 };
-/** A first request costs a token one signature. Later ones make it write and compute, and may take longer. */
+/**
+ * How many times longer than the first request of an operation a later one may take. The first costs a token
+ * one signature. Later ones make it write and compute.
+ */
 const LATER_REQUESTS_FACTOR = 3;
 const LIMIT_MIN = 4;
 const SHORT_WAIT = 0.2;
-/** An overload lasts for this many waiting times after somebody has waited in vain. */
+/** After a request has timed out in the queue, the node counts as overloaded for this many queue timeouts. */
 const LASTING = 4;
 const INCREASE = 0.5;
 const DECREASE = 0.75;
 
-/** One shared object, because a refusal must cost little. */
+/** A shared error object, because a refusal must be cheap. */
 const OVERLOADED = new HoldfastError('overloaded', 'the fleet has more requests than it can serve', {
   secondsLeft: 2,
 });
@@ -68,7 +71,7 @@ export class Admission {
   readonly #accounts = new Map<Id, number>();
   readonly #tenants = new Map<string, number>();
   readonly #waiting = new Set<Waiter>();
-  /** When somebody last waited in vain, by stage and tenant. */
+  /** When a request last timed out in the queue, by stage and tenant. */
   readonly #refusedMs = new Map<string, number>();
   #limit = LIMIT_MIN;
   #decreasedMs = Number.NEGATIVE_INFINITY;
@@ -93,8 +96,9 @@ export class Admission {
   }
 
   /**
-   * While even recoveries of a tenant are refused, a few of its people suffice to fill each place that gets free.
-   * @param ahead how many of them have a first request here
+   * Refuses a new request early if even this tenant's recoveries are being refused, and enough of its users
+   * are already here to fill any capacity that becomes free.
+   * @param ahead how many of the tenant's users have a first request here
    * @throws `overloaded`
    */
   requireRoom(tenant: string, ahead: number): void {
@@ -122,7 +126,7 @@ export class Admission {
       const result = await perform();
       const allowedMs = this.#halfMs * (isFirst(work) ? 1 : LATER_REQUESTS_FACTOR);
       if (isCongested(result) || this.#now() - beganMs > allowedMs) this.#decrease(beganMs);
-      // A limit that is not in use is not known to be safe.
+      // Raise the limit only if at least half of it is in use. An unused limit is not known to be safe.
       else if (isFirst(work) && 2 * this.#accounts.size >= this.#limit) this.#limit += INCREASE;
       return result;
     } finally {
@@ -134,7 +138,7 @@ export class Admission {
   #fits({ tenant, account, stage }: Work): boolean {
     const places = SHARE[stage] * this.limit;
     if (this.#accounts.has(account) || this.#accounts.size < places) return true;
-    // However busy other tenants keep this node, each gets an equal part of the places.
+    // However busy other tenants keep this node, each tenant gets an equal part of the capacity.
     const own = this.#tenants.get(tenant);
     return own === undefined || own < places / this.#tenants.size;
   }
@@ -154,7 +158,8 @@ export class Admission {
         add(this.refused, work.stage, 1);
         reject(OVERLOADED);
       };
-      // A queue absorbs a burst. In lasting overload it would only delay each refusal, as in CoDel.
+      // Wait less during a lasting overload, as CoDel does. A queue absorbs a burst, but then it would only
+      // delay each refusal.
       const isHopeless = isFirst(work) && this.#wasRefused(queue);
       const leftMs = Math.max(0, this.#halfMs - (work.waitedMs ?? 0));
       const cancelTimer = this.#timer(leftMs * (isHopeless ? SHORT_WAIT : 1), () => {

@@ -4,9 +4,9 @@
  */
 
 export class FairQueue<Item> {
-  /** In the order of their turns. None is empty. */
+  /** Each sender's queue, in the order of their turns. Empty queues are removed. */
   readonly #senders = new Map<string, FairQueue<Item>>();
-  /** At the end of a path, the oldest first. */
+  /** The waiting items, oldest first. Only the queues at the end of a path have any. */
   readonly #items = new Set<Item>();
   #size = 0;
 

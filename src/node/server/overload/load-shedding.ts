@@ -1,19 +1,25 @@
 /**
- * Refuses people in lasting overload without asking the core. To check an access token and look a slot up, only to
- * refuse it, would take the time of those who are served.
+ * Refuses requests during a lasting overload, without calling the core. Checking an access token and looking
+ * up a slot, only to refuse the request, would take time from the users who are being served.
  */
 import { decodeJwt } from 'jose';
 import { type Admission, add } from './admission.ts';
 
 interface Issuer {
   readonly tenant: string;
-  /** Its access tokens that have a first request here now, with the number of those. A device sends several at once. */
+  /**
+   * For each of this issuer's access tokens: how many first requests it has here now. A device sends several
+   * at once.
+   */
   readonly accessTokens: Map<string, number>;
 }
 
 export class LoadShedder {
   readonly #admission: Admission;
-  /** By `iss`. Only verified access tokens add one, so a stranger cannot fill it. */
+  /**
+   * The issuers, by `iss`. Only verified access tokens add an entry, so an unauthenticated caller cannot fill
+   * the map.
+   */
   readonly #issuers = new Map<unknown, Issuer>();
 
   constructor(admission: Admission) {
@@ -27,7 +33,8 @@ export class LoadShedder {
   }
 
   /**
-   * Runs the check of a first request. Its access token is not verified yet, so that decides only whether to refuse it.
+   * Runs the authentication of an operation's first request, unless the tenant is overloaded. The access
+   * token is not verified yet, so it is used only to decide whether to refuse.
    * @throws `overloaded` without having called `perform`
    */
   async run<T>(accessToken: string, perform: () => Promise<T>): Promise<T> {
@@ -37,7 +44,7 @@ export class LoadShedder {
     return this.count(accessToken, perform);
   }
 
-  /** Runs a later step of a first request, which is not refused any more. */
+  /** Runs `perform`, and counts it as a first request of this access token meanwhile. It never refuses. */
   async count<T>(accessToken: string, perform: () => Promise<T>): Promise<T> {
     const accessTokens = this.#issuers.get(issuerOf(accessToken))?.accessTokens;
     if (accessTokens === undefined) return perform();

@@ -1,12 +1,12 @@
 /**
- * Holds each tenant to its requests per minute. When its budget is used up, requests wait for it in the order of
- * their arrival. Only a few of each account get this far (account-queues.ts), so accounts share it fairly. If they
- * were refused at once, whoever sends most would get all that is refilled.
+ * Holds each tenant to its requests per minute. When its budget is used up, requests wait for it in the order
+ * of their arrival. Only a few of each account get this far (account-queues.ts), so accounts share it fairly.
+ * If requests were refused at once, whoever sends most would get all of the refilled budget.
  */
 import { fail } from '#protocol/base';
 import { systemTimer, type Timer } from '../../core/timers.ts';
 
-/** Less than a client waits before it asks the next node too. */
+/** The longest wait for the budget. It is shorter than a client waits before it also asks the next node. */
 const WAIT_MAX_MS = 2_000;
 const MINUTE_MS = 60_000;
 

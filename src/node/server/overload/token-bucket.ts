@@ -1,7 +1,7 @@
 /** A rate limit per name (a token bucket): it allows a burst of calls, and then a fixed number per second. */
 import { LruCache } from '#protocol/base';
 
-/** A name that is forgotten has its whole burst again. */
+/** Maximum number of remembered names. An evicted name gets its full burst again. */
 const NAMES_MAX = 16_384;
 
 /**

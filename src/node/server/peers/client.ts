@@ -118,7 +118,7 @@ type ReplyOf<Op extends PeerOperation> = Output<(typeof peerOperations)[Op]['rep
 
 const CATCH_UP: ReadonlySet<PeerOperation> = new Set(['changes', 'proof']);
 
-/** Longer than a connection in use ever stays idle. */
+/** Idle timeout of a connection. It is longer than a connection in use ever stays idle. */
 const IDLE_MS = 120_000;
 
 class PeerConnection {
@@ -176,7 +176,8 @@ class PeerConnection {
     const traceparent = id === undefined ? '' : traceparentOf(id);
     const stream = operation === 'ask' ? this.#opener.stream : undefined;
     const call = stream?.request(traceparent, request) ?? this.#post(operation, traceparent, request);
-    // AbortSignal.any and AbortSignal.timeout cost as much as the rest of the call.
+    // Use a plain timer and listener, because AbortSignal.any and AbortSignal.timeout cost as much as the
+    // rest of the call.
     const abandon = () => call.abort(new Unreachable(ABANDONED));
     const timeout = setTimeout(() => call.abort(new Unreachable('it did not answer in time')), callLimitMs);
     stop.addEventListener('abort', abandon);

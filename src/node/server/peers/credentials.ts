@@ -7,14 +7,18 @@ import { type Renewing, renewing, type TlsKey } from '#platform/tls';
 import type { Clock } from '#protocol/base';
 import { LEAF_LIFE_MS } from '../../core/time.ts';
 
-/** Renew seven times in the life of a leaf. So a token may be away for days before the leaf expires. */
+/**
+ * Renew seven times in a certificate's lifetime. So a token may be unavailable for days before the
+ * certificate expires.
+ */
 const RENEW_MS = LEAF_LIFE_MS / 7;
 
 const POLL_INTERVAL_MS = 60_000;
 
 /**
- * Also renews a leaf after the clock was corrected, because no peer would accept its dates.
- * @param onFailure called when a renewal fails; the old leaf stays in use
+ * Issues the TLS certificate for peers, and renews it regularly. It also renews after the clock was
+ * corrected, because no peer would accept the old dates.
+ * @param onFailure called when a renewal fails; the old certificate stays in use
  */
 export async function leafCredentials(
   issueLeaf: () => Promise<string>,

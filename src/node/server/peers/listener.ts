@@ -45,12 +45,12 @@ function requestHandler(routes: PeerRoutes, idle: Idle, logger: Diagnostics): Re
   return (request, response) => {
     const { method = '', url = '', socket } = request;
     const peer = idle.get(socket);
-    // Our nodes send one request at a time. (Attack: a compromised node sends thousands of requests at once,
-    // and the answers fill the memory.)
+    // Close a connection that already has a request running. Our nodes send one at a time. (Attack: a
+    // compromised node sends thousands of requests at once, and the answers fill the memory.)
     if (peer === undefined) return void socket.destroy();
     idle.delete(socket);
     const send = ({ status, json }: Answer): void => {
-      // Nobody needs the rest of the body.
+      // If the body was not read completely, close the connection instead of waiting for the rest.
       if (!request.complete) response.setHeader('connection', 'close');
       idle.set(socket, peer);
       response
@@ -175,7 +175,7 @@ const REFUSAL_MS = 10_000;
 /**
  * Throttles reports of refused connections, per cause. (Attack: strangers who connect again and again fill
  * the disk with the log.)
- * @param tell also gets the number of suppressed reports with the same cause
+ * @param report also gets the number of suppressed reports with the same cause
  */
 function throttled(
   report: (from: string, cause: string, suppressed: number) => void,

@@ -13,14 +13,17 @@ import { bundleFor } from '../http/publication-routes.ts';
 import { tokenBucket } from '../overload/token-bucket.ts';
 import type { Answer } from './stream/client.ts';
 
-/** The frequent calls and the large replies. To decode and encode them here would add nothing. */
+/**
+ * The operations that are passed to the core as raw JSON: the frequent calls and the large replies. Decoding
+ * and encoding them here would add nothing.
+ */
 type Forwarded = 'ask' | 'changes';
 
 export interface PeerDependencies {
   readonly accessTokens: AccessTokenVerifier;
   /**
-   * Passes the JSON of a call on to the core, and returns that of the reply. The core checks form and pass in
-   * any case, so the server does not.
+   * Passes the JSON of a call on to the core, and returns that of the reply. The core checks the format and
+   * the access token in any case, so the server does not.
    */
   readonly forward: (operation: Forwarded, json: string) => Promise<unknown>;
   readonly publication: Pick<PublicationPort, 'served'>;
@@ -60,7 +63,8 @@ function handlers(
       return { holdings: [...holdings], ...rest };
     },
     counters: async ({ hello, page }, peer) =>
-      // Attack: a node repeats another's earlier request, so that its list is never ready.
+      // A peer may send only its own hello. (Attack: a node repeats another's earlier request, so that the
+      // other's list is never ready.)
       decodeMessage('node/hello', hello.bytes).signer === peer
         ? member.counters(hello, page)
         : fail('not-allowed', 'a node asks for counters only with its own hello'),

@@ -1,6 +1,6 @@
 /**
- * Lets a caller wait until this member has read a peer's change feed to its head. A quiet feed is otherwise polled
- * only every few seconds, so this member can lack records that another node already reports.
+ * Lets a caller wait until this member has read a peer's change feed to its end (the head). A quiet feed is
+ * otherwise polled only every few seconds, so this member can lack records that another node already reports.
  */
 
 import type { Loop } from '../../core/tasks/loop.ts';
@@ -12,7 +12,7 @@ const HURRIED_PAUSE_MS = 100;
 export class PeerCatchUp {
   readonly #loop: Loop;
   readonly #waiting = new Set<() => void>();
-  /** Whether the running turn has reached the feed's head. */
+  /** Whether the running turn has reached the end of the feed. */
   #isAtHead = false;
 
   /**
@@ -34,7 +34,7 @@ export class PeerCatchUp {
     this.#isAtHead = changes === 0;
   }
 
-  /** Resolves when the feed was read to its head, when the peer does not answer, or when `limit` aborts. */
+  /** Resolves when the feed was read to its end, when the peer does not answer, or when `limit` aborts. */
   now(limit: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const release = (): void => {

@@ -22,23 +22,26 @@ export interface CatchUpOptions {
 
   /** Called after each page with the number of changes that are left. */
   readonly behind: (peer: Id, changes: number) => void;
-  /** Called when a full token refuses a verified record. That is not among the changes that are left. */
+  /** Called when a full token refuses a verified record. Such a record is not counted in `behind`. */
   readonly dropped: () => void;
   /** Whether this member cannot vote before it has read the feed. */
   readonly isUrgent: () => boolean;
-  /** Shared by the tasks of all peers: whose feed brings whole pages of new proofs now, and the work on its page. */
+  /**
+   * Shared by the tasks of all peers: the one peer whose feed currently supplies full pages of new proofs,
+   * and the work on its current page.
+   */
   readonly backlog: { from?: Id | undefined; learning?: Promise<unknown> };
 }
 
 const PAGE = 100;
-/** The pauses of an urgent read: after a page of known records, and before a page is tried again. */
+/** Pauses when the read is urgent: after a page of known records, and before a postponed page is retried. */
 const URGENT_PAUSE_MS = { known: 10, later: 400 };
 /**
  * Pause between full pages of known records, as after a rollback of the peer's disk. This reads a million
  * slots in an hour.
  */
 const KNOWN_PAUSE_MS = 250;
-/** The log gets one line for each cause in this time, so that it does not fill the disk. */
+/** Each error code is logged at most once in this time, so that the log does not fill the disk. */
 const LOG_EVERY_MS = 60_000;
 /** A feed that brings nothing valid is read after 2, 4, ... and at most 64 intervals. */
 const DOUBLINGS_MAX = 6;
@@ -48,7 +51,7 @@ const DOUBLINGS_MAX = 6;
  * waits for them.
  */
 const QUIET = { turns: 20, intervals: 6, pauseMaxMs: 12_000 };
-/** Maximum number of slots that are set aside. With more, this member repeats the page. */
+/** Maximum number of busy slots that are deferred. With more, this member reads the page again. */
 const DEFERRED_MAX = 256;
 
 /**
@@ -65,7 +68,7 @@ const TRANSIENT: ReadonlySet<Code> = new Set([
 
 type Outcome = 'learnt' | 'known' | 'refused' | 'busy' | 'noRoom';
 
-/** @returns a turn for `startLoop` */
+/** Creates the task for one peer. @returns one iteration of it, for `startLoop` */
 export function catchUpTask(
   dependencies: ServerDependencies,
   members: MemberAccess,
@@ -81,9 +84,12 @@ export function catchUpTask(
   });
   /** Busy slots with their cursors. */
   const deferred = new Map<Id, number>();
-  /** The first change that a full token refused. The next start reads from there, when the operator may have made room. */
+  /**
+   * The cursor of the first change that a full token refused. The next start reads from there, because the
+   * operator may have made room by then.
+   */
   let firstWithoutRoom = Number.POSITIVE_INFINITY;
-  /** How far this process has read, if those changes hold back the saved cursor. */
+  /** How far this process has read, if deferred or refused changes keep the saved cursor lower. */
   let readTo: number | undefined;
   let backoffSteps = 0;
   let emptyTurns = 0;
@@ -123,7 +129,7 @@ export function catchUpTask(
       if (TRANSIENT.has(error.code)) return 'busy';
       logRefusal(slot, error);
       if (error.code === 'token-full') return 'noRoom';
-      // An error of this program, or damage to its counters, says nothing about the proof either.
+      // Retry later after a bug, or damage to this node's counters. Neither says anything about the proof.
       return error.code === 'alarm' || error.code === 'token-unsuitable' ? 'busy' : 'refused';
     }
   };
@@ -168,8 +174,8 @@ export function catchUpTask(
       if (outcome === 'noRoom') drop(cursor);
       return outcome === 'learnt';
     };
-    // A cancellation verifies under the key of another slot, which an earlier change may bring and a later one
-    // may replace. So it keeps its place in the order.
+    // Learn changes with a cancellation strictly in order. A cancellation verifies under the key of another
+    // slot, which an earlier change may add and a later one may replace.
     let from = 0;
     for (const [at, change] of changes.entries()) {
       if (!change.proof.cancels?.length) continue;

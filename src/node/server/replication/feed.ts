@@ -19,10 +19,10 @@ const FETCHED_MAX = 10;
 const WHOLE_PAGES = { farBehind: 10, earlierRelease: 100 };
 
 /**
- * @param claimBacklog asked if many proofs of a long feed are lacking. It returns false while another feed brings
- *   many: all feeds have about the same order, so these will probably be among them.
- * @returns a function that reads one page. A change that keeps its summary has nothing new. It returns 'later'
- *   if the caller should ask for the same page again after a pause.
+ * @param claimBacklog called if many proofs of a long feed are missing here. It returns false while another
+ * feed is supplying many: all feeds have about the same order, so these proofs will probably come from there.
+ * @returns a function that reads one page. A change that still has its summary contains nothing new. The
+ * function returns 'later' if the caller should ask for the same page again after a pause.
  */
 export function feedReader(
   own: Pick<OwnMember, 'lacking'>,
@@ -33,8 +33,8 @@ export function feedReader(
   let isFarBehind = false;
   let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
   /**
-   * The next whole page, which the peer makes while this member learns the one before. It is as long as a page
-   * may be, because the core idles at the end of each while the last records are written.
+   * The next full page, prefetched while this member learns the previous one. It has the maximum length,
+   * because the core idles at the end of each page while the last records are written.
    */
   let ahead: { readonly after: number; readonly page: Promise<ChangePage | undefined> } | undefined;
 
@@ -42,7 +42,8 @@ export function feedReader(
     const summaries = new Map(
       changes.flatMap(({ slot, summary }) => (summary ? [[slot, summary] as const] : [])),
     );
-    // A failure of this member says nothing about the peer. It shows again when the proofs are learned.
+    // If this member fails, treat all slots as lacking. That is not the peer's fault, and the error recurs
+    // when the proofs are learned.
     return summaries.size === 0 ? [] : own.lacking(summaries).catch(() => [...summaries.keys()]);
   };
 
@@ -56,7 +57,8 @@ export function feedReader(
         ahead = { after: page.next, page: peer.changes(page.next, CHANGES_MAX).catch(() => undefined) };
       return page;
     };
-    // After a failure another feed may have taken over, and would bring the same proofs.
+    // Claim the backlog again. After a failure another feed may have taken it over, and would bring the same
+    // proofs.
     if (wholePages > 0 && (!isFarBehind || claimBacklog())) return whole(wholePages - 1);
     [wholePages, isFarBehind] = [0, false];
     const earlier = postponed?.after === after ? postponed.page : undefined;
@@ -74,8 +76,8 @@ export function feedReader(
     isFarBehind = lacking.length > limit - FETCHED_MAX && !isFollowing;
     if (lacking.length > FETCHED_MAX) return whole(isFarBehind ? WHOLE_PAGES.farBehind : 0);
     const proofs = new Map<Id, Change['proof']>();
-    // One at a time, because each further connection costs both tokens a signature. If the time does not
-    // suffice, the next turn reads the whole page.
+    // Fetch one proof at a time, because each further connection costs both tokens a signature. If time runs
+    // out, the next turn reads the whole page.
     wholePages = 1;
     for (const slot of lacking) proofs.set(slot, (await peer.proofOf(slot)) ?? {});
     wholePages = 0;

@@ -1,12 +1,12 @@
 /**
  * Heals a node whose store is empty although its token counts slots. Either the records are lost, or the
  * store belongs to another node. The node refuses to start unless the operator asks it to heal. Then it does
- * not vote, and vouches for nobody, until it has read the feeds of n-q+1 other nodes to their heads. (Attack:
- * one node gets an empty store while another's token is rolled back, and vouches for it out of ignorance.)
- * Heal one node at a time: if all nodes had empty stores at once, every share would be lost.
+ * not vote, and vouches for nobody, until it has read the feeds of n-q+1 other nodes to the end. (Attack: one
+ * node gets an empty store while another's token is rolled back, and vouches for it out of ignorance.) Heal
+ * one node at a time: if all nodes had empty stores at once, every share would be lost.
  *
- * A node also heals when it is told to, over a store that was rolled back from a backup. The store records that
- * healing is unfinished, so it resumes after a restart.
+ * A node also heals when it is told to, over a store that was rolled back from a backup. The store records
+ * that healing is unfinished, so it resumes after a restart.
  */
 
 import type { TokenCounters } from '#hsm/token';
@@ -14,11 +14,12 @@ import { fail } from '#protocol/base';
 import type { Tables } from '../../core/store/tables.ts';
 
 export interface Healing {
-  /** Call it when enough feeds are read to their heads. */
+  /** Records that healing is complete. Call it when enough peers' change feeds have been read to the end. */
   done(): Promise<void>;
 }
 
 /**
+ * Decides whether this node must heal, and records that healing has begun.
  * @param counters of this node's token. In quarantine it may have lost its slots, too
  * @param asked whether the operator asked for healing
  * @returns undefined if there is nothing to heal

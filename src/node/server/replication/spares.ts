@@ -1,8 +1,8 @@
 /**
- * The `node/spare` statements of all members. The server keeps them, because they prove themselves and only
- * clients act on them. Each node sends all that it knows to its peers, so clients still get the statement of
- * a site that is down. A node that knows none sends nothing. The certificates of withdrawn spares travel with
- * them, and the core persists those.
+ * The `node/spare` statements of all members. The server keeps them, because they are self-authenticating and
+ * only clients act on them. Each node sends all that it knows to its peers, so clients still get the
+ * statement of a site that is down. A node that knows none sends nothing. The certificates of withdrawn
+ * spares travel with them, and the core persists those.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ export class KnownSpares {
     this.#verify = verify;
     this.#file = join(dataDir, 'spares.json');
     const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '[]';
-    // Peers replace a damaged file.
+    // Ignore a damaged file. The peers send the statements again.
     this.learn(tryVerify(() => decodeText(votes, text, this.#file)) ?? [], withdrawals);
     this.#saved = this.#all;
   }

@@ -6,7 +6,10 @@ import { type Config, readConfig } from '../../core/config/config.ts';
 
 const POLL_MS = 5_000;
 
-/** Resolves when the file has other settings that are valid. With invalid ones, the server could not start again. */
+/**
+ * Resolves when the file has changed and is valid. Invalid settings are ignored, because the server could not
+ * start again with them.
+ */
 export async function whenConfigChanges(file: string, inUse: Config, pollMs = POLL_MS): Promise<undefined> {
   let reported = '';
   while (true) {

@@ -84,10 +84,11 @@ export async function startNetwork(server: OpenServer) {
     entryFleet,
     served ? parseSignedEntry(parseBundle(served.text).entry).entry : entry,
   );
-  // Earlier cores lack the operation.
+  // Ignore errors, because cores of earlier releases lack this operation.
   const exchange = (known: readonly WithdrawalVotes[]) => call('withdrawals', known).catch(() => []);
   const spares = new KnownSpares(fleet, verify, config.dataDir, await exchange([]));
-  // The token that withdrew a spare may have died before it told anybody.
+  // Also take withdrawals from the succession files. The token that withdrew a spare may have died before it
+  // told anybody.
   for (const { spare, withdrawn } of successions.flatMap(({ steps }) => steps))
     if (withdrawn)
       spares.learn(
@@ -106,7 +107,7 @@ export async function startNetwork(server: OpenServer) {
       logEvent,
       timing,
       healing: healer,
-      // Earlier cores lack the operation.
+      // Ignore errors, because cores of earlier releases lack this operation.
       othersAbsent: async () => (await call('restoreState', {}).catch(() => undefined))?.othersAbsent ?? 0,
       tokenSessions: config.tokenSessions,
     }),
@@ -211,13 +212,13 @@ export async function startNetwork(server: OpenServer) {
   selfCheck = closers.add(startSelfCheck(clients.address, logEvent), (task) => task.stop());
   await server.starting.close();
   const metrics = config.metrics && closers.add(await servePages(pages, config.metrics), closeListener);
-  // Last, because the core takes it as the sign that this server could start.
+  // Do this last, because the core takes this call as proof that the server has started successfully.
   await vault.start();
   const addresses = { public: clients.address, peer: peer.address };
   logger.info({ fleet: fleet.id, self, measurement, ...addresses, metrics: metrics?.address }, 'started');
   return {
     addresses,
-    /** Makes `/ready` say no. */
+    /** Makes `/ready` report that the node is not ready. */
     drain: () => {
       stopping = true;
     },
@@ -248,7 +249,7 @@ async function connect({
   );
   const failed = (error: unknown) => logger.warn({ why: messageOf(error) }, 'TLS renewal failed');
   const issue = () => call('certificate', undefined);
-  // A server that starts while the HSM is unavailable waits for it. If it ended, its parent would lose the PIN.
+  // Retry until the HSM is available. If the server exited instead, its parent, the core, would lose the PIN.
   const firstLeaf = async () => {
     for (;;) {
       const credentials = await leafCredentials(issue, clock, { key }, failed).catch(failed);

@@ -32,7 +32,10 @@ export function checkServerFiles({ dataDir, database, tenants }: Config): void {
   for (const { eventsCaFile } of tenants) if (eventsCaFile) readCertificates(eventsCaFile, 'eventsCaFile');
 }
 
-/** Takes all addresses at once, so that it also finds two that are the same. */
+/**
+ * Checks that the server can listen on all addresses. It binds them all at once, so that it also detects
+ * duplicates.
+ */
 export async function checkAddresses(addresses: readonly (Address | undefined)[]): Promise<void> {
   const taken: Listener[] = [];
   try {

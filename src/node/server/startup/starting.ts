@@ -10,7 +10,10 @@ import { ownMeasurement } from '../../core/startup/measurement.ts';
 export interface Starting {
   /** Says what the server waits for from now on. */
   waits(what: 'core' | 'token' | 'custodians' | 'store', why: string): void;
-  /** Whether it has the address. If not, the start fails later, unless the address is free by then. */
+  /**
+   * Whether the metrics address could be bound. If not, the start fails later, unless the address is free by
+   * then.
+   */
   readonly isListening: boolean;
   close(): Promise<void>;
 }
@@ -38,7 +41,7 @@ export async function reportStart({ metrics, self }: Config, { fleets }: FleetEn
       text: async () => `holdfast_ready 0\nholdfast_trouble{what="${wait.trouble}"} 1\n`,
     },
   };
-  // A standby host may get its address only with the store.
+  // Ignore a failure, because a standby host may get its address only when it takes over the store.
   const listener = metrics && (await servePages(pages, metrics).catch(() => undefined));
   return {
     waits: (what, why) => {

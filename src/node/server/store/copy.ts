@@ -13,7 +13,7 @@ const SLOTS_AT_ONCE = 500;
 const NOTICES_AT_ONCE = 5_000;
 
 /**
- * Copies nothing again if the copy is complete, so that an interrupted move can finish.
+ * Copies the store. If the copy is already complete it does nothing, so that an interrupted move can finish.
  * @returns the number of slots
  * @throws `configuration` if there is nothing to copy, or the destination holds another store
  */

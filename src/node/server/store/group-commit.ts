@@ -60,7 +60,7 @@ export class GroupCommit {
     });
   }
 
-  /** Writes nothing more. */
+  /** Stops writing permanently, and rejects all waiting writes. */
   end(why: HoldfastError): void {
     if (this.#end !== undefined) return;
     this.#end = why;

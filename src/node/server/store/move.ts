@@ -10,9 +10,10 @@ import { requireUnused, sqliteTables } from './sqlite.ts';
 export type Destination = 'database' | 'folder';
 
 /**
- * No node can start from the old store afterwards, because it would soon be out of date.
- * @returns the number of slots @throws `configuration`; `store-unavailable` while a node uses one of the
- * stores
+ * Copies the store, and retires the old one. No node can start from that afterwards, because it would soon be
+ * out of date.
+ * @returns the number of slots
+ * @throws `configuration`; `store-unavailable` while a node uses one of the stores
  */
 export async function moveRecords(
   { dataDir, database }: Config,

@@ -15,7 +15,7 @@ export const FILE = 'holdfast.db';
 
 /** Increase it when the format of a row changes. Stores of another version are refused. */
 export const VERSION = 8;
-/** That of release 0.1. Its records cannot be read from other nodes either. */
+/** The store version of release 0.1. Records of that release cannot be read from other nodes either. */
 const FIRST_RELEASE = 4;
 
 /**
@@ -70,7 +70,7 @@ export function prepare(database: DatabaseSync): void {
       },
     );
   }
-  // Outside of a transaction, each statement that changes something would wait for the disk.
+  // Use one transaction. Otherwise each statement that changes something would wait for the disk.
   const tables = found === 0 ? `${TABLES} ${BUNDLE} PRAGMA user_version = ${VERSION};` : '';
   const hasGuesses = database
     .prepare("SELECT 1 FROM pragma_table_info('slots') WHERE name = 'guesses'")
@@ -78,7 +78,7 @@ export function prepare(database: DatabaseSync): void {
   database.exec(`BEGIN IMMEDIATE; ${tables} ${OUTBOX} ${hasGuesses ? '' : GUESSES} COMMIT`);
 }
 
-/** Parameters are in the order of the comments. */
+/** The statements that write. The comment on each lists its parameters in order. */
 export const writes = {
   /** name, proof, own, changed, due, guesses */
   slot: `

@@ -61,8 +61,8 @@ export function requireUnused(folder: string): void {
 }
 
 /**
- * Before this release, a writer and a checkpoint at the same moment could damage a database with a
- * write-ahead log (sqlite.org/wal.html, "The WAL-Reset Bug").
+ * The oldest safe version of SQLite. In earlier ones, a writer and a checkpoint at the same moment could
+ * damage a database with a write-ahead log (sqlite.org/wal.html, "The WAL-Reset Bug").
  */
 const SAFE_SQLITE = [3, 51, 3] as const;
 
@@ -138,7 +138,7 @@ export async function sqliteTables(folder: string, heal = false): Promise<Tables
   };
   return {
     ended: batches.ended,
-    // The owner object in the token keeps other processes out.
+    // Always true: the owner object in the token keeps other processes out.
     isCurrent: true,
     get isFull() {
       return room.isFull;

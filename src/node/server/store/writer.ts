@@ -52,7 +52,8 @@ function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => vo
     database.exec('BEGIN IMMEDIATE');
     try {
       for (const change of batch) write(change);
-      // SQLite skips rows that do not change, so such a batch would succeed on a full disk. This writes a page.
+      // After a failure, force a page write. SQLite skips rows that do not change, so such a batch would
+      // succeed even on a full disk.
       if (hasFailed) database.exec(`PRAGMA user_version = ${VERSION}`);
       database.exec('COMMIT');
       hasFailed = false;

@@ -17,7 +17,7 @@ import { systemTimer } from '../../core/timers.ts';
 
 /** How long to wait after the first notice for more, so that they share one message. */
 const GATHER_MS = 500;
-/** A new notice ends this pause. */
+/** Pause when no notice is pending. A new notice ends it early. */
 const IDLE_MS = 60_000;
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 300_000;
@@ -71,8 +71,9 @@ export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Deliver
   }
 
   /**
-   * Tells whether the first notice causes the errors. A load balancer answers with errors too, while the
-   * service behind it is down. Then the hour begins again.
+   * Sends an empty message to find out whether the first notice causes the errors. A load balancer also
+   * answers with errors while the service behind it is down. In that case the hour before the notice counts
+   * as lost starts again.
    */
   async function isAtFault(stop: AbortSignal): Promise<boolean> {
     const empty = await notices.next(tenant, 0);
@@ -113,7 +114,10 @@ export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Deliver
   };
 }
 
-/** What an operator needs to find a lost notice at other nodes and at the service. It names no account. */
+/**
+ * Returns the id and event of a lost notice, by which an operator can find it at other nodes and at the
+ * service. They identify no account.
+ */
 function namesOf({ body }: NoticeMessage): { id: string; event: string } {
   const { id, event } = JSON.parse(body).notices[0] ?? {};
   return { id: String(id), event: String(event) };

@@ -21,12 +21,14 @@ export interface Call {
 }
 
 /**
- * (Attack: a peer answers one request now and then, and the others fill this node's memory while they wait to
- * be read.)
+ * Limits on unanswered requests and unsent bytes. (Attack: a peer answers one request now and then, and the
+ * others fill this node's memory while they wait to be read.)
  */
 const UNANSWERED_MAX = 2048;
 const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
-/** Shorter than the idle timeouts of listeners and load balancers. */
+/**
+ * Interval between keep-alive lines. It is shorter than the idle timeouts of listeners and load balancers.
+ */
 const KEEP_ALIVE_MS = 30_000;
 /** A connection that owes answers and stays silent this long may be dead. TCP takes minutes to find out. */
 const SILENT_MAX_MS = 3_000;
@@ -64,7 +66,7 @@ export class StreamClient {
     return { answer, abort: (reason) => this.#take(id)?.reject(reason) };
   }
 
-  /** Call it every few seconds. */
+  /** Sends a keep-alive line if one is due. Call it every few seconds. */
   keepAlive(): void {
     if (performance.now() - this.#keepAliveSentMs < KEEP_ALIVE_MS) return;
     this.#keepAliveSentMs = performance.now();
@@ -89,7 +91,7 @@ export class StreamClient {
       for await (const { number, head, json } of framesOf(this.#socket)) {
         this.#answered += 1;
         this.#silentSinceMs = performance.now();
-        // Attack: a compromised node sends answers without end.
+        // Stop at more answers than requests. (Attack: a compromised node sends answers without end.)
         if (this.#answered > this.#sent) break;
         this.#take(number)?.resolve({ status: Number(head), json });
       }
@@ -103,7 +105,10 @@ export class StreamClient {
   }
 }
 
-/** Each try costs both tokens a signature, so the pause doubles while tries fail. */
+/**
+ * Pause between attempts to open the stream. Each costs both tokens a signature, so the pause doubles while
+ * they fail.
+ */
 const PAUSE_MS = { first: 1_000, max: 60_000 };
 
 /**
@@ -126,7 +131,7 @@ export class StreamOpener {
     return this.#stream?.isUsable() ? this.#stream : undefined;
   }
 
-  /** Call it whenever the peer answered a request. */
+  /** Keeps the stream alive, or opens one. Call it whenever the peer has answered a request. */
   keepOpen(): void {
     const { stream } = this;
     if (stream !== undefined) stream.keepAlive();

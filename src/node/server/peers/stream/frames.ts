@@ -24,7 +24,10 @@ export interface Frame {
   readonly json: string;
 }
 
-/** (Attack: a compromised node sends millions of short lines, and nobody else gets a turn.) */
+/**
+ * Yield to the event loop after this many lines. (Attack: a compromised node sends millions of short lines,
+ * and nobody else gets a turn.)
+ */
 const LINES_PER_TICK = 128;
 const LF = 0x0a;
 const START = /^([1-9]\d{0,14}) ([\da-f-]{0,55}) /;

@@ -16,7 +16,7 @@ export class StreamServer {
   #running = 0;
   #closing = false;
 
-  /** @param answer must not reject */
+  /** @param handle must not reject */
   constructor(handle: (request: Frame) => Promise<Answer>, runningMax: number) {
     this.#handle = handle;
     this.#runningMax = runningMax;

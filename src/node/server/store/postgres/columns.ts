@@ -15,7 +15,7 @@ export function columnsOf(writes: readonly Write[]): readonly unknown[] {
     ({ node }) => node,
   );
   const cursors = latest(ofKind('cursor'), ({ node }) => node);
-  // Ascending, so that the later of two notices for one place wins.
+  // Sort in ascending order, so that the later of two notices for one ring buffer position wins.
   const notices = latest(
     ofKind('notice').toSorted((a, b) => a.number - b.number),
     ({ queue, place }) => utf8(`${place} ${toHex(queue)}`),

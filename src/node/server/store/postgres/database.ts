@@ -26,13 +26,20 @@ const CONNECTIONS_MAX = 5;
 /** Time for one statement. A connection that takes longer counts as lost. */
 const STATEMENT_MS = 5_000;
 
-/** Node.js alone would ignore the authorities that the system's administrator has installed. */
+/**
+ * Returns the CAs to trust: those in `caFile`, or else those of Node.js and of the system. By default Node.js
+ * would ignore the CAs that the system's administrator has installed.
+ */
 const authoritiesOf = (caFile: string | undefined): string | string[] =>
   caFile === undefined
     ? [...getCACertificates('default'), ...getCACertificates('system')]
     : readAuthorities(caFile, 'database.caFile');
 
-/** Runs for each connection, because another server may answer after an outage. @throws `configuration` */
+/**
+ * Refuses a database with fsync turned off. It runs for each connection, because another server may answer
+ * after an outage.
+ * @throws `configuration`
+ */
 async function requireFsync(client: Client): Promise<void> {
   const { rows } = await client.query("SELECT current_setting('fsync', true) AS fsync");
   if (rows[0]?.fsync === 'off')
@@ -55,14 +62,15 @@ export class Database {
       ...(passwordFile !== undefined && {
         password: () => readSecret(passwordFile, 'database.passwordFile').trim(),
       }),
-      // The driver names the host to TLS only if it is no address.
+      // Pass `host` explicitly, because the driver passes it to TLS only if it is not an IP address.
       ssl: local && caFile === undefined ? false : { host, ca: authoritiesOf(caFile) },
       // CockroachDB's `integer` has 64 bits, which the driver would return as text. All our numbers are small.
       types: {
         getTypeParser: (oid: number) => (oid === types.builtins.INT8 ? Number : types.getTypeParser(oid)),
       },
-      // Without it, each statement that this side gave up would keep its connection at the server, as long as
-      // it waits behind a commit that waits for a replica. It does not end that commit's own wait.
+      // Set a server-side statement timeout. Without it, a statement that this side gave up would keep its
+      // connection at the server while it waits behind a commit that waits for a replica. The timeout does
+      // not end that commit's own wait.
       onConnect: async (client) => {
         const { stream } = (client as Client).connection;
         if (stream instanceof TLSSocket)
@@ -76,7 +84,7 @@ export class Database {
       connectionTimeoutMillis: STATEMENT_MS,
       query_timeout: STATEMENT_MS,
     });
-    // The next statement takes a new connection.
+    // Ignore errors of idle connections. The next statement takes a new one.
     this.#pool.on('error', () => undefined);
   }
 
@@ -102,8 +110,8 @@ const DISK_FULL = '53100';
 export const isDiskFull = (error: unknown): boolean => codeOf(error) === DISK_FULL;
 
 /**
- * Throws if waiting cannot help. Any other error may pass, even a refused password, which poolers report while
- * they restart. Nobody knows whether its statement wrote.
+ * Throws if retrying cannot help. Any other error may be transient, even a refused password, which poolers
+ * report while they restart. After such an error it is unknown whether the statement wrote.
  * @throws `store-damaged` for corruption; `configuration` if the tables are gone; our own errors as they are
  */
 export function throwIfPermanent(error: unknown): void {
@@ -117,7 +125,7 @@ export function throwIfPermanent(error: unknown): void {
     fail('configuration', `${says}: it has lost the tables of the store. ${next}`, { sqlstate });
 }
 
-/** Names the cause of an error that may pass. */
+/** Describes a transient error. */
 export function describeOutage(error: unknown): string {
   const message = messageOf(error);
   const hint = /(read|statement) timeout/.test(message) ? ' (does it wait for a synchronous replica?)' : '';

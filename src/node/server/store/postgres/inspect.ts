@@ -4,7 +4,7 @@ import type { Database } from './database.ts';
 import { type OwnerRow, owner, RETIRED, TABLES_EXIST, VERSION } from './schema.ts';
 
 export interface Inspection {
-  /** The tables exist, with this row. */
+  /** The owner row, if the tables exist. */
   readonly found: OwnerRow | undefined;
   readonly synchronousCommit: string | null;
   /** Commits wait for a replica, and none is connected. */

@@ -24,7 +24,7 @@ import { type OwnerRow, owner, RETIRED, reads, TABLES, WRITE } from './schema.ts
 
 const RETRY_MS = 250;
 const DISK_FULL = 'the disk of the database is full';
-/** Others wait this multiple of the owner's `silenceMs`, in case their clocks run faster. */
+/** Other processes wait this multiple of the owner's `silenceMs`, in case their clocks run faster. */
 const DRIFT = 1.1;
 
 export interface LeaseOptions {
@@ -68,7 +68,10 @@ export async function claim(database: Database, options: LeaseOptions): Promise<
   }
 }
 
-/** @returns the first row that differs, or undefined if the owner stays silent */
+/**
+ * Polls the owner row for the owner's silence limit.
+ * @returns the row as soon as it changes; undefined if the owner stays silent
+ */
 async function watch(
   seen: OwnerRow,
   read: () => Promise<OwnerRow>,
@@ -81,7 +84,7 @@ async function watch(
     const readStartMs = performance.now();
     const now = await read();
     if (now.batch !== seen.batch || now.owner !== seen.owner) return now;
-    // The database was unavailable, so the owner could not write either.
+    // Restart the wait after a slow read: the database was unavailable, so the owner could not write either.
     if (performance.now() - readStartMs > silenceMs / 4) untilMs = performance.now() + silenceMs;
   }
   return undefined;
@@ -162,9 +165,10 @@ export class Owner {
   }
 
   /**
-   * Implements `Commit` (store/group-commit.ts). It keeps retrying during an outage, because the database may have
-   * written the batch.
-   * @param isForWritten it confirms an earlier batch, so a full disk must not be reported as "nothing was written"
+   * Implements `Commit` (store/group-commit.ts). It keeps retrying during an outage, because the database may
+   * have written the batch.
+   * @param isForWritten true if this batch confirms an earlier batch, so a full disk must not be reported as
+   * "nothing was written"
    */
   async commit(writes: readonly Write[], isForWritten = false): Promise<void> {
     const values = [this.#id, this.#batch, ...columnsOf(writes)];
@@ -178,7 +182,8 @@ export class Owner {
       try {
         await this.#send(values);
       } catch (error) {
-        // If an earlier try wrote this batch, the next batch would take that for its own success.
+        // Report a full disk only if no earlier try may have written this batch. Otherwise the next batch
+        // would mistake that write for its own success.
         if (!isDiskFull(error) || mayBeWritten) throw error;
         this.#outage = DISK_FULL;
         fail('overloaded', DISK_FULL);
@@ -271,7 +276,7 @@ export class Owner {
 
   /** Lets another process take the store at once. */
   async release(): Promise<void> {
-    // Without an answer, the others wait until this owner has been silent long enough.
+    // Ignore a failure. Other processes then wait until this owner has been silent long enough.
     await this.#database.run(owner.release, [this.#id]).catch(() => undefined);
   }
 }

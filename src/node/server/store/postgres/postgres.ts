@@ -50,7 +50,7 @@ export async function postgresTables(
   const heartbeat = setInterval(async () => {
     if (beating || owner.silentMs < silenceMs / HEARTBEATS) return;
     beating = true;
-    // `ended` reports a failure.
+    // Ignore a failure here, because `ended` reports it.
     await batches.write([]).catch(() => undefined);
     beating = false;
   }, silenceMs / HEARTBEATS);
@@ -78,7 +78,7 @@ export async function postgresTables(
     get isCurrent() {
       return owner.isHeld;
     },
-    // The database's operator monitors its disk.
+    // Always false: the database's operator monitors its disk.
     isFull: false,
     slots: async (names) => {
       const rows = await owner.read<Pick<SlotRow, 'name'> & SealedRecord>('slots', names);

@@ -24,9 +24,9 @@ export const TABLES: readonly string[] = [
   'CREATE TABLE IF NOT EXISTS cursors (node bytea PRIMARY KEY, cursor bigint NOT NULL)',
   'CREATE TABLE IF NOT EXISTS served (one smallint PRIMARY KEY CHECK (one = 1), bundle text NOT NULL)',
   'CREATE TABLE IF NOT EXISTS sealed (one smallint PRIMARY KEY CHECK (one = 1), mark bytea NOT NULL)',
-  // `owner` is a random number of the process that uses the store, and `place` names it for people. `batch`
-  // counts what it wrote. `slots` counts the rows of that table, because a scan of a million rows takes too
-  // long.
+  // `owner` is a random id of the process that uses the store, and `place` describes that process for people.
+  // `batch` counts the written batches. `slots` caches the row count of the table `slots`, because scanning a
+  // million rows takes too long.
   `CREATE TABLE IF NOT EXISTS store (
     one smallint PRIMARY KEY CHECK (one = 1), version integer NOT NULL, owner text, place text, silence_ms integer NOT NULL DEFAULT 0,
     batch bigint NOT NULL DEFAULT 0, slots bigint NOT NULL DEFAULT 0, healing boolean NOT NULL DEFAULT false)`,
@@ -36,7 +36,10 @@ export const TABLES: readonly string[] = [
   'ALTER TABLE slots ADD COLUMN IF NOT EXISTS guesses bytea',
 ];
 
-/** Finds out whether all tables were made: this column is the last. Stores of earlier releases lack it. */
+/**
+ * Checks whether all tables exist, by looking for the column that is created last. Stores of earlier releases
+ * lack it.
+ */
 export const TABLES_EXIST =
   "SELECT 1 AS made FROM information_schema.columns WHERE table_schema = current_schema() AND table_name = 'slots' AND column_name = 'guesses'";
 
@@ -52,20 +55,24 @@ export interface OwnerRow {
 const ROWS = ['slots', 'seen', 'cursors', 'served', 'sealed', 'notices'];
 
 /**
- * Makes the commit of a statement wait for the disk and the synchronous replicas, whatever the server, the
- * database or the user is set to. It is part of the statement, because a pooler may run that in any session.
+ * Makes the commit of a statement wait for the disk and the synchronous replicas, whatever
+ * `synchronous_commit` is set to for the server, the database or the user. It is part of the statement,
+ * because a pooler may run that in any session.
  */
 const DURABLE = `set_config('synchronous_commit',
   CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, true)`;
 
 export const owner = {
   read: 'SELECT version, owner, place, silence_ms, batch, slots FROM store',
-  /** new owner, its place, its silence, the owner and the batch that were read */
+  /**
+   * Parameters: the new owner, its `place` and its `silence_ms`; then the owner and the batch that were last
+   * read.
+   */
   take: `UPDATE store SET owner = $1, place = $2, silence_ms = $3
     WHERE owner IS NOT DISTINCT FROM $4 AND batch = $5 RETURNING version, owner, place, silence_ms, batch, slots, ${DURABLE}`,
-  /** owner, whether it must heal */
+  /** Parameters: owner, whether it must heal. */
   heal: `UPDATE store SET healing = $2 WHERE owner IS NOT DISTINCT FROM $1 RETURNING ${DURABLE}`,
-  /** owner, batch */
+  /** Parameters: owner, batch. */
   retire: `UPDATE store SET version = ${RETIRED} WHERE owner = $1 AND batch = $2 RETURNING version, ${DURABLE}`,
   /**
    * Removes the rows of a retired store, so that another one can begin. If it runs late, it does nothing.
@@ -75,13 +82,20 @@ export const owner = {
     WITH held AS (UPDATE store SET version = ${VERSION}, slots = 0 WHERE version = ${RETIRED} RETURNING one),
     ${ROWS.map((table) => `no_${table} AS (DELETE FROM ${table} WHERE EXISTS (SELECT 1 FROM held))`).join(', ')}
     SELECT one FROM held`,
-  /** owner */
+  /** Parameter: owner. */
   release: 'UPDATE store SET owner = NULL WHERE owner = $1',
 } as const;
 
 /**
- * owner, batch; names, proofs, owns, changes and dues of slots; nodes, sequences and statements; nodes and
- * cursors; bundle; mark; queues, places, numbers and texts of notices; guesses of slots.
+ * Writes one batch. The parameters, in order:
+ * - owner, batch
+ * - for slots, arrays of: name, proof, own, changed, due
+ * - for seen statements, arrays of: node, sequence, signed
+ * - for cursors, arrays of: node, cursor
+ * - bundle, mark
+ * - for notices, arrays of: queue, place, number, notice
+ * - for slots again, an array of: guesses
+ *
  * @returns the number of slots, or nothing if the owner or the batch does not match
  */
 export const WRITE = `
@@ -116,8 +130,8 @@ export const WRITE = `
   SELECT slots, ${DURABLE} FROM held`;
 
 /**
- * Reads only as the owner, and tells how many batches the answering server knows. A replica may know fewer,
- * and would give old rows.
+ * Wraps a query, so that it succeeds only for the owner, and also returns the batch number that the answering
+ * server knows. A replica may be behind, and would return old rows.
  * @returns at least one row; `here` is null if the query found nothing
  */
 const asOwner = (query: string): string => `
@@ -125,14 +139,14 @@ const asOwner = (query: string): string => `
   LEFT JOIN (SELECT true AS here, rows.* FROM (${query}) AS rows) AS found ON true`;
 
 export const reads = {
-  /** names */
+  /** Parameter: names. */
   slots: asOwner('SELECT name, proof, own, guesses FROM slots WHERE name = ANY($2::bytea[])'),
   latest: asOwner('SELECT coalesce(max(changed), 0) AS latest FROM slots'),
-  /** cursor, limit */
+  /** Parameters: cursor, limit. */
   changes: asOwner(
     'SELECT name, proof, own, guesses, changed, due FROM slots WHERE changed > $2 ORDER BY changed LIMIT $3',
   ),
-  /** name, limit */
+  /** Parameters: name, limit. */
   names: asOwner('SELECT name FROM slots WHERE name > $2 ORDER BY name LIMIT $3'),
   due: asOwner('SELECT name, due FROM slots WHERE due IS NOT NULL'),
   seen: asOwner('SELECT node, sequence, signed FROM seen'),
@@ -140,7 +154,7 @@ export const reads = {
   rings:
     asOwner(`SELECT queue, max(number) AS latest, min(CASE WHEN notice IS NOT NULL THEN number END) AS waiting
     FROM notices GROUP BY queue`),
-  /** queue, number, limit */
+  /** Parameters: queue, number, limit. */
   notices:
     asOwner(`SELECT place, number, notice FROM notices WHERE queue = $2 AND number > $3 AND notice IS NOT NULL
     ORDER BY number LIMIT $4`),
