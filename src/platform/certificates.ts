@@ -6,8 +6,9 @@ import { readConfiguredFile } from './files/configuration.ts';
 export type Certificates = readonly [X509Certificate, ...X509Certificate[]];
 
 /**
- * OpenSSL ignores a file of authorities that it cannot parse, and then refuses every server.
- * @param key the key that errors name
+ * Parses all certificates in a file, to report mistakes early. OpenSSL would ignore a CA file that it cannot
+ * parse, and then refuse every server.
+ * @param key the configuration key that errors name
  * @throws `configuration`
  */
 export function readCertificates(file: string, key: string): Certificates {

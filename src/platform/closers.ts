@@ -1,4 +1,7 @@
-/** The open parts of a program. `close` closes them in reverse order, also if a later part failed to open. */
+/**
+ * Collects a program's open resources. `close` closes them in reverse order, even if a later one failed to
+ * open.
+ */
 export class Closers {
   readonly #closers: (() => unknown)[] = [];
 

@@ -7,7 +7,10 @@ import type { MessagePort, Worker } from 'node:worker_threads';
 import { type Code, type Evidence, HoldfastError, propertiesOf } from '#protocol/base';
 import type { StreamPort } from './stream-port.ts';
 
-/** An error loses its class and its members on the way to another thread or process. */
+/**
+ * A `HoldfastError` as plain data. An error object would lose its class and properties on the way to another
+ * thread or process.
+ */
 export interface ErrorData {
   readonly code: Code;
   readonly message: string;

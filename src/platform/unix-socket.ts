@@ -4,7 +4,7 @@ import { connect, type Server } from 'node:net';
 import { fail } from '#protocol/base';
 
 /**
- * Listens at a Unix socket, in place of one that a killed program left.
+ * Listens at a Unix socket, replacing a stale one that a killed program left.
  * @throws `configuration` with the message `inUse` if another program listens there
  */
 export async function listenAtPath(server: Server, path: string, mode: number, inUse: string): Promise<void> {
@@ -17,7 +17,7 @@ export async function listenAtPath(server: Server, path: string, mode: number, i
     if (answers) fail('configuration', `${inUse} at ${path}`);
     rmSync(path);
   }
-  // Nobody else may connect in the moment before chmod.
+  // Set the umask, so that nobody else can connect in the moment before chmod.
   const umask = process.umask(0o777 & ~mode);
   server.listen(path);
   process.umask(umask);

@@ -46,7 +46,7 @@ const EXTENDED_KEY_USAGE = 37;
 const EXTENSIONS = {
   /** An identity key. It signs leaves, and the identity key of its successor. */
   authority: [extension(BASIC_CONSTRAINTS, '30030101ff'), extension(KEY_USAGE, '03020204')],
-  /** No authority. It signs handshakes, as a server and as a client. */
+  /** A TLS key, which is not a CA. It signs handshakes, as a server and as a client. */
   leaf: [
     extension(BASIC_CONSTRAINTS, '3000'),
     extension(KEY_USAGE, '03020780'),

@@ -2,7 +2,8 @@
  * Lets one command at a time change a fleet's folder. Two commands that make a fleet at the same time would
  * mix two fleets in one folder.
  *
- * Beside the lock, a file names its holder. Releases up to 0.5 have only that file, so it keeps them out too.
+ * Beside the kernel's lock, a pid file names the holder. Releases up to 0.5 use only the pid file, so it
+ * keeps them out too.
  */
 import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,12 +11,16 @@ import { fail } from '#protocol/base';
 import { tryLock } from './lock.ts';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
-/** Comes before the pid of a process that holds the kernel's lock. Earlier releases read it as a sign. */
+/**
+ * Prefix of the pid in the pid file, if that process also holds the kernel's lock. Earlier releases parse it
+ * as a plus sign, and so still read the pid.
+ */
 const HOLDS_LOCK = '+';
 
 /**
- * After a power cut, another program may have the pid in a lock. So the boot follows the pid, as a fraction:
- * release 0.4 reads the whole file as a number, which so small a fraction does not change.
+ * Returns the boot id as decimal digits. After a power cut another program may have the pid in a pid file, so
+ * the file contains `pid.boot`. Release 0.4 parses the whole file as a number, and the leading zeros make the
+ * fraction too small to change it.
  */
 function thisBoot(): string {
   const digits = existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim().replaceAll('-', '') : '0';
@@ -26,7 +31,10 @@ function thisBoot(): string {
 export const withFolderLock = <T>(folder: string, run: () => Promise<T>): Promise<T> =>
   withLockFile(join(folder, 'lock'), run);
 
-/** For a folder of the user's, where the name `lock` may be taken. @throws as `withFolderLock` */
+/**
+ * Like `withFolderLock`, with a chosen file name: in a user's folder, the name `lock` may be taken.
+ * @throws as `withFolderLock`
+ */
 export async function withLockFile<T>(file: string, run: () => Promise<T>): Promise<T> {
   const lock = tryLock(`${file}.held`) ?? refuse(file);
   try {
@@ -62,13 +70,14 @@ function nameHolder(file: string): void {
   const own = `${file}.${process.pid}`;
   writeFileSync(own, `${HOLDS_LOCK}${process.pid}.${thisBoot()}`, { mode: 0o644 });
   try {
-    // A link appears with its whole content. A new file would be visible before its pid is written.
+    // Create the pid file as a hard link, which appears with its whole content. A new file would be visible
+    // before its pid is written.
     linkSync(own, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     const [pid = '', boot = thisBoot()] = holderIn(file).split('.');
     if (!pid.startsWith(HOLDS_LOCK) && boot === thisBoot() && isAlive(Number(pid))) refuse(file);
-    // Its process was killed.
+    // The pid file is stale, because its process was killed.
     rmSync(file, { force: true });
     nameHolder(file);
   } finally {
@@ -80,7 +89,7 @@ function isAlive(pid: number): boolean {
   try {
     return pid > 0 && process.kill(pid, 0);
   } catch (error) {
-    // It runs as another user.
+    // EPERM means that the process exists, but belongs to another user.
     return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }

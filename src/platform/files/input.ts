@@ -1,8 +1,8 @@
 /**
- * The one reader of what people save or pipe in: secrets, exclude lists, profiles, roots, configurations and
- * ceremony parameters. It gives the result of the clean form (protocol/base/text/decode.ts), or an error that names
- * the source and the cause. It stops reading at the limit, so an endless input is refused at once.
- * docs/reference/profile.md states the limits.
+ * Reads everything that people save in files or pipe in: secrets, exclude lists, profiles, roots,
+ * configurations and ceremony parameters. It returns normalised text (protocol/base/text/decode.ts), or
+ * throws an error that names the source and the cause. It stops reading at the size limit, so an endless
+ * input is refused at once. docs/reference/profile.md states the limits.
  */
 
 import {
@@ -31,7 +31,7 @@ import {
 export type Source = string | number;
 
 const KIB = 1024;
-/** The transcript of a ceremony is the largest file that people give. */
+/** Default size limit. The largest file that people pass is the transcript of a ceremony. */
 const FILE_BYTES_MAX = 16_777_216;
 export const SECRET_BYTES_MAX = 64 * KIB;
 const FIRST_READ_BYTES = 64 * KIB;
@@ -97,7 +97,8 @@ function isInternal(fd: number): boolean {
 }
 
 function readUpTo(fd: number, length: number): Buffer {
-  // It begins small, because V8 collects its whole heap after each 64 MiB of buffers, used or not.
+  // Start with a small buffer, because V8 collects its whole heap after each 64 MiB of allocated buffers,
+  // used or not.
   let buffer = Buffer.allocUnsafeSlow(Math.min(length, FIRST_READ_BYTES));
   let filled = 0;
   while (filled < length) {
@@ -115,7 +116,7 @@ function readUpTo(fd: number, length: number): Buffer {
   return buffer.subarray(0, filled);
 }
 
-/** Wipes the old buffer, which may hold a secret. */
+/** Copies a buffer into a larger one, and wipes the old one, which may hold a secret. */
 function enlarged(old: Buffer, length: number): Buffer<ArrayBuffer> {
   const buffer = Buffer.allocUnsafeSlow(length);
   old.copy(buffer);

@@ -1,6 +1,7 @@
 /**
- * The one lock between processes. The kernel releases it however its holder ends, so none is ever stale, and it holds
- * between containers too. Node has no `flock`, but SQLite takes the system's file locks on every platform.
+ * A file lock between processes. The kernel releases it however its holder ends, so it is never stale, and it
+ * works between containers too. Node has no `flock`, so this uses SQLite, which takes the system's file locks
+ * on every platform.
  */
 import { closeSync, constants, fchownSync, fstatSync, openSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
@@ -13,20 +14,23 @@ export interface Lock {
 
 const SQLITE_BUSY = 5;
 
-/** A process that closes a file loses its POSIX locks on it. So it must not open the file of a lock that it holds. */
+/**
+ * The locks that this process holds. It must not open their files again, because closing a file releases a
+ * process's POSIX locks on it.
+ */
 const held = new Map<string, DatabaseSync>();
 
 function ifPossible(work: () => void): void {
   try {
     work();
   } catch {
-    // Not every user and system can do it, and the lock works without.
+    // Ignore the error. Not every user and system can do this step, and the lock works without it.
   }
 }
 
-/** @returns undefined if another process has begun to write */
+/** Takes the lock by beginning a write transaction. @returns undefined if another process holds it */
 function beginWriting(file: string): DatabaseSync | undefined {
-  // Not imported, because most commands take no lock.
+  // Load SQLite only now, because most commands take no lock.
   const sqlite = process.getBuiltinModule('node:sqlite');
   let database: DatabaseSync | undefined;
   try {
@@ -48,11 +52,12 @@ export function tryLock(file: string): Lock | undefined {
   const folder = statSync(dirname(file), { bigint: true });
   const name = `${folder.dev} ${folder.ino} ${basename(file)}`;
   if (held.has(name)) return undefined;
-  // While this is open, no other file gets its inode.
+  // Keep this descriptor open, so that no other file can reuse the inode.
   const fd = openSync(file, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600);
   let database: DatabaseSync | undefined;
   try {
-    // What a killed command of root leaves must not lock the folder's owner out.
+    // Give the file to the folder's owner, who must not be locked out by a file that a killed root command
+    // left.
     if (fstatSync(fd).nlink === 1) ifPossible(() => fchownSync(fd, Number(folder.uid), Number(folder.gid)));
     database = beginWriting(file);
   } finally {
@@ -71,7 +76,7 @@ export function tryLock(file: string): Lock | undefined {
   };
   held.set(name, database);
   if (hasName()) return { release };
-  // The last holder has removed the file in between.
+  // The previous holder removed the file after this process opened it, so try again.
   release();
   return tryLock(file);
 }

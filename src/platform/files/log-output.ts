@@ -34,7 +34,8 @@ export function openLogOutput(options: LoggerOptions, out: Out = process.stderr)
   };
   const logger = pino(options, {
     write(line: string) {
-      // People read logs in terminals, and lines quote the words of others.
+      // Escape invisible characters, because people read logs in terminals, and lines may quote untrusted
+      // text.
       write(withPriority(escapeInvisibleJson(line), Number(/^\{"level":(\d+)/.exec(line)?.[1])));
       if (dropped === reported || out.writableLength > 0) return;
       reported = dropped;

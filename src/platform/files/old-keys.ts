@@ -20,7 +20,7 @@ interface Translated {
 
 type Refuse = (path: Path, message: string) => void;
 
-/** Rewrites the keys of one earlier spelling. */
+/** Translates one outdated form of a configuration into the current one. */
 export type Translation = (json: Json, refuse: Refuse) => Translated;
 
 /** @param section the object that has the key, unless that is the file itself */
@@ -74,8 +74,8 @@ type WithProxyCount<T extends Listening> = Omit<T, 'public'> & {
 };
 
 /**
- * `public.proxies` was the number of proxies in front of a node or a witness. No list of addresses says the
- * same.
+ * Accepts the old form of `public.proxies`: the number of proxies in front of a node or a witness. It stays a
+ * number, because no list of addresses is equivalent.
  */
 function withProxyCount<T extends Listening>(schema: v.Schema<T>): v.Schema<WithProxyCount<T>> {
   return v.lazy((input): v.Schema<WithProxyCount<T>> => {

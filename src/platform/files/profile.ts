@@ -49,10 +49,13 @@ const overTheAir = v.strictObject({
   custody: v.exactOptional(v.literal('tpm')),
   ...commonFields,
 });
-/** Chooses the form by a member, so that an error can name what is wrong with that form. */
+/**
+ * Whether a profile pins an entry. The schema is chosen by this key, so that an error can say what is wrong
+ * with that form.
+ */
 const isPinned = (value: unknown): boolean => Object.hasOwn(value ?? {}, 'entryFile');
 
-/** The profile with more members, as a device stores it. */
+/** Returns the profile's schema with additional keys, for the form in which a device stores it. */
 export function profileWith<T extends Record<string, v.Schema>>(more: T) {
   return v.lazy((value) =>
     isPinned(value)
@@ -82,7 +85,8 @@ export function parsePublishedProfile(text: string, file: string): PublishedProf
 }
 
 /**
- * Makes the names of files beside the profile absolute: later commands run in other folders.
+ * Reads a profile, and makes the paths of the files beside it absolute, because later commands run in other
+ * folders.
  * @throws `configuration`
  */
 export async function readPublishedProfile(file: string): Promise<PublishedProfile> {

@@ -22,11 +22,11 @@ export interface KnownClientsOptions {
   readonly requestLimitMs: number;
 }
 
-/** More than the longest conversation takes. The log fetches evidence while the operator waits. */
+/** Idle timeout, longer than the longest request takes. The log fetches evidence while the operator waits. */
 const IDLE_MS = 600_000;
 
 /**
- * Put it before all routes.
+ * Middleware that admits only the listed TLS keys. Put it before all routes.
  * @param list the name of the list of clients, for the error message
  * @throws `not-signed` for another TLS key
  */

@@ -12,7 +12,8 @@ import type { Dispatcher } from 'undici';
 import { Semaphore } from '../semaphore.ts';
 import { readUpTo } from './read-body.ts';
 
-// An import would read all exports of this module, and its WebSocket loads Node's whole `fetch`.
+// Use getBuiltinModule, because an import would read all exports of node:http, and its WebSocket export loads
+// Node's whole `fetch`.
 const http = process.getBuiltinModule('node:http');
 
 /** Opens a connection in place of node:net and node:tls. */
@@ -33,9 +34,12 @@ export interface HttpClientOptions {
   };
   /** Use the proxy in HTTPS_PROXY or HTTP_PROXY, except for the hosts in NO_PROXY. */
   readonly proxy?: boolean;
-  /** For each server. Further requests wait. */
+  /** Maximum number of connections to each server. Further requests wait. */
   readonly connectionsMax?: number;
-  /** An idle connection is closed after this time, before the server closes it under the next request. */
+  /**
+   * An idle connection is closed after this time, so that the server does not close it just as the next
+   * request is sent.
+   */
   readonly idleMs?: number;
   /** Time for a whole request and its response, unless the request has a signal. */
   readonly timeoutMs?: number;
@@ -62,13 +66,16 @@ export interface HttpResponse<Body> {
 
 const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'http_proxy', 'HTTP_PROXY'];
 const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443, 'socks:': 1080, 'socks5:': 1080 };
-/** Some firewalls refuse requests without them. */
+/** Some firewalls refuse requests without these headers. */
 const DEFAULT_HEADERS = { 'user-agent': 'holdfast', accept: '*/*' };
 const BYTES_MAX = 32 * 1024 * 1024;
 
 const failure = (code: string, message: string): Error => Object.assign(new Error(message), { code });
 
-/** Whether the server refused the connection. A dead proxy gives the same code, so no proxy's port counts. */
+/**
+ * Whether the server itself refused the connection. A dead proxy gives the same code, so a refusal at a
+ * proxy's port does not count.
+ */
 export function isRefusedByServer(error: Error & { code?: string; port?: number }): boolean {
   // Node tries each address of a name, and takes the code from the first.
   if (error instanceof AggregateError) return isRefusedByServer(error.errors[0]);
@@ -77,13 +84,19 @@ export function isRefusedByServer(error: Error & { code?: string; port?: number 
   return error.code === 'ECONNREFUSED' && error.port !== undefined && !proxyPorts.includes(error.port);
 }
 
-/** Its methods fail with the reason of the signal, or with the error of the connection and its `code`. */
+/**
+ * An HTTP client. Its methods reject with the signal's abort reason, or with the connection's error and its
+ * `code`.
+ */
 export class HttpClient {
   readonly #options: HttpClientOptions;
   readonly #plain: Agent;
   readonly #secure: Agent;
   #proxy: Promise<Dispatcher> | undefined;
-  /** An agent's `maxSockets` does not count the connections that a `Connector` is still opening. */
+  /**
+   * Enforces `connectionsMax` with a `Connector`. An agent's `maxSockets` does not count the connections that
+   * are still opening.
+   */
   readonly #turns: Semaphore;
   #closed = false;
 
@@ -115,7 +128,7 @@ export class HttpClient {
     const response = await (isProxied
       ? this.#sendByProxy(url, { ...request, headers, signal })
       : this.#send(url, { ...request, headers, signal }));
-    // Whoever reads the body gets its error from there.
+    // Avoid an unhandled error event. Whoever reads the body still gets the error.
     response.body.on('error', () => undefined);
     return response;
   }
@@ -172,7 +185,8 @@ export class HttpClient {
       request.on('error', reject).once('close', () => {
         signal?.removeEventListener('abort', abort);
         this.#turns.release();
-        // Attack: a server switches protocols unasked. Node then reports neither a response nor an error.
+        // Reject if the request closed without a response. (Attack: a server switches protocols unasked. Node
+        // then reports neither a response nor an error.)
         if (incoming === undefined) reject(failure('ECONNRESET', 'the server closed the connection'));
       });
       request.once('response', (message) => {
@@ -186,7 +200,8 @@ export class HttpClient {
           resolve({ status: 101, headers: message.headers, body: socket });
         });
       const { silenceMs } = this.#options;
-      // Not `request.setTimeout`, which does not end a connection attempt that nobody answers.
+      // Set the timeout on the socket, because `request.setTimeout` does not end a connection attempt that
+      // nobody answers.
       if (silenceMs !== undefined)
         request
           .once('socket', (socket) => socket.setTimeout(silenceMs))

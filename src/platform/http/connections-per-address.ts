@@ -78,7 +78,10 @@ export class ConnectionsPerAddress {
 
 const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
-/** @param addresses also subnets */
+/**
+ * Returns a function that tells whether a socket comes from one of these addresses.
+ * @param addresses IP addresses or subnets
+ */
 export function comesFrom(addresses: readonly string[]): (socket: Pick<Socket, 'remoteAddress'>) => boolean {
   const list = new BlockList();
   for (const entry of addresses) {

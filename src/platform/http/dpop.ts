@@ -3,7 +3,8 @@ import { calculateJwkThumbprint, EmbeddedJWK, jwtVerify } from 'jose';
 
 const MAX_AGE = '1 minute';
 /**
- * The clock of a device may be off. A replayed proof only yields a token that is bound to its owner's key.
+ * Allowed clock skew of a device. It can be generous, because a replayed proof only yields a token that is
+ * bound to its owner's key.
  */
 const CLOCK_TOLERANCE = '5 minutes';
 

@@ -40,12 +40,15 @@ export interface HttpsServerOptions {
 
 const MINUTE_MS = 60_000;
 /**
- * Longer than the idle timeout of load balancers: 60 s (AWS, nginx) or 75 s. Otherwise one would send a
- * request just when this side closes, and answer 502. `headersTimeout` may be shorter: Node does not count
- * the time between requests.
+ * The keep-alive timeout. It is longer than the idle timeout of load balancers: 60 s (AWS, nginx) or 75 s.
+ * Otherwise a load balancer could send a request just as this side closes, and answer 502. `headersTimeout`
+ * may be shorter: Node does not count the time between requests.
  */
 const KEEP_ALIVE_MS = 90_000;
-/** More than the longest conversation takes. It ends connections of clients that do not read the answer. */
+/**
+ * Idle timeout, longer than the longest request takes. It ends the connections of clients that do not read
+ * the answer.
+ */
 const IDLE_MS = 2 * MINUTE_MS;
 const PIPELINED_MAX = 8;
 /** If only the number of proxies is known, every connection may be from one. */
@@ -77,7 +80,8 @@ function logRequests(logger: Logger): RequestHandler {
     const beganMs = Date.now();
     response.setHeader('x-request-id', id).once('close', () => {
       const { statusCode, writableEnded } = response;
-      // Metrics count the refusals of an overload. A line for each would add to it.
+      // Do not warn about requests that were shed in an overload. Metrics count them, and a log line for each
+      // would add load.
       const level = statusCode >= 500 && !response.hasHeader('retry-after') ? 'warn' : 'debug';
       if (!logger.isLevelEnabled(level)) return;
       const req = { id, method, path: url.split('?')[0]?.slice(0, 64) };
@@ -89,8 +93,8 @@ function logRequests(logger: Logger): RequestHandler {
 }
 
 /**
- * Express changes the prototype of each request and response, and V8 then takes its slow paths for them.
- * Objects of these classes have that prototype from the start.
+ * Returns request and response classes whose objects have Express's prototypes from the start. Otherwise
+ * Express changes each object's prototype, and V8 then takes its slow paths.
  */
 function classesOf(app: Express): ServerOptions {
   class Request extends IncomingMessage {}
@@ -184,7 +188,7 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
   return serveTls(server, {
     address,
     credentials,
-    // It verifies no client, and Node would parse all of its authorities.
+    // Pass no CAs: this listener verifies no client, and Node would otherwise parse all of its default CAs.
     context: { ca: [], minVersion: 'TLSv1.2' },
     clientCertificate: 'none',
     connectionsMax,

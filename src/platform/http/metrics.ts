@@ -1,4 +1,4 @@
-/** What nodes and witnesses share of their metrics: those of the process, and the listener for Prometheus. */
+/** The metrics code that nodes and witnesses share: process metrics, and the listener for Prometheus. */
 import { createServer } from 'node:http';
 import { type Histogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
@@ -55,7 +55,7 @@ function addEventLoopLag(registry: Registry): void {
 export interface Page {
   readonly type: string;
   readonly method?: 'POST';
-  /** Of the request's body. */
+  /** Size limit of the request's body. */
   readonly bytesMax?: number;
   readonly text: (received: SignedHttpMessage) => Promise<Answer>;
 }
@@ -65,7 +65,10 @@ export type Answer = string | { readonly status: number; readonly text: string }
 
 const BODY_BYTES_MAX = 4_096;
 
-/** For liveness probes: it needs neither TLS nor a token, whose outage no restart would end. */
+/**
+ * The page for liveness probes. It depends on neither TLS nor the token, because a restart would not end a
+ * token's outage.
+ */
 export const HEALTH_PAGE: Page = { type: 'application/json', text: async () => '{"alive":true}' };
 
 /** @param refresh updates the metrics before they are read */

@@ -12,7 +12,7 @@ export function withRequestId<T>({ headers }: IncomingMessage, serve: () => T): 
   return withTraceparent(String(headers[REQUEST_ID_HEADER] ?? ''), serve);
 }
 
-/** Like `serving`, for a request that came over a stream and so has no headers. */
+/** Like `withRequestId`, for a request that came over a stream and so has no headers. */
 export function withTraceparent<T>(traceparent: string, serve: () => T): T {
   return served.run(requestIdIn(traceparent) ?? newRequestId(), serve);
 }

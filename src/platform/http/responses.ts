@@ -59,8 +59,8 @@ function limited(bytesMax: number, parse: RequestHandler): RequestHandler {
 }
 
 /**
- * JSON is UTF-8 (RFC 8259, section 8.1). In another character set a filter in front could read the same bytes
- * as another text.
+ * Whether the content type is JSON in UTF-8 (RFC 8259, section 8.1). With another character set, a filter in
+ * front could read the same bytes as a different text.
  */
 export function isJson({ headers }: IncomingMessage): boolean {
   return /^application\/json(; ?charset=utf-8)?$/i.test(headers['content-type'] ?? '');
@@ -74,7 +74,7 @@ export const notFoundHandler: RequestHandler = (request) => {
 /** The error handler. Register it last. Metrics count the refusals of an overload, so it does not log them. */
 export function errorHandler(logger: Diagnostics): ErrorRequestHandler {
   return (thrown: unknown, { method, path }, response, next) => {
-    // In other errors it may be negative, or mean something else.
+    // Use `secondsLeft` only from `overloaded`. In other errors it may be negative, or mean something else.
     const seconds =
       thrown instanceof HoldfastError && thrown.code === 'overloaded' && thrown.evidence['secondsLeft'];
     const isShed = typeof seconds === 'number';

@@ -3,7 +3,10 @@ import { verify } from 'node:crypto';
 import { toBase64url } from '#protocol/base';
 import { setEd25519Equation } from '#protocol/notes';
 
-/** Holds for the whole process from now on. OpenSSL does not multiply by the cofactor either. */
+/**
+ * Makes the whole process verify Ed25519 with OpenSSL from now on. Like the JavaScript version, OpenSSL does
+ * not multiply by the cofactor.
+ */
 export function verifyEd25519WithOpenSsl(): void {
   setEd25519Equation((publicKey, message, signature) => {
     const key = { kty: 'OKP', crv: 'Ed25519', x: toBase64url(publicKey) };

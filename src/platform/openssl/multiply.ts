@@ -8,7 +8,7 @@ const openSslEcdh: Ecdh = (scalar) => {
   return { publicKey: ecdh.getPublicKey(), sharedX: (point) => ecdh.computeSecret(point) };
 };
 
-/** Holds for the whole process from now on. */
+/** Makes the whole process multiply points with OpenSSL from now on. */
 export function multiplyWithOpenSsl(): void {
   setMultiply((point, scalar) => multiplyByEcdh(openSslEcdh, point, scalar));
 }

@@ -1,19 +1,25 @@
 /**
- * Arithmetic with public numbers through OpenSSL (proven.c). The proof in an element takes 0.3 ms, where
- * JavaScript would add 7 ms to every guess at every node.
+ * Curve arithmetic on public values through OpenSSL (proven.c). Verifying the proof in a blinded element
+ * takes 0.3 ms, where JavaScript would add 7 ms to every guess at every node.
  */
 import { createRequire } from 'node:module';
 import { concatBytes, fail } from '#protocol/base';
 import { isProven, type ProvenElement } from '#protocol/curve';
 
 interface Native {
-  /** Whether `checked` is valid. Then writes z*B + y*G - c*B' to `sum`, 33 bytes. */
+  /** Returns whether `checked` is valid. If so, writes z*B + y*G - c*B' to `sum`, 33 bytes. */
   commitmentIn(checked: Uint8Array, sum: Uint8Array): boolean;
-  /** Whether P | h is valid. Then writes h*P to `product`, 65 bytes. */
+  /**
+   * Returns whether `factors`, a point P followed by a scalar h, is valid. If so, writes h*P to `product`, 65
+   * bytes.
+   */
   productOf(factors: Uint8Array, product: Uint8Array): boolean;
 }
 
-/** Loaded on first use, because a person's commands import this folder where no addon is compiled. */
+/**
+ * Loaded on first use, because end users' commands import this folder on machines where the addon is not
+ * compiled.
+ */
 let native: Native | undefined;
 
 /** @throws if the addon is not compiled */
@@ -31,7 +37,8 @@ export function fastIsProven(checked: Uint8Array): checked is ProvenElement {
 }
 
 /**
- * Takes a third of the time of Node's ECDH, which builds the curve anew for each step.
+ * Multiplies a point by a public scalar. This takes a third of the time of Node's ECDH, which builds the
+ * curve anew for each step.
  * @param point 33 bytes
  * @param scalar 32 bytes, in 1..n-1. It must be public
  * @returns 65 bytes

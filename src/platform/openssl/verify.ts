@@ -64,7 +64,10 @@ export function fastVerify(): FastVerify {
 
 const verifyInPool = promisify(verify);
 
-/** With other lengths, two different triples could have the same concatenation. */
+/**
+ * Whether key and signature have the standard lengths. With other lengths, two different inputs could have
+ * the same cache key.
+ */
 const isCacheable = (publicKey: Uint8Array, signature: Uint8Array): boolean =>
   publicKey.length === POINT_BYTES && signature.length === SIGNATURE_BYTES;
 

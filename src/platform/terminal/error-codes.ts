@@ -31,7 +31,7 @@ export function coded(thrown: unknown): HoldfastError {
   if (thrown instanceof HoldfastError) return thrown;
   const { code, syscall, path, message } = thrown as NodeJS.ErrnoException;
   if (thrown instanceof Error && code !== undefined && syscall !== undefined) {
-    // "ENOSPC: no space left on device, write"
+    // Extract the description from a message such as "ENOSPC: no space left on device, write".
     const what = /^[A-Z0-9]+: ([^,]+)/.exec(message)?.[1] ?? message;
     return new HoldfastError(
       CODES[code] ?? 'system',
@@ -71,7 +71,8 @@ export function coded(thrown: unknown): HoldfastError {
  * earlier output.)
  */
 export function plain(text: string): string {
-  // A byte of a name that is not UTF-8 (backup/format/tar/names.ts).
+  // Show a lone surrogate as \xNN. It stands for a byte of a file name that is not UTF-8
+  // (backup/format/tar/names.ts).
   const whole = text.replace(
     /[\udc80-\udcff]/gu,
     (character) => `\\x${(character.charCodeAt(0) - 0xdc00).toString(16)}`,

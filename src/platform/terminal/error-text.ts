@@ -1,5 +1,5 @@
 /**
- * Words an error for a person at a terminal: its message, the details that add something, and advice that
+ * Formats an error for a person at a terminal: its message, the details that add something, and advice that
  * fits its cause. Programs pass `--json`, and get all evidence under its own names.
  */
 import { codes, type Evidence, type HoldfastError, isOutOfDate } from '#protocol/base';
@@ -60,7 +60,10 @@ function labelOf(name: string): string {
   return LABELS.get(name) ?? words.replace(/^(.+) max$/, 'maximum $1').replace(/ ms$/, ' in ms');
 }
 
-/** Evidence that only a program can use, or that every message with it has in words. */
+/**
+ * Evidence that is hidden from people: only a program can use it, or the error's message always states it
+ * too.
+ */
 const JSON_ONLY = new Set([
   'allowedAt',
   'anonymous',
@@ -83,7 +86,9 @@ function isForPrograms(name: string, value: Evidence[string]): boolean {
   return JSON_ONLY.has(name) || (name === 'reason' && /^[a-z-]+$/.test(String(value)));
 }
 
-/** A shorter string may occur in a message by chance. */
+/**
+ * Minimum length of a value that counts as repeated in the message. A shorter one may occur there by chance.
+ */
 const DISTINCT_LENGTH_MIN = 6;
 
 /** Tells whether the message already says what this evidence would. */
@@ -94,7 +99,7 @@ function isInMessage({ code, message, evidence }: HoldfastError, name: string): 
   if (name === 'cause' && message.includes('cannot be read: ')) return true;
   if (name === 'secondsLeft')
     return value === 0 || 'allowedAt' in evidence || code === 'cooling-off' || message.includes('the clock');
-  // One half of a comparison must not be left out: its label says which value is which.
+  // Always show measured values such as `expected` and `found`, because only their labels say which is which.
   if (typeof value !== 'string' || MEASURED.has(name)) return false;
   return (value.length >= DISTINCT_LENGTH_MIN || name === 'answer') && message.includes(value);
 }

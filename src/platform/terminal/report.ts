@@ -83,7 +83,8 @@ export function stderrLogger(): Readonly<Record<'info' | 'warn', (fields: object
 }
 
 /**
- * Escapes what a terminal would obey or hide, because results quote the names that people and servers chose.
+ * Prints a result. It escapes control and invisible characters, because results quote names that people and
+ * servers chose.
  */
 export function print(text: string): void {
   printStyled(text.split('\t').map(plain).join('\t'));

@@ -37,8 +37,8 @@ Ten wrong guesses lock it for good, and nobody can reset it. If you forget it, y
 unless you also have a recovery code (holdfast recovery-code generate) or a passkey.`;
 
 /**
- * The letters and digits of the secrets that have a fixed length, by option. Mail and editors wrap such long
- * lines.
+ * The number of letters and digits in each fixed-length secret, by option. It is needed to rejoin lines that
+ * mail or an editor has wrapped.
  */
 const LENGTHS: Readonly<Record<string, number>> = {
   '--recovery-code-fd': 30,
@@ -62,13 +62,13 @@ function secretIn(bytes: Uint8Array, what: string, option: string): string {
   const isCode = option in LENGTHS;
   const name = `the ${what.replace(/^New /, '').replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase())}`;
   const lines = secretLines(bytes, name, { orLatin1: isCode });
-  // A file of age identities has comments.
+  // Skip comment lines, which a file of age identities has.
   const [first = '', ...rest] = isCode ? lines.filter((line) => !line.startsWith('#')) : lines;
   const joined = rest.reduce(
     (text, line) => (isPartial(text, option) ? text.trim() + line.trim() : text),
     first,
   );
-  // The readers of codes find one in a message.
+  // If the text is longer than a code, pass all of it on. The parsers of codes can find one inside a message.
   const isMessage = isCode && !isAgeIdentity(joined) && symbolsIn(joined) > (LENGTHS[option] ?? 0);
   return isMessage ? [first, ...rest].join('\n') : joined;
 }
@@ -79,8 +79,8 @@ function readDescriptor(fd: number, option: string): Buffer {
 }
 
 /**
- * A descriptor that is the terminal would show the secret, and wait for the end of the input without a
- * prompt.
+ * Whether to read the secret from the descriptor. Not if it is the terminal, which would echo the secret, and
+ * wait for the end of input without a prompt.
  */
 const isPiped = (fd: number | undefined): fd is number => fd !== undefined && !isatty(fd);
 
@@ -184,7 +184,8 @@ function askHidden(input: ReadStream, prompt: string, option: string): Promise<U
     lines.on('line', (line) => {
       typed += `${line}\n`;
       clearTimeout(pause);
-      // The rest of a wrapped paste must not go to the shell.
+      // If the input is incomplete, wait briefly for more lines, so that the rest of a wrapped paste does not
+      // go to the shell.
       if (typed.trim() === '' || isPartial(typed, option)) pause = setTimeout(endUnlessPasting, PASTE_MS);
       else end();
     });

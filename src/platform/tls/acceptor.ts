@@ -15,7 +15,10 @@ export interface AcceptorOptions extends ListenOptions, Pick<StreamOptions, 'sig
   readonly report: (event: Accepted) => void;
 }
 
-/** As `tls.createServer` does. Without an id, OpenSSL refuses clients with a certificate that resume a session. */
+/**
+ * Creates the TLS context as `tls.createServer` does. Without a session id context, OpenSSL refuses to resume
+ * the session of a client with a certificate.
+ */
 const serverContext = (context: TlsContext): SecureContext =>
   createSecureContext({ ...context, honorCipherOrder: true, sessionIdContext: 'holdfast' });
 
@@ -94,8 +97,10 @@ export class Acceptor {
   }
 
   /**
-   * Where only known clients are served, a stranger's connection is closed first. (Attack: a few machines hold all
-   * connections without a handshake, and no peer can connect.) Elsewhere, the address that has most does.
+   * Makes room for a new connection if the listener is full, and returns whether there is room. If only known
+   * clients are served, it closes a connection that has not finished its handshake. (Attack: a few machines
+   * hold all connections without a handshake, and no peer can connect.) Otherwise it closes one of the
+   * address that has most.
    */
   #makeRoom(socket: Socket): boolean {
     const { connectionsMax, clientCertificate } = this.#options;
@@ -107,12 +112,16 @@ export class Acceptor {
     return closed !== undefined && (this.#strangers.delete(closed) || this.#secure.delete(closed));
   }
 
-  /** Waits for half of a handshake's time. Otherwise, in a crowd, every signature would come just too late. */
+  /**
+   * Queues a handshake's signature, and gives up after half of the handshake's time limit. Otherwise, under
+   * load, every signature would come just too late.
+   */
   #signInTurn(socket: Socket, request: SignatureRequest): Promise<Uint8Array> {
     const { sign, handshakeLimitMs, clientCertificate } = this.#options;
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
     const network = networkOf(socket);
-    // Where everybody is served, a finished handshake proves nothing.
+    // Give priority to known networks only if clients need a certificate. On a public listener, a finished
+    // handshake proves nothing.
     const isKnown = clientCertificate === 'known' && this.#strangers.isKnown(network);
     const withdraw = this.#signing.add(network, () => sign(request).then(resolve, reject), isKnown);
     const giveUp = (): void => {

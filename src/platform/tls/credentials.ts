@@ -82,8 +82,8 @@ export function renewing(
   const renew = async (): Promise<void> => {
     const fresh = await next();
     if (fresh === undefined) return;
-    // Throws if the key does not fit its TLS certificate. Perhaps only one of the two files is written yet.
-    // The old pair stays.
+    // Throws if the key does not match the certificate, as when only one of the two files is written yet. The
+    // old pair then stays in use.
     createSecureContext(fresh);
     current = fresh;
     for (const renewed of listeners) renewed();

@@ -3,10 +3,13 @@ import type { SecureContextOptions } from 'node:tls';
 import type { AddressLimit } from '../http/connections-per-address.ts';
 import type { Address } from '../http/listen.ts';
 
-/** Every key is in a file or in a token (token-key.ts). */
+/** The options of a TLS context. `key` is read from a file, or refers to a key in a token (token-key.ts). */
 export type TlsContext = Pick<SecureContextOptions, 'cert' | 'key' | 'ca' | 'minVersion'>;
 
-/** `known`: one of the authorities in the context signed it. `any`: the caller checks it. */
+/**
+ * Which certificate the other side must have. `known`: one that a CA in the context signed. `any`: any, and
+ * the caller checks it.
+ */
 export type PeerCertificate = 'none' | 'any' | 'known';
 
 export interface ListenOptions {
@@ -37,7 +40,7 @@ export interface ConnectOptions {
 export interface RemotePeer {
   readonly address: string;
   readonly port: number;
-  /** All that it sent, in DER. The first is its own. */
+  /** All certificates that the other side sent, in DER. The first is its own. */
   readonly certificates: readonly Uint8Array[];
 }
 
@@ -47,7 +50,7 @@ export interface Connection {
   readonly peer: RemotePeer;
 }
 
-/** What became of a connection at a listener. */
+/** The outcome of an incoming connection: the connection, or why it was refused. */
 export type Accepted = Connection | { readonly address: string; readonly cause: string };
 
 export interface SignatureRequest {
@@ -56,5 +59,5 @@ export interface SignatureRequest {
   readonly bytes: Uint8Array;
 }
 
-/** `id` is that of the listener, or of the request. */
+/** An event from the TLS thread. `id` identifies the listener, or the signature request. */
 export type TlsEvent = { readonly id: number } & (Accepted | { readonly request: SignatureRequest });

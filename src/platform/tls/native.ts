@@ -15,7 +15,7 @@ export interface Ssl {
   shutDown(): void;
   /** In DER, as the other side sent them. */
   peerCertificates(): Buffer[];
-  /** Frees it. The garbage collector does not. */
+  /** Frees the connection. The garbage collector does not. */
   close(): void;
 }
 

@@ -6,7 +6,7 @@ import { isIP, type Socket, SocketAddress } from 'node:net';
 
 export interface ProxyHeader {
   readonly bytes: number;
-  /** Absent if the proxy speaks for itself, as in a health check. */
+  /** The client's address. Absent if the connection is the proxy's own, as in a health check. */
   readonly client?: string;
 }
 
@@ -15,7 +15,7 @@ type Parsed = ProxyHeader | 'incomplete' | 'invalid';
 const TLS_HANDSHAKE = 0x16;
 const V1 = { signature: Buffer.from('PROXY '), bytesMax: 107 };
 const V2 = { signature: Buffer.from('\r\n\r\n\0\r\nQUIT\n'), fixedBytes: 16, local: 0x20, proxy: 0x21 };
-/** By the byte for family and transport: TCP over IPv4, and over IPv6. */
+/** The length of an address, by the header's family and transport byte: TCP over IPv4, and over IPv6. */
 const ADDRESS_BYTES = new Map([
   [0x11, 4],
   [0x21, 16],
@@ -56,7 +56,10 @@ export function parseProxyHeader(received: Buffer): Parsed {
   return received[0] === TLS_HANDSHAKE ? { bytes: 0 } : 'invalid';
 }
 
-/** Calls `onRead` with the socket paused after the header, and with the client as its `remoteAddress`. Or it closes the socket. */
+/**
+ * Reads the PROXY header, and calls `onRead` with the socket paused and the client as its `remoteAddress`.
+ * Closes the socket if the header is invalid or late.
+ */
 export function readProxyHeader(socket: Socket, limitMs: number, onRead: () => void): void {
   let received = Buffer.alloc(0);
   const close = (): void => void socket.destroy();

@@ -1,16 +1,19 @@
 /**
- * The handshakes of one listener that wait for the token. Only a few are at the token at a time, so a crowd
- * fills no queue that votes or other listeners need. Addresses take turns. (Attack: one machine begins
- * handshakes as fast as it can, and everybody else waits behind them.)
+ * Queues the handshakes of one listener that need a signature from the token. Only a few go to the token at a
+ * time, so a flood fills no queue that votes or other listeners need. Addresses take turns. (Attack: one
+ * machine begins handshakes as fast as it can, and everybody else waits behind them.)
  */
 
-/** Enough to keep a token's sessions busy while signatures travel between the processes. */
+/**
+ * Maximum number of concurrent signatures: enough to keep a token's sessions busy while signatures travel
+ * between the processes.
+ */
 export const SIGNING_MAX = 16;
 
 /** Must not reject. */
 type Task = () => Promise<void>;
 
-/** In the order in which the addresses have their turns. No set is empty. */
+/** The waiting tasks by address, in the order of their turns. No set is empty. */
 type Waiting = Map<string, Set<Task>>;
 
 export class SigningQueue {

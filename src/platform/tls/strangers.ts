@@ -1,14 +1,15 @@
 /**
- * The connections of a listener whose handshake is not done, and which of them to close when it is full.
- * (Attack: a few machines keep connecting, so that a peer is the oldest stranger before the token has signed.)
+ * Tracks a listener's connections whose handshake is not done ("strangers"), and chooses which to close when
+ * the listener is full. (Attack: a few machines keep connecting, so that a real peer becomes the oldest
+ * unfinished connection before the token has signed its handshake.)
  */
 import { LruCache } from '#protocol/base';
 
-/** More than the largest fleet has addresses. */
+/** Maximum number of remembered networks. It is more than the largest fleet has addresses. */
 const KNOWN_MAX = 64;
 
 export class Strangers<Connection> {
-  /** With their networks, the oldest first. */
+  /** The network of each unfinished connection, the oldest connection first. */
   readonly #networks = new Map<Connection, string>();
   /** Networks from which a handshake was finished. */
   readonly #known = new LruCache<string, true>(KNOWN_MAX);
@@ -21,7 +22,7 @@ export class Strangers<Connection> {
     this.#networks.set(connection, network);
   }
 
-  /** @returns false if it was no stranger */
+  /** @returns false if the connection was not among the unfinished ones */
   delete(connection: Connection): boolean {
     return this.#networks.delete(connection);
   }
@@ -37,7 +38,10 @@ export class Strangers<Connection> {
     return this.#known.find(network) === true;
   }
 
-  /** Returns the oldest of the network that has most. Known networks come last. */
+  /**
+   * Returns the oldest connection of the network that has most. Known networks are chosen only if there are
+   * no others.
+   */
   nextToClose(): Connection | undefined {
     const all = [...Map.groupBy(this.#networks, ([, network]) => network)];
     const unknown = all.filter(([network]) => !this.isKnown(network));

@@ -16,7 +16,10 @@ export interface StreamOptions {
   readonly onSecure: (peer: RemotePeer) => void;
 }
 
-/** Attack: the other side asks for new keys again and again, and reads none of the answers. */
+/**
+ * Close the connection if more output than this is unsent. (Attack: the other side asks for key updates again
+ * and again, and reads none of the answers.)
+ */
 const UNSENT_BYTES_MAX = 1024 * 1024;
 
 export const connectionError = (code: string, message: string): Error =>
@@ -29,7 +32,7 @@ export class TlsStream extends Duplex {
   readonly #handshakeTimer: NodeJS.Timeout;
   #state: 'handshake' | 'signing' | 'open' | 'ended' = 'handshake';
 
-  /** Takes over both. @param socket with `allowHalfOpen` */
+  /** Takes ownership of `socket` and `ssl`. @param socket must have `allowHalfOpen` set */
   constructor(socket: Socket, ssl: Ssl, options: StreamOptions) {
     super({ allowHalfOpen: false });
     this.#socket = socket;
@@ -76,7 +79,7 @@ export class TlsStream extends Duplex {
     callback(error);
   }
 
-  /** Lets OpenSSL work, and sends what it has to say. After a failure that is its alert. */
+  /** Runs an OpenSSL call, and sends its output. After a failure, that output is the TLS alert. */
   #step(work: () => void): void {
     if (this.destroyed) return;
     try {

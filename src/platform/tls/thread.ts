@@ -34,13 +34,13 @@ export class PlaintextSocket extends Socket {
     });
   }
 
-  /** The handshake has proven that the other side holds its key. */
+  /** Returns the other side's certificate. The handshake has proven that it holds the key. */
   getPeerX509Certificate(): X509Certificate | undefined {
     const [certificate] = this.#peer.certificates;
     return certificate && new X509Certificate(certificate);
   }
 
-  /** That certificate and those that followed it, as the other side sent them. */
+  /** Returns the other side's certificate chain, as it was sent. */
   getPeerCertificates(): readonly X509Certificate[] {
     return this.#peer.certificates.map((certificate) => new X509Certificate(certificate));
   }
@@ -131,7 +131,7 @@ export class TlsThread {
 let started: TlsThread | undefined;
 
 export function tlsThread(): TlsThread {
-  // Here a missing addon gets a clear error.
+  // Load the addons on the main thread first, so that a missing one gives a clear error.
   native();
   started ??= new TlsThread();
   return started;

@@ -11,7 +11,7 @@ import { native } from './native.ts';
 /** Signs SHA-256(bytes) and returns r || s, 64 bytes. */
 type Sign = (bytes: Uint8Array) => Promise<Uint8Array>;
 
-/** By the number in the key's text. */
+/** The signing functions, by the number in the key's placeholder string. */
 const signers = new Map<number, Sign>();
 let count = 0;
 
@@ -24,7 +24,7 @@ export interface TokenKey {
 
 /** @param publicKey 33 bytes, P-256 */
 export function tokenKey(publicKey: Uint8Array, sign: Sign): TokenKey {
-  // Only with the provider can OpenSSL read the text.
+  // Load the provider, without which OpenSSL cannot parse the placeholder string.
   native();
   const id = count++;
   signers.set(id, sign);

@@ -60,8 +60,8 @@ function connectTo(context: TlsContext, destination: ConnectOptions): Promise<Co
   const ssl = new Ssl(createSecureContext(context), 'client', 'known', serverName);
   const stream = new TlsStream(connect({ ...address, noDelay: true, allowHalfOpen: true }), ssl, {
     handshakeLimitMs: limitMs,
-    // Attack: the other side stops reading. A close by the main thread then waits behind unsent bytes for
-    // good.
+    // Apply an idle limit. (Attack: the other side stops reading. A close by the main thread then waits
+    // behind unsent bytes for ever.)
     idleLimitMs,
     sign,
     onSecure: (peer) => {

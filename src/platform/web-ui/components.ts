@@ -19,7 +19,10 @@ export function element(
   return made;
 }
 
-/** The round mark of a part that has a tone. The words beside it say the same. */
+/**
+ * The round icon that shows a component's tone. It is hidden from screen readers, because the text beside it
+ * says the same.
+ */
 const mark = (): HTMLElement => element('span', { class: 'mark', 'aria-hidden': 'true' });
 
 /** A box with a title. */
@@ -38,8 +41,8 @@ export function verdict(tone: Tone, title: string, ...children: readonly Child[]
 }
 
 /**
- * One plain sentence, with more behind it: an item of a list of class `checks`.
- * @param tone none for what is neither good nor bad
+ * An expandable item for a list of class `checks`: one sentence, with details behind it.
+ * @param tone undefined for what is neither good nor bad
  */
 export function disclosure(tone: Tone | undefined, sentence: string, ...more: readonly Child[]): HTMLElement {
   const summary = element(
@@ -64,13 +67,13 @@ export function button(text: string, kind: 'primary' | 'quiet' | '', onClick: ()
 
 export interface Column {
   readonly title: string;
-  /** Its cells are numbers. */
+  /** Whether the column's cells are numbers. */
   readonly number?: boolean;
 }
 
 /**
- * The first cell of a row names it. On a phone each cell has its title beside it; a table that is too wide
- * scrolls.
+ * A table whose first cell in each row is the row's header. On a phone each cell shows its column's title; a
+ * table that is too wide scrolls.
  */
 export function table(
   name: string,
