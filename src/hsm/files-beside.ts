@@ -1,4 +1,7 @@
-/** Lets the commands of operators and witnesses run by hand as they do in a unit, without variables to export. */
+/**
+ * Lets operators and witnesses run commands by hand, without exporting the variables that their systemd unit
+ * sets.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 

@@ -12,7 +12,7 @@ import type { RestartReason } from './pkcs11/pool/restart.ts';
 const HANG_MS = 10_000;
 /** How long to wait at exit for somebody to read the remaining output. */
 const UNREAD_MS = 1_000;
-/** Time between two attempts to open a token that went away. */
+/** Time between two attempts to open an unavailable token. */
 const AWAY_MS = 5_000;
 
 export interface Running {
@@ -25,7 +25,8 @@ export interface Running {
  * Runs a program until SIGTERM or SIGINT. A second signal ends it at once.
  * @param start starts the program; it may wait for custodians until its signal is aborted
  * @param started returns the message to print once the program runs
- * @param retried the errors of a start that is tried again, if that keeps a PIN
+ * @param retried the error codes after which the start is retried, if this process has a PIN that cannot be
+ * read again
  */
 export async function foreground<T extends Running>(
   start: (stop: AbortSignal) => Promise<T | undefined>,
@@ -39,7 +40,8 @@ export async function foreground<T extends Running>(
     stop.signal.addEventListener('abort', () => resolve(undefined)),
   );
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop.abort());
-  // Hooks for certificates and logs send it, and would end the program. `fileCredentials` reloads on it.
+  // Ignore SIGHUP, which would end the program. Hooks for certificates and logs send it, and
+  // `fileCredentials` reloads on it.
   process.on('SIGHUP', () => undefined);
   const running = await start(stop.signal).catch(async (error: unknown) => {
     if (error === stop.signal.reason)
@@ -68,8 +70,9 @@ export async function foreground<T extends Running>(
 }
 
 /**
- * Waits and starts a new process. A token may be away for hours, and a mistake may take as long to correct:
- * while this process has the PIN, no custodian has to enter it again.
+ * Waits and restarts the program in place, if the error is one of `retried` and the PIN cannot be read again.
+ * A token may be unavailable for hours, and a mistake may take as long to correct. While this process keeps
+ * the PIN, no custodian has to enter it again.
  */
 export async function tryAgain(error: unknown, retried: readonly Code[], stop?: AbortSignal): Promise<void> {
   if (!(hasUnrepeatablePins() && error instanceof HoldfastError && retried.includes(error.code))) return;

@@ -1,8 +1,8 @@
 /**
  * Caches the counters that this process read or committed. Nobody else writes them (see the owner object in
- * src/hsm/counters/counter-store.ts). One conversation reads the counters of a slot five times, and each
- * read would be a message to the worker thread and back. After a failed commit the counters are unknown until
- * they are read again.
+ * src/hsm/counters/counter-store.ts). One exchange with a client reads the counters of a slot five times, and
+ * each read would be a message to the worker thread and back. After a failed commit the counters are unknown
+ * until they are read again.
  */
 import { type Id, LruCache } from '#protocol/base';
 import type { Counters } from '#protocol/votes';

@@ -1,7 +1,7 @@
 /**
- * Finds the entries of a counter store that nobody has listed. An entry does not name its slot, so the caller
- * lists the slots that it knows, and then the census looks through all entries for the others. It works in
- * short steps, and commits go on between them.
+ * A census finds the entries of a counter store that the caller has not listed. An entry does not reveal its
+ * slot's id, so the caller lists the slots that it knows, and the census then scans all entries for the
+ * others. It works in short steps, and commits continue between them.
  */
 
 import { serialOf } from '#protocol/votes';

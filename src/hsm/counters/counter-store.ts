@@ -1,7 +1,7 @@
 /**
- * The counter store of a token in use: which commits it accepts, and what it records of its node. A `Backend`
- * stores what the store writes: in the token (pages/page-store.ts), or outside of it under a root in the
- * token (src/hsm/counters/tree). One writer (src/hsm/pkcs11/worker.ts) calls it.
+ * The counter store of an open token: it decides which commits to accept, and records the node's status. A
+ * `Backend` persists the writes: in the token (pages/page-store.ts), or on disk with a Merkle root in the
+ * token (src/hsm/counters/tree). Only one writer thread (src/hsm/pkcs11/worker.ts) calls it.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -13,21 +13,24 @@ import { ALL_VOUCHED } from './objects.ts';
 import { type Commit, startOf } from './pages/journal.ts';
 
 /**
- * Number of slots whose keys are cached. Each key may be a MAC by the token, and one conversation needs it
- * several times.
+ * Number of slots whose keys are cached. Each key may be a MAC by the token, and one exchange with a client
+ * needs it several times.
  */
 const KEYS_CACHED = 16_384;
 /** Maximum number of commits in one write. */
 export const COMMITS_MAX = 256;
 
-/** What a store records of its node. */
+/** The node's status, which the store records beside the counters. */
 export interface NodeStatus {
   /** The last sequence that is durable. */
   readonly sequence: bigint;
   readonly quarantined: boolean;
   /** Number of the latest fleet entry that readmitted members; 0 for none. */
   readonly readmitted: number;
-  /** The sequence found at the first start since the others last vouched, or `ALL_VOUCHED`. */
+  /**
+   * The sequence found at the first start since the other members last vouched for this token; `ALL_VOUCHED`
+   * if they have done so since the last start.
+   */
   readonly vouched: bigint;
 }
 
@@ -53,7 +56,7 @@ export interface Backend {
   readonly slots: number;
   /** The key of a slot: 16 bytes. */
   keyOf(slot: Id): Uint8Array;
-  /** The id of the store, if each key is a MAC by the token (slot-keys.ts). */
+  /** The store's id, if the token computes each slot's key as a MAC (slot-keys.ts). Otherwise undefined. */
   readonly macsSlotsWith?: Uint8Array | undefined;
   /** Returns `NEW_COUNTERS` for an unknown slot. */
   read(key: Uint8Array): Counters;
@@ -69,7 +72,8 @@ export interface Backend {
    */
   reserve(key: Uint8Array, reserved: Map<number, number>): void;
   /**
-   * Chooses the number of a new start, and makes sure that no write of an earlier one can outrank it.
+   * Chooses the number of a new start, and makes sure that no late write of an earlier start can take
+   * precedence over it.
    * @returns at least `lowest`
    */
   fence(lowest: bigint): bigint;
@@ -91,7 +95,7 @@ export interface CounterState extends NodeStatus, Pick<Backend, 'macsSlotsWith' 
   readonly hasRoom: boolean;
   /** Number of slots that have counters. */
   readonly slots: number;
-  /** Number of objects that a crash had torn, and that were destroyed at the start. */
+  /** Number of objects that a crash had left incomplete (torn), and that were destroyed at the start. */
   readonly tornFound: number;
 }
 
@@ -179,8 +183,9 @@ export class CounterStore {
           alarm('a counter must never go back', { counter: backwards });
         if (!staged.has(name)) this.#backend.reserve(key, reserved);
         const sequence = this.#next(BigInt(counted.length));
-        // A slot that is created during a census counts as listed. It has no earlier counts to report, and the
-        // listing may have passed its position already, so it would look like a slot that the server left out.
+        // A slot that is created during a census (census.ts) counts as listed. It has no earlier counts to
+        // report, and the listing may have passed its position already, so it would look like a slot that the
+        // server left out.
         if (before.voted === 0) for (const census of this.#censuses.values()) census.list(key);
         staged.set(name, counters);
         counted.push({ key, counters, sequence });
@@ -211,10 +216,14 @@ export class CounterStore {
     });
   }
 
-  /** Does one step of the search for the other entries. @returns its result, which ends the census */
+  /**
+   * Does one step of the census's search for unlisted entries.
+   * @returns the result, which ends the census; undefined until then
+   */
   unlisted(name: Id): Unlisted | undefined {
     const census = this.#census(name);
-    // A search that failed must not go on, because it would look complete.
+    // Remove the census during the step. If the step throws, it must not continue, because its result would
+    // look complete.
     this.#censuses.delete(name);
     const found = census.step();
     if (found === undefined) this.#censuses.set(name, census);

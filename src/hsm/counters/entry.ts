@@ -61,8 +61,8 @@ export function decrease(from: Counters, to: Counters): keyof Counters | undefin
   if (to.cleared < from.cleared) return 'cleared';
   // Each attempt number belongs to one guess. If the guess could change, the member would vote for two.
   if (to.tried === from.tried && to.guess !== from.guess) return 'guess';
-  // A success that a quorum acknowledged ends a member's lock statement that was not certified
-  // (quorum/member/confirm.ts).
+  // A lock may be lifted only together with a change of `cleared`: a success that a quorum acknowledged
+  // cancels a member's vote for a lock that got no certificate (quorum/member/confirm.ts).
   return from.locked && !to.locked && to.cleared === from.cleared ? 'locked' : undefined;
 }
 

@@ -1,22 +1,34 @@
 /**
- * Destroys the superseded objects that a counter store finds when it is opened. A call that was given up may
- * still reach the HSM, and that decides when it is safe (docs/spec/token.md, "Late writes").
+ * Destroys the superseded objects that a counter store finds when it is opened. An abandoned call may still
+ * reach the HSM later, which limits when destroying them is safe (docs/spec/token.md, "Late writes").
  */
 import { isFull } from '../pkcs11/binding/failure.ts';
 import type { Claim } from './owner.ts';
 import type { Found, TokenStorage } from './token-objects.ts';
 
-/** Longer than Linux retransmits on a TCP connection, which is about 15 minutes. */
+/**
+ * How long an abandoned call may take to reach the HSM. It is longer than Linux retransmits on a TCP
+ * connection, which is about 15 minutes.
+ */
 export const LATE_CALL_MS = 20 * 60_000;
-/** An HSM that keeps failing must not fill up with them. */
+/**
+ * Maximum number of leftover objects whose destruction is postponed. An HSM that keeps failing must not fill
+ * up with them.
+ */
 const POSTPONED_MAX = 128;
 
 export interface CleanUpOptions extends Claim {
-  /** Runs the function once no earlier call can arrive, unless the store is closed by then. By default at once. */
+  /**
+   * Runs the function once no abandoned call can arrive any more, unless the store is closed by then. By
+   * default it runs at once.
+   */
   readonly postpone?: (cleanUp: () => void) => void;
 }
 
-/** @param start records the new start. Until it has, a late root could need the leftovers again */
+/**
+ * Records the new start, and then destroys the leftover objects.
+ * @param start records the new start. Until then, a root that arrives late could need the leftovers again
+ */
 export function startAndCleanUp(
   storage: TokenStorage,
   leftovers: readonly Found[],
@@ -29,11 +41,12 @@ export function startAndCleanUp(
   try {
     start();
   } catch (error) {
-    // Otherwise a full token could never be opened again.
+    // If the token is full, clean up anyway. Otherwise it could never be opened again.
     if (isFull(error)) cleanUp();
     throw error;
   }
-  // A late C_DestroyObject names a leftover's handle. If that were free, a new count might have it by then.
+  // After a failure, postpone the clean-up. A late C_DestroyObject may name a leftover's handle, and if that
+  // handle were free, a new counter object might have it by then.
   const followsFailure = knownSequence > 0n && resumes !== true;
   if (postpone !== undefined && followsFailure && leftovers.length <= POSTPONED_MAX) postpone(cleanUp);
   else cleanUp();

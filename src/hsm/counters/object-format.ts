@@ -47,7 +47,7 @@ export const KEY_OBJECTS: ObjectFormat = {
   name: 'key',
   attribute: P11.CKA_ID,
   search: () => ({ [P11.CKA_CLASS]: P11.CKO_SECRET_KEY, [P11.CKA_LABEL]: LABEL }),
-  // Generated, because devices in FIPS mode do not import keys in clear.
+  // Generate the key instead of importing one, because devices in FIPS mode do not import keys in clear.
   create: (session, _kind, value, persistent) =>
     session.generateKey(
       { mechanism: P11.CKM_AES_KEY_GEN },
@@ -88,7 +88,8 @@ export function formatOf(session: Session): ObjectFormat {
 }
 
 /**
- * Finds out with session objects which format the token accepts. The key is the control for the data object.
+ * Finds out with session objects which format the token accepts. Creating a key is the control, which shows
+ * whether the HSM refuses data objects or is failing.
  * @throws `token-unsuitable` naming the calls that it refuses
  */
 export function probeObjectFormat(session: Session): ObjectFormat {

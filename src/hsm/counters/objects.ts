@@ -67,7 +67,7 @@ export const PAGE_OVERHEAD_BYTES = HEAD_BYTES + 16 + SEAL_BYTES;
 export const PAGE_BYTES_MIN = PAGE_OVERHEAD_BYTES + 128 * ENTRY_BYTES;
 /** Length of a journal object without its entries. */
 export const JOURNAL_OVERHEAD_BYTES = HEAD_BYTES + 32 + 8 + 8 + 1 + 4 + 8 + 4 + SEAL_BYTES;
-/** Length of the one object that counters outside of the token have in it. */
+/** Length of the Merkle root object. If the counters are on disk, it stands for them in the token. */
 export const MERKLE_ROOT_BYTES = HEAD_BYTES + 8 + 32 + 4 + 1 + 4 + 8 + 1 + SEAL_BYTES;
 /** Value of `vouched` if the other members have vouched for everything so far. */
 export const ALL_VOUCHED = (1n << 64n) - 1n;

@@ -8,9 +8,12 @@ import { inspectMerkleRoot, openTree } from './tree/open-tree.ts';
 /** The folder of counters that are outside of the token. */
 export interface CountersFolder {
   readonly folder: string;
-  /** Whether the node may go on in quarantine with what is left, if counters are damaged or lost. */
+  /** Whether the node may continue in quarantine with the remaining counters, if some are damaged or lost. */
   readonly heal: boolean;
-  /** True if nobody asked for this folder. Then only a token that cannot hold pages uses it. */
+  /**
+   * True if the folder is the default, and was not configured. Then only a token that cannot hold pages uses
+   * it.
+   */
   readonly isDefault?: boolean;
 }
 
@@ -24,7 +27,8 @@ export function openCounters(
   outside: CountersFolder | undefined,
   claim: OpenOptions,
 ): CounterStore {
-  // A process that knows the counters never heals: what looks damaged then is a failing HSM.
+  // Never heal when reopening counters that this process has already seen: apparent damage then means a
+  // failing HSM.
   const options = { ...claim, heal: outside?.heal === true && !claim.knownSequence };
   if (outside === undefined || (outside.isDefault && storage.format.name === 'data')) {
     const merkleRoot = inspectMerkleRoot(storage);

@@ -11,7 +11,7 @@ import { alarm, equalBytes, fail } from '#protocol/base';
 import { answerOf } from '../pkcs11/binding/failure.ts';
 import type { Found, Stored, TokenStorage } from './token-objects.ts';
 
-/** Who opens a counter store. */
+/** Identifies the process that opens a counter store, and what it already knows. */
 export interface Claim {
   /** 16 bytes that name this process in the token, for as long as it runs. */
   readonly owner?: Uint8Array;
@@ -19,7 +19,7 @@ export interface Claim {
   readonly knownSequence?: bigint;
   /** True if this process closed the counter store on purpose, after all of its writes succeeded. */
   readonly resumes?: boolean;
-  /** Whether the node may go on in quarantine with what is left, if counters are damaged or lost. */
+  /** Whether the node may continue in quarantine with the remaining counters, if some are damaged or lost. */
   readonly heal?: boolean;
 }
 
@@ -72,7 +72,8 @@ export function takeOwnership(
 }
 
 /**
- * Call this before telling anybody about a write, and before destroying objects that a new owner may need.
+ * Throws unless this process still owns the store. Call it before reporting a write, and before destroying
+ * objects that a new owner may need.
  */
 export function checkOwner(storage: TokenStorage, owner: Stored): void {
   if (storage.holds(owner)) return;
@@ -83,7 +84,10 @@ export function checkOwner(storage: TokenStorage, owner: Stored): void {
   fail('token-unavailable', 'the token no longer knows an object by its handle');
 }
 
-/** An object that cannot be read may hold the last counted guess. @throws `token-unavailable` */
+/**
+ * Throws if any object is unreadable, because it may hold the last counted guess.
+ * @throws `token-unavailable`
+ */
 export function requireReadable(found: readonly Found[]): void {
   const cause = found.find(({ unreadable }) => unreadable !== undefined)?.unreadable;
   if (cause === undefined) return;

@@ -1,6 +1,8 @@
-/** The last part of a token's room is kept for the accounts that exist, because anybody may be able to sign up. */
+/**
+ * Reserves the last part of a token's capacity for existing accounts, because anybody may be able to sign up.
+ */
 
-/** The part of the room that new accounts may fill. */
+/** The fraction of the capacity that new accounts may fill. */
 export const SIGN_UP_RATIO = 0.9;
 
 /** @param counters `fillRatio` is absent if the token sets no limit */

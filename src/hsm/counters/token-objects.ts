@@ -104,7 +104,7 @@ export class Pkcs11Storage extends TokenStorage {
     return this.#session.sign({ mechanism: P11.CKM_SHA256_HMAC }, this.#tags, message, 32);
   }
 
-  /** Without `kind` it also finds the objects that were created only in part. */
+  /** Finds the counter objects. Without `kind` it also finds those that were created only in part. */
   findAll(kind?: Kind): Found[] {
     const ours = this.#search(this.format.search(kind)).flatMap((handle) => this.#examine(handle) ?? []);
     return kind === undefined && this.format.name === 'data' ? [...ours, ...this.#incomplete()] : ours;
@@ -155,7 +155,10 @@ export class Pkcs11Storage extends TokenStorage {
     return isOurLabel(label) ? found : undefined;
   }
 
-  /** @param before the last attempt. An object is torn only if every read of it succeeds */
+  /**
+   * Reads and verifies an object.
+   * @param before the result of the previous read. An object counts as torn only if no read of it fails
+   */
   #load(handle: Handle, before?: Found): Found {
     const value = this.#read(handle, this.format.attribute);
     if (value instanceof HsmError)
@@ -165,7 +168,8 @@ export class Pkcs11Storage extends TokenStorage {
   }
 
   /**
-   * If a process is killed while SoftHSM creates an object, an object with a class and nothing else remains.
+   * Finds the objects that have a class and nothing else. They remain if a process is killed while SoftHSM
+   * creates an object.
    */
   #incomplete(): Found[] {
     const isEmpty = (handle: Handle, type: number) => {

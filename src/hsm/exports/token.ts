@@ -1,6 +1,6 @@
 /**
- * A token at work: signatures, shares and counters. Somebody with its PIN can use its keys as this code does,
- * without counting a guess first. That is why several tokens share a backup key.
+ * The interface of a token in use: signatures, shares and counters. Somebody with its PIN can use its keys as
+ * this code does, without counting a guess first. That is why a backup key is shared among several tokens.
  */
 
 export { isInReserve } from '../counters/reserve.ts';

@@ -8,14 +8,18 @@ const USUAL: PinFormat = {
   characters: 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_',
   length: 24,
 };
-/** 72 bits. Whether less is enough depends on how the HSM limits wrong PINs, so its operator must decide. */
+/**
+ * Minimum length of a default PIN: 72 bits. Whether less is enough depends on how the HSM limits wrong PINs,
+ * so its operator must decide.
+ */
 const LENGTH_MIN = 12;
-/** A card holds no more. */
+/** The longest PIN that fits on a custodian's card. */
 export const CARD_PIN_LENGTH_MAX = 64;
 
 /**
- * The form of the PINs for a token that takes these lengths.
- * @param chosen by the operator @throws `configuration` if the token would refuse them
+ * Chooses the PIN format for a token that accepts this range of lengths.
+ * @param chosen the operator's own format, if any
+ * @throws `configuration` if the token would refuse such PINs
  */
 export function fitPinFormat(
   chosen: PinFormat | undefined,

@@ -83,7 +83,8 @@ function fromCredential(name: string, key: string): Secret<string> {
       'configuration',
       `${key}.pin.credential: systemd gave no credentials: LoadCredential= in the unit`,
     );
-  // From version 254 on, systemd grants access by an ACL, whose mask shows as the group's right to read.
+  // Allow group read permission. From version 254 on, systemd grants access by an ACL, whose mask shows as
+  // that permission.
   return firstLine(join(folder, name), `${key}.pin.credential`, name, 0o037);
 }
 
@@ -91,8 +92,8 @@ function fromCredential(name: string, key: string): Secret<string> {
 function fromDescriptor(fd: number, key: string): Secret<string> {
   const pin = new Secret(readSecret(fd, `${key}.pin.fd`));
   closeSync(fd);
-  // Otherwise the next socket gets the number of a standard stream, and libuv aborts when it closes that
-  // socket.
+  // Reopen a standard stream as /dev/null. Otherwise the next socket gets its number, and libuv aborts when
+  // it closes that socket.
   if (fd <= 2) openSync('/dev/null', 'r+');
   return pin;
 }

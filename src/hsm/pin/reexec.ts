@@ -26,8 +26,8 @@ function readInherited(): Pins {
   const bytes = readFileSync(0);
   const given = JSON.parse(bytes.toString('utf8')) as [string, string][];
   bytes.fill(0);
-  // Otherwise /proc shows the PINs to this user's processes as long as this one runs, and children inherit
-  // them.
+  // Empty and close the file. Otherwise /proc shows the PINs to this user's processes as long as this one
+  // runs, and children inherit them.
   ftruncateSync(0);
   closeSync(0);
   openSync('/dev/null', 'r');

@@ -1,6 +1,7 @@
 /**
  * Remembers the PINs that a token refused, so that no restart tries one again: a few wrong PINs lock an HSM.
- * The file has a line of `SALT SCRYPT` for each, because a refused PIN may be nearly the right one.
+ * The file has only a salted scrypt hash of each (`SALT SCRYPT`), because a refused PIN may be nearly the
+ * right one.
  */
 import { randomBytes, scryptSync } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -35,12 +36,13 @@ export async function unlessRefused<T extends { readonly died: Promise<unknown> 
     try {
       writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toString('hex'))].join('\n')}\n`);
     } catch {
-      // The exit code of a refused PIN must come through, since it too keeps systemd from a restart.
+      // Ignore a failed write. The program must still exit with the code for a refused PIN, which also keeps
+      // systemd from restarting it.
     }
   };
   try {
     const token = await logIn();
-    // It logs in again after each outage.
+    // Also remember a later refusal, because the token logs in again after each outage.
     void token.died.then(remember);
     return token;
   } catch (error) {

@@ -20,7 +20,10 @@ export interface Progress {
   readonly needed: number;
 }
 
-/** The limit for splittings, to bound memory. Nobody has this many old cards. */
+/**
+ * Maximum number of different splittings whose shares are kept, to bound memory. Nobody has this many old
+ * cards.
+ */
 const SPLITTINGS_MAX = 8;
 /** The custodian's name if somebody typed only the code. */
 const UNNAMED = '';

@@ -41,9 +41,9 @@ const CHECK_BYTES = 8;
 const PIN_TAG_BYTES = 8;
 export const SET_BYTES = 4;
 /**
- * bech32m detects up to four wrong characters in a code of at most 90 (BIP 350). The code of a PIN of 24
- * characters has 89. A PIN that a vendor's tool set, such as `user:password`, may have 64. Longer codes lose
- * that certainty.
+ * Maximum length of a code. bech32m detects up to four wrong characters in a code of at most 90 (BIP 350).
+ * The code of a PIN of 24 characters has 89. A PIN that a vendor's tool set, such as `user:password`, may
+ * have 64 characters, and such longer codes lose that guarantee.
  */
 export const CODE_MAX = 153;
 

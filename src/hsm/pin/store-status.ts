@@ -1,6 +1,6 @@
 /**
- * Tells `holdfast custodian give` whether the host has stored the PIN. That is known only after the login, when the
- * unlock socket has closed, so it stands in a file beside the socket.
+ * Tells `holdfast custodian give` whether the host has stored the PIN. That is known only after the login,
+ * when the unlock socket has closed, so the status is written to a file beside the socket.
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
@@ -17,11 +17,12 @@ const fileBeside = (socket: string): string => `${socket}.status`;
 /** @param status undefined if the host is not to store its PIN */
 export function writePinStoreStatus(socket: string, status: PinStoreStatus | undefined): void {
   try {
-    // First, so that a full disk leaves no success of an earlier start.
+    // Remove the old file first, so that a full disk cannot leave the success of an earlier start in place.
     if (status?.state !== 'stored') rmSync(fileBeside(socket), { force: true });
     if (status !== undefined) writeAtomically(fileBeside(socket), JSON.stringify(status));
   } catch {
-    // The node must run all the same. The custodian's command then reports that it has no confirmation.
+    // Ignore the error, because the node must run anyway. The custodian's command then reports that it has no
+    // confirmation.
   }
 }
 

@@ -27,7 +27,10 @@ export const unlockState = v.strictObject({
   given: v.pipe(v.array(v.strictObject({ index: v.int(), custodian: v.string() })), v.readonly()),
   /** How many shares are needed. 0 until the first share arrives, which states the threshold. */
   needed: v.int(),
-  /** Present if the host will store the PIN. Commands that could not tell the custodian refuse this field. */
+  /**
+   * Present if the host will store the PIN. A command that cannot show this to the custodian refuses the
+   * unknown field.
+   */
   storesPin: v.optional(pinProtection),
 });
 export type UnlockState = v.Output<typeof unlockState>;

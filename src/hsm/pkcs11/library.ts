@@ -30,7 +30,10 @@ function wantsOwnLibraries(): boolean {
   return value === '1';
 }
 
-/** @returns advice for a module that does not start, if it has loaded an OpenSSL that Node's is known not to fit */
+/**
+ * @returns advice for a module that does not start, if it has loaded an OpenSSL version that is known to
+ * conflict with Node's
+ */
 export function adviceOnLibraries(): string | undefined {
   const [other] = /\blibssl\.so\.(?!3\b)\S+/.exec(mappedFiles()) ?? [];
   if (other === undefined || wantsOwnLibraries()) return undefined;
@@ -47,7 +50,7 @@ function mappedFiles(): string {
 }
 
 export class Library extends pkcs11js.PKCS11 {
-  /** Not loaded with this file, because commands that open no token must work without it. */
+  /** The addon is loaded here and not on import, because commands that open no token must work without it. */
   readonly #addon = createRequire(import.meta.url)('./attributes.node') as Addon;
   readonly #hasOwnLibraries = wantsOwnLibraries();
   #read!: Read;
@@ -59,7 +62,7 @@ export class Library extends pkcs11js.PKCS11 {
     this.#read = this.#addon.readerOf(path);
   }
 
-  /** @param template with the expected length as each `value`, or 0. A wrong length costs only calls */
+  /** @param template has the expected length as each `value`, or 0. A wrong length only costs extra calls */
   override C_GetAttributeValue(session: Handle, object: Handle, template: Template): TemplateResult {
     const wanted = template.map(({ type, value }) => ({ type, length: Number(value ?? 0) }));
     const types = template.map(({ type }) => ({ type }));

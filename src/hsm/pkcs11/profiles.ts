@@ -1,7 +1,7 @@
 /**
- * What is known of each kind of HSM and no probe can find out, such as whether it is software, and what to
- * try first. What works is decided by the probe (probe.ts), and never by the name of an HSM.
- * docs/operate/hsm.md has the sources.
+ * Profiles of HSM products: what no probe can find out, such as whether one is software, and what to try
+ * first. What works is decided by the probe (probe.ts), and never by the name of an HSM. docs/operate/hsm.md
+ * has the sources.
  *
  * `tried: false` means that the profile was written from the vendor's documents and never ran on the HSM.
  */
@@ -68,7 +68,8 @@ export const profiles: readonly Profile[] = [
   },
   { ...SOFTWARE, name: 'kryoptic', matches: ({ manufacturerID }) => manufacturerID.startsWith('Kryoptic') },
   {
-    // The vendor's name is not enough: it is also on ProtectServer and on that product's software emulator.
+    // Match the model too. The vendor's name is also on ProtectServer, and on that product's software
+    // emulator.
     ...GENERIC,
     name: 'thales-luna',
     matches: ({ manufacturerID, model }) =>

@@ -1,12 +1,12 @@
-/** What a token must do besides its probe, once it has taken another's place. */
+/** An additional check at the start of a successor token, after its probe. */
 import { uncompress } from '#platform/openssl';
 import { fail, HoldfastError } from '#protocol/base';
 import { testCallThroughCopy } from './shares/test-share.ts';
 import type { Token } from './token.ts';
 
 /**
- * A successor opens all older shares through copies. If an update of its HSM has ended that, the start must show
- * it, before the next site is updated.
+ * Checks that the token can open a share through a copy, as a successor must for all older shares. If an HSM
+ * update has broken that, the start must fail, before the next site is updated.
  * @throws `token-unsuitable`
  */
 export async function requireOpensCopies(token: Token): Promise<void> {

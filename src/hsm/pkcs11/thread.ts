@@ -5,7 +5,7 @@ import type { PublicKeys } from './capabilities/public-keys.ts';
 import { ModuleProcess, type ProcessOptions } from './isolation/module-process.ts';
 import type { ThreadApi } from './worker.ts';
 
-/** Its event says that background work has failed, so that it needs a new session. */
+/** A worker thread. Its event reports that background work has failed, and that it needs a new session. */
 export type Thread = Remote<ThreadApi, ErrorData>;
 
 export const startTokenProcess = (options?: ProcessOptions): ModuleProcess =>

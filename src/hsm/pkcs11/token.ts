@@ -43,9 +43,15 @@ export interface TokenConfig {
   readonly heartbeatMs?: number;
   /** Called when the state becomes `away`. */
   readonly onAway?: (cause: HoldfastError) => void;
-  /** While this says no, a token that goes away, or whose counters change under it, is dead at once. */
+  /**
+   * While this returns false, the state becomes `dead` at once if the token becomes unavailable, or if its
+   * counters change unexpectedly.
+   */
   readonly mayReconnect?: () => boolean;
-  /** After an outage the token must still open shares of this suite. By default, of all that it had at first. */
+  /**
+   * Returns the sealing suite that the token must still support after an outage. By default it must support
+   * all that it had at first.
+   */
   readonly sealingInUse?: () => string | undefined;
   /** Replaces `reloadAfter` of the profile. */
   readonly reloadAfter?: number;
@@ -88,7 +94,10 @@ export interface TokenCounters {
   beginCensus(census: Id): Promise<void>;
   /** Reads slots, and notes in the census that they are listed. */
   list(census: Id, slots: readonly Id[]): Promise<readonly Counters[]>;
-  /** Does one step of the search for all other entries. @returns undefined until it is over */
+  /**
+   * Does one step of the census's search for unlisted entries.
+   * @returns undefined until the search is finished
+   */
   unlisted(census: Id): Promise<Unlisted | undefined>;
   /** Number of the latest fleet entry that readmitted members; 0 for none (quorum/member/readmission.ts). */
   readonly readmitted: number;
@@ -252,7 +261,7 @@ function countersOf(pool: Pool, tag: Token['tag']): TokenCounters {
   };
   const cache = new CounterCache();
   const read = async (slot: Id): Promise<Counters> => {
-    // One session keeps all counters, so the others make the MACs for it.
+    // Compute the slot's MAC on a compute thread, to relieve the one session that serves all counters.
     const storeId = state().macsSlotsWith;
     const mac = storeId && (await tag(slotMessage(storeId, slot)));
     return (await pool.call('reads', { op: 'read', slot, mac })) as Counters;

@@ -84,8 +84,8 @@ function disconnect(): void {
 }
 
 /**
- * After a failure the pool calls `disconnect`. If this closed its sessions first, a call that never returns
- * could hide a refused PIN, which would then be tried again.
+ * Opens this thread's sessions. After a failure it leaves closing them to the pool, which calls `disconnect`.
+ * Otherwise a close that never returns could hide a refused PIN, which would then be tried again.
  */
 function connect(request: ConnectRequest): Connected {
   const { module: path, label, serial, pin, initString, profile, part, reload } = request;
@@ -111,7 +111,8 @@ function connect(request: ConnectRequest): Connected {
   const publicKeys = Object.fromEntries(
     part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
   );
-  // Now, while nothing is written: a search in one thread of SoftHSM makes C_CreateObject fail in another.
+  // Look up the keys now, while nothing is written: a search in one thread of SoftHSM makes C_CreateObject
+  // fail in another.
   const used = part.probes ? Object.values(NODE_KEYS) : part.keys;
   const keys = new Map(used.map((spec) => [spec.label, findKey(session, spec)]));
   const sealingKey = publicKeys[NODE_KEYS.sealing.label];
@@ -170,7 +171,8 @@ function compute(at: Open, call: Call): CallOutcome {
   try {
     return { value: computed(at, call) };
   } catch (error) {
-    // A client's bad share never shows as one (client-share.ts).
+    // An `HsmError` here means that the HSM is failing. A client's bad share never causes one
+    // (client-share.ts).
     if (error instanceof HsmError) throw error;
     return { refused: refusalOf(error) };
   }
@@ -221,7 +223,10 @@ function count(store: CounterStore, calls: readonly CounterCall[]): CallOutcome[
   });
 }
 
-/** If the disk damaged the counters of one slot, the others are still served. */
+/**
+ * Returns an error as this call's outcome only, so that other slots are still served if the disk damaged the
+ * counters of one.
+ */
 function read(value: () => Value): CallOutcome {
   try {
     return { value: value() };
@@ -231,9 +236,10 @@ function read(value: () => Value): CallOutcome {
   }
 }
 
-/** Does one step at a time, so that a commit never waits for more than one step. */
+/** Compacts the counter store one step at a time, so that a commit never waits for more than one step. */
 function compact(): void {
-  // It would fail too, and that report can overtake the answer that names the cause.
+  // Skip compaction in a failed session. It would fail too, and its report could overtake the answer that
+  // names the cause.
   if (open?.isGone) return;
   try {
     if (open?.store?.compact() === true) setImmediate(compact);

@@ -81,7 +81,10 @@ export function clearForAdoption(session: Session): string[] {
   return [...new Set(all.map((object) => labelOf(session, object)))];
 }
 
-/** Counters are no such key, in whatever object they are: a token that has them belongs to a node. */
+/**
+ * Whether the object is a key that was made for Holdfast. Keys that carry counters do not count: a token that
+ * has counters belongs to a node.
+ */
 function isHoldfastKey(session: Session, object: Handle): boolean {
   const [kind = P11.CKO_DATA] = session.read(object, P11.CKA_CLASS);
   if (![P11.CKO_PRIVATE_KEY, P11.CKO_PUBLIC_KEY, P11.CKO_SECRET_KEY].includes(kind)) return false;

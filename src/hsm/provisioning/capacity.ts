@@ -4,7 +4,9 @@ import { PAGE_OVERHEAD_BYTES } from '../counters/objects.ts';
 import { RESERVE_ENTRIES } from '../counters/pages/pages.ts';
 
 export const PAGES_MAX = 96;
-/** At SoftHSM's 512 KiB each, they hold a little more than `ACCOUNTS_DEFAULT`. */
+/**
+ * The default number of pages. At SoftHSM's 512 KiB each, they hold a little more than `ACCOUNTS_DEFAULT`.
+ */
 export const PAGES_DEFAULT = 16;
 export const ACCOUNTS_DEFAULT = 100_000;
 

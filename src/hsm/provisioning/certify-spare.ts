@@ -1,6 +1,6 @@
 /**
- * What a token signs about its spare. Only a ceremony calls this: whoever could make a running node do so
- * would get its shares. The caller must see to it that a token has one spare at a time.
+ * Signs the statements by which a token certifies its spare. Only a ceremony calls this: whoever could make a
+ * running node do so would get its shares. The caller must ensure that a token has one spare at a time.
  */
 import { NO_END_MS, writeCertificate } from '#platform/system';
 import { equalBytes, fail } from '#protocol/base';

@@ -47,7 +47,10 @@ export function changePin(
   loggedIn(pin);
 }
 
-/** Some HSMs erase themselves when the security officer's last try fails. */
+/**
+ * Logs in as the security officer, unless only one try or none is left. Some HSMs erase themselves when the
+ * last try fails.
+ */
 export function openAsOfficer(module: Module, { slot, info }: FoundToken, pin: Secret<string>): Session {
   if ((info.flags & (P11.CKF_SO_PIN_FINAL_TRY | P11.CKF_SO_PIN_LOCKED)) !== 0)
     fail('pin-refused', "the security officer's PIN has one try left or none, and nothing was tried");

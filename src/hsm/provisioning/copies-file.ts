@@ -3,7 +3,7 @@ import { decodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
 import { type DrillShare, drillEnd, drillHeader, drillShare } from '#protocol/spares';
 
-/** @returns the site for which the file was exported @throws `malformed` if it is not whole */
+/** @returns the site for which the file was exported @throws `malformed` if it is incomplete */
 export async function readCopies(
   lines: AsyncIterable<string> | Iterable<string>,
   onShare?: (node: Id, share: DrillShare) => void,

@@ -40,7 +40,7 @@ export interface PagesFacts {
 export interface Creation {
   /** @throws `token-unsuitable` naming what the token lacks */
   probe(): Findings;
-  /** Everything that a node would miss, where `probe` stops at the first. */
+  /** Lists everything that a node needs and the token lacks. `probe` stops at the first such thing. */
   listLacking(): string[];
   /** Describes the HSM by its profile, without trying anything. */
   describe(): Omit<Findings, 'suite'>;
@@ -122,7 +122,8 @@ export function openCreation(
     tryMisuse: (targets) => {
       const suite =
         targets === undefined ? probeToken(module, slot, session, info, config.profile).suite : undefined;
-      // Names a key from a vendor's tool that lacks a permission. It would refuse every misuse, and its use too.
+      // First check that each key works. A key from a vendor's tool may lack a permission, and would then
+      // refuse every misuse, but its proper use too.
       if (suite !== undefined) tryNodeKeys(session, suite);
       return tryMisuse(session, targets, suite, (look) => session.withoutLogin(config.pin, look));
     },
@@ -144,8 +145,8 @@ export function openCreation(
 }
 
 /**
- * The profile of an untested HSM only estimates the largest object, and few tokens state their free space. So this
- * finds both out by writing.
+ * Creates the counters as pages if they fit, and otherwise as a tree. It finds the limits by writing, because
+ * the profile of an untested HSM only estimates the largest object, and few tokens state their free space.
  * @param pagesOf how many pages of this size are wanted; undefined if no number is enough
  */
 function createCounters(

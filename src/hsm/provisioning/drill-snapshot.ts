@@ -26,7 +26,10 @@ export interface SnapshotDrill extends DrillResult {
 }
 
 type Trial = ReturnType<typeof shareTrial>;
-/** In ascending order: if parts differ on one registration, the later outcome counts. */
+/**
+ * In ascending order of precedence: if parts differ on one registration, the outcome that is later in this
+ * list counts.
+ */
 const OUTCOMES = ['lacking', 'failed', 'opened', 'unneeded'] as const;
 type Outcome = (typeof OUTCOMES)[number];
 
@@ -62,7 +65,8 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
     const signed = signMessage('node/drilled', stated, (bytes) =>
       sign(session, findKey(session, NODE_KEYS.identity), NODE_KEYS.identity.kind, bytes),
     );
-    // Any depositor can make one share lack its copy.
+    // Missing copies fail the drill only if no share opens, because any depositor can make one share lack its
+    // copy.
     const hasPassed = counts.failed === 0 && (counts.opened > 0 || counts.lacking === 0);
     return {
       site: nodes.find(({ id }) => id === node)?.name ?? node,
@@ -75,14 +79,17 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
   });
 }
 
-/** Takes the next lines of a snapshot. No lines mean the end, and only that gives the result. */
+/**
+ * Feeds the next lines of a snapshot to a drill. An empty array means the end, and only that call returns the
+ * result.
+ */
 export type DrillFeed = (lines: readonly string[]) => Promise<SnapshotDrill | undefined>;
 
-/** For an appliance, which has no room for the file. */
+/** Begins a drill that gets the snapshot in pieces, for an appliance, which has no room for the file. */
 export function beginDrill(config: OpenConfig): DrillFeed {
   const pipe = new PassThrough({ objectMode: true });
   const result = drillSnapshot(config, pipe);
-  // The next call reports it.
+  // Avoid an unhandled rejection. The next call reports the error.
   result.catch(() => undefined);
   return async (lines) => {
     for (const line of lines) if (!pipe.write(line)) await Promise.race([result, once(pipe, 'drain')]);

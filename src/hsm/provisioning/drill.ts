@@ -23,13 +23,13 @@ export interface DrillResult {
   readonly opened: number;
   /** Shares with a copy that the site's token made for this spare, and that does not open. */
   readonly failed: number;
-  /** Shares without a copy for this spare, or with only a false one of their depositor. */
+  /** Shares without a copy for this spare, or with only a depositor's copy that does not open. */
   readonly lacking: number;
 }
 
 /**
  * @param lines of a file from `holdfast node export-copies`
- * @throws `malformed` if the file is not whole; errors of the token
+ * @throws `malformed` if the file is incomplete; errors of the token
  */
 export function drillSpare(
   config: OpenConfig,

@@ -7,13 +7,13 @@ import { openAsOfficer } from './change-pin.ts';
 
 const LABEL_BYTES = 32;
 
-/** An nShield may set only the second flag. */
+/** Whether the token is initialised. An nShield may set only CKF_USER_PIN_INITIALIZED. */
 export const isInitialised = ({ flags }: TokenInfo): boolean =>
   (flags & (P11.CKF_TOKEN_INITIALIZED | P11.CKF_USER_PIN_INITIALIZED)) !== 0;
 
 const isPinExpired = ({ flags }: TokenInfo): boolean => (flags & P11.CKF_USER_PIN_TO_BE_CHANGED) !== 0;
 
-/** Whether the token is initialised, but has no user's PIN that it works with. */
+/** Whether the token is initialised, but its user PIN is not set or has expired. */
 export const awaitsPin = (info: TokenInfo): boolean =>
   isInitialised(info) && ((info.flags & P11.CKF_USER_PIN_INITIALIZED) === 0 || isPinExpired(info));
 
@@ -26,7 +26,7 @@ export function findOrEmpty(module: Module, { slot, ...name }: TokenName): Found
   const { tokens, unreadable } = module.readSlots();
   if (tokens.some((token) => hasName(token, name))) return findToken(module, name);
   if (slot !== undefined) return findToken(module, { slot });
-  // A slot that fails for now may hold the wanted token, so no other is taken in its place.
+  // Do not pick a blank token while a slot is unreadable, because that slot may hold the wanted token.
   if (unreadable.some(({ returned }) => returned !== P11.CKR_TOKEN_NOT_RECOGNIZED))
     return findToken(module, name);
   const [found, second] = tokens.filter(({ info }) => !isInitialised(info));
@@ -68,12 +68,12 @@ export function initToken(
   setFirstPin(module, slot, soPin, pin);
 }
 
-/** You may repeat it after an interruption. */
+/** Sets the user's first PIN. You may repeat it after an interruption. */
 export function setFirstPin(module: Module, slot: Handle, soPin: Secret<string>, pin: Secret<string>): void {
   initPin(module, slot, soPin, pin);
   if (!isPinExpired(module.tokenInfo(slot))) return;
-  // A Luna expires a PIN that the security officer set, so the user must change another one into it. With the
-  // same characters, that other one meets the same rules.
+  // A Luna expires a PIN that the security officer set. So set an interim PIN, and change that to the real
+  // one as the user. The interim PIN has the same characters, and so meets the same rules.
   const interim = new Secret(pin.reveal().slice(1) + pin.reveal().slice(0, 1));
   initPin(module, slot, soPin, interim);
   const session = module.openSession({ slot, info: module.tokenInfo(slot) }, interim);

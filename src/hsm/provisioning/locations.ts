@@ -20,7 +20,10 @@ export interface PinFormat {
 /** The certificates of one TPM vendor take up to 240 kB. */
 export const VENDORS_BYTES_MAX = 1 << 20;
 
-/** With this, the token is behind an appliance, whose image makes the PINs. The ceremony asks its agent. */
+/**
+ * Describes the appliance that a token is behind. Its image makes the PINs, and the ceremony talks to its
+ * agent.
+ */
 export const applianceLocation = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurements of the images that it may run. */
@@ -30,7 +33,7 @@ export const applianceLocation = v.strictObject({
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */
   firmwarePrograms: v.optional(v.array(v.nonEmptyText(64))),
-  /** If it was enrolled before. */
+  /** The appliance's attestation key, if it was enrolled before. */
   attestationKey: v.optional(v.string()),
   /** Who runs the TPM, if it is a virtual one. */
   provider: v.optional(v.nonEmptyText(255)),
@@ -41,10 +44,13 @@ export const applianceLocation = v.strictObject({
     witnessRootKey: v.string(),
     makers: v.list(v.string(), 1),
     waitSeconds: v.int(0),
-    /** Unless this ceremony makes the key. */
+    /** The public release key, unless this ceremony makes it. */
     releaseKey: v.optional(v.string()),
   }),
-  /** Images of release 0.4 take none. Its release key is by default that of the fixed part. */
+  /**
+   * The changeable part of the sealed policy. Images of release 0.4 take none. Its release key defaults to
+   * that of `terms`.
+   */
   policy: v.optional(v.strictObject({ ...custodyPolicy.entries, releaseKey: v.optional(v.string()) })),
 });
 export type ApplianceLocation = v.Output<typeof applianceLocation>;
@@ -66,7 +72,7 @@ export const hsmLocation = v.strictObject({
   ),
   /** CK_SLOT_ID of the token to initialise. Needed if there is more than one. */
   slot: v.optional(v.int(0)),
-  /** The token's label, if the HSM does not let it be its name in this ceremony. */
+  /** The token's label, if the HSM does not allow the token's name in this ceremony as its label. */
   label: v.optional(v.nonEmptyText(32)),
   /** Serial number of the token, if several have the label. */
   serial: v.optional(v.nonEmptyText()),
@@ -161,7 +167,8 @@ function ensureSoftHsmConfig(folder: string): string {
   const own = join(folder, 'softhsm2.conf');
   const tokens = join(folder, 'tokens');
   if (existsSync(own) && (!existsSync(tokens) || tokenDirIn(own) === tokens)) return own;
-  // A folder that was mounted or moved has the path of its host in its own file, which must stay.
+  // If the folder was mounted or moved, its softhsm2.conf has the original path, and must not be changed. So
+  // write a second file.
   const conf = existsSync(own) ? join(folder, 'softhsm2-mounted.conf') : own;
   mkdirSync(tokens, { recursive: true, mode: 0o700 });
   writeFileSync(conf, readFileSync(TEMPLATE, 'utf8').replace('@TOKENS@', tokens), { mode: 0o600 });

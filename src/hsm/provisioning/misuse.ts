@@ -1,9 +1,9 @@
 /**
- * Tries what somebody with the PIN would try. The token itself should refuse each attempt. The result also
- * lists what it allowed, and a ceremony records that for the HSM. For example, SoftHSM lets the sealing key
- * derive a readable value, like every HSM without CKA_DERIVE_TEMPLATE or a policy of its own.
+ * Tests that a token refuses misuse of its keys by somebody who has the PIN. The result also lists what it
+ * allowed, and a ceremony records that for the HSM. For example, SoftHSM lets the sealing key derive a
+ * readable value, like every HSM without CKA_DERIVE_TEMPLATE or a policy of its own.
  *
- * An attempt counts as refused only if the key does its proper work in between (refusal.ts).
+ * An attempt counts as refused only if it fails again after a proper use of the key has worked (refusal.ts).
  *
  * It leaves nothing behind: all objects that it makes are session objects, and are destroyed.
  */
@@ -84,11 +84,11 @@ export function tryMisuse(
     ...keys.flatMap((target) => otherPurpose(session, target, suite, listed)),
   ];
   dropTransportKey(session);
-  // Last, because a logout ends the handles of private keys.
+  // Try this last, because a logout invalidates the handles of private keys.
   return locked === undefined ? found : [...found, lookWithoutPin(session, locked)];
 }
 
-/** Asks again after a random error, which some HSMs give. */
+/** Lists the token's mechanisms. Retries after a random error, which some HSMs give. */
 function listMechanisms(session: Session): ReadonlySet<number> {
   const { value, refusal } = judge(
     () => session.mechanisms(),
@@ -105,10 +105,15 @@ const STANDARD: ShareSuite = {
   readout: PLAIN_READ,
 };
 
-/** What the controls sign too. A Luna refuses to sign zeros, with any key. */
+/**
+ * The digest that the attempts sign, the same as in the controls. A Luna refuses to sign zeros, with any key.
+ */
 const DIGEST = createHash('sha256').update(TEST_MESSAGE).digest();
 
-/** All that a token lists are tried, because it may refuse one for its weak hash or for the length of the key. */
+/**
+ * Other signing mechanisms. All that a token lists are tried, because it may refuse one just for its weak
+ * hash or for the key's length.
+ */
 const OTHER_ECDSA = [P11.CKM_ECDSA_SHA1, P11.CKM_ECDSA_SHA256, P11.CKM_ECDSA_SHA384, P11.CKM_ECDSA_SHA512];
 const OTHER_HMAC = [P11.CKM_SHA_1_HMAC, P11.CKM_SHA224_HMAC, P11.CKM_SHA384_HMAC, P11.CKM_SHA512_HMAC];
 
@@ -158,7 +163,7 @@ function relabel(session: Session, { role, spec: { label }, key, control }: Targ
   return attempt(`give the ${role} key another label`, control, () => setLabel(`${label}-misused`), restore);
 }
 
-/** The control is the same search with the PIN. */
+/** Searches for private keys while logged out. The control is the same search with the PIN. */
 function lookWithoutPin(session: Session, locked: (look: () => void) => void): Misuse {
   const name = 'see a private key without the PIN';
   const search = (): Handle[] => session.find({ [P11.CKA_CLASS]: P11.CKO_PRIVATE_KEY });
@@ -194,7 +199,7 @@ function wrapUnderNewKey(session: Session, { role, key, control }: Target, suite
     () => session.generateKey({ mechanism: P11.CKM_AES_KEY_GEN }, template),
     control,
   );
-  // That attribute was read back before.
+  // If no wrapping key can be made, rely on CKA_EXTRACTABLE, which was read back before.
   if (refusal !== undefined)
     return {
       attempt: name,

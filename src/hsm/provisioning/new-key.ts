@@ -54,7 +54,10 @@ export function createKey(session: Session, spec: KeySpec, idPrefix = ''): void 
   }
 }
 
-/** @throws if the HSM makes no such key at all. The error names the wanted key, and no test object */
+/**
+ * Returns the names of the restricting attributes that the HSM refuses.
+ * @throws if the HSM makes no such key at all. The error then names the wanted key, not a test object
+ */
 function attributesToBlame(session: Session, kind: KeyKind, wanted: Template): string[] {
   try {
     return refusedAttributes(session, kind).map(({ name }) => name);

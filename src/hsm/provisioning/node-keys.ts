@@ -15,7 +15,10 @@ import { dropTransportKey } from '../pkcs11/shares/readout.ts';
 import { evaluate, type ShareSuite } from '../pkcs11/shares/share.ts';
 import { requireVector, TEST_ELEMENT, testCall } from '../pkcs11/shares/test-share.ts';
 
-/** No statement, certificate or handshake begins like this, so its signature is good for nothing else. */
+/**
+ * The message for test signatures. No statement, certificate or handshake begins like this, so its signature
+ * is useless elsewhere.
+ */
 export const TEST_MESSAGE = Buffer.from('holdfast token check');
 
 /** @throws `token-unsuitable` naming the key and the call */

@@ -30,7 +30,7 @@ import { finishInitialisation, initialiseToken, readSlotInfo, type SlotConfig } 
 
 export interface CreationSlot extends SlotConfig {
   readonly profile?: string;
-  /** What the ceremony's parameters say of the token, in place of what follows from its name. */
+  /** The claims from the ceremony's parameters. They replace those that follow from the token's model. */
   readonly claims?: Claims;
   /** Makes only temporary objects (trial-session.ts). */
   readonly isTrial?: boolean;
@@ -113,7 +113,7 @@ const reportCalls: (made: readonly string[]) => void = serve(parentSocket(), api
 async function drill(slot: CreationSlot, pin: Pin, file: string): Promise<Facts> {
   if (!existsSync(file))
     fail('missing', `there is no ${file}: make it with "holdfast node export-copies" at another node`);
-  // A file can be larger than a string.
+  // Stream the lines, because the file can be larger than the longest possible string.
   async function* lines() {
     yield* createInterface({ input: createReadStream(file) });
   }
@@ -125,7 +125,7 @@ function readPin(from: Pin): Secret<string> {
   return new Secret('pin' in from ? from.pin : readSecret(from.file, 'the PIN file'));
 }
 
-/** Refuses a false claim before anything is done to the token. */
+/** Reads the token's information. It refuses a false claim before anything is done to the token. */
 function readSlot(slot: CreationSlot): Facts {
   const info = readSlotInfo(slot, hook);
   if (slot.claims !== undefined) requireClaimable(info, slot.claims);
@@ -148,7 +148,7 @@ function describeToken(token: Creation): Facts {
   };
 }
 
-/** Also reports how the HSM opens shares, found out by trying it. */
+/** Like `describeToken`, and also reports how the HSM opens shares, found out by trying it. */
 function probeToken(token: Creation): Facts {
   const { suite } = token.probe();
   const [sealing] = suite.sealings;

@@ -57,7 +57,7 @@ export class RemoteToken {
     return this.#call('finishInitialisation', this.#slot, soPin, pin);
   }
 
-  /** It needs no login. */
+  /** Finds problems with the slot, without a login. */
   findProblems(): Promise<SlotProblems> {
     return this.#call('findSlotProblems', this.#slot);
   }
@@ -120,7 +120,7 @@ export class RemoteToken {
   /** Opens the copies in a file of `holdfast node export-copies`, and counts them. */
   async drill(file: string): Promise<Facts | undefined> {
     const pin = await this.#options.pin();
-    // The drill logs in by itself.
+    // Close the token first, because the drill logs in by itself.
     this.close();
     return this.#call('drill', this.#slot, pin, file).finally(() => this.close());
   }

@@ -22,7 +22,7 @@ export interface SlotFacts {
   readonly firmware: string;
   /** The shortest and the longest PIN, as far as the token states them. */
   readonly pinLengths: readonly [number, number];
-  /** If its initialisation was interrupted, or its PIN has expired. */
+  /** Set if the token's initialisation was interrupted, or its PIN has expired. */
   readonly awaitsPin?: true;
 }
 
@@ -46,7 +46,10 @@ export function readSlotInfo(
 
 const PIN_LENGTH_MAX = 255;
 
-/** Tokens without a limit state 0, or CK_UNAVAILABLE_INFORMATION. */
+/**
+ * Returns the shortest and the longest PIN length. Tokens without a limit state 0, or
+ * CK_UNAVAILABLE_INFORMATION.
+ */
 function pinLengthsOf({ minPinLen, maxPinLen }: TokenInfo): [number, number] {
   const longest = maxPinLen > 0 && maxPinLen < PIN_LENGTH_MAX ? maxPinLen : PIN_LENGTH_MAX;
   return [minPinLen > 0 && minPinLen <= longest ? minPinLen : 0, longest];
@@ -75,7 +78,9 @@ export function initialiseToken(
   initToken(module, slot, label, soPin, pin);
 }
 
-/** Ends an initialisation that was interrupted. Only the PIN that it gave the security officer can do that. */
+/**
+ * Completes an interrupted initialisation. It needs the security officer's PIN that the initialisation set.
+ */
 export function finishInitialisation(
   { module: path, label, serial, initString }: SlotConfig,
   soPin: Secret<string>,

@@ -8,7 +8,7 @@ import { P11, type Session } from '../pkcs11/binding/pkcs11.ts';
 
 const SPARE_MARK = 'holdfast-spare';
 
-/** Some modules ignore attributes in searches. */
+/** Finds the marks, and reads each label back, because some modules ignore attributes in searches. */
 const findMarks = (session: Session) =>
   session
     .find({ [P11.CKA_CLASS]: P11.CKO_SECRET_KEY, [P11.CKA_LABEL]: SPARE_MARK })

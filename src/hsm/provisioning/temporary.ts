@@ -14,7 +14,11 @@ export const labelOf = (session: Session, object: Handle): string =>
 export const sweep = (session: Session): void =>
   destroyLabelled(session, TEMPORARY, (label) => label === TEMPORARY_LABEL);
 
-/** @param isMeant is asked for each object, because a search that ignores the label must not cost a node its keys */
+/**
+ * Destroys the objects that a search finds.
+ * @param isMeant checks each object's label, so that a search that ignores labels cannot destroy a node's
+ * keys
+ */
 export function destroyLabelled(
   session: Session,
   search: Template,

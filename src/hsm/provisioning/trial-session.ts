@@ -1,6 +1,6 @@
 /**
- * A session in which Holdfast's labels stand for those of temporary objects. So the code of a ceremony can run as
- * a trial, and nobody can take what an interrupted trial leaves for a key of the fleet.
+ * A session that maps Holdfast's labels to temporary ones. So the code of a ceremony can run as a trial, and
+ * nobody can mistake what an interrupted trial leaves for a key of the fleet.
  */
 import { utf8 } from '#protocol/base';
 import {

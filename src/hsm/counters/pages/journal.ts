@@ -80,7 +80,8 @@ export function covers(digest: Link, other: Link): boolean {
 }
 
 /**
- * The longest run that fits into one digest. The more objects it replaces, the later a page must be written.
+ * Returns the longest run of adjacent links that fits into one digest. The more objects a digest replaces,
+ * the later a page must be written.
  */
 export function longestRun<L extends Link>(links: readonly L[], entriesMax: number): readonly L[] {
   let longest: readonly L[] = [];

@@ -63,8 +63,8 @@ export function openPages(storage: TokenStorage, options: OpenOptions & PageOpti
       verified === undefined ? [] : [[toHex(verified.seal), handle] as const],
     ),
   );
-  // A second handle to an object in use may be a copy, or the same object. So it stays until the object is
-  // superseded.
+  // Select only objects that are torn or not in use. A second handle to an object in use may be a copy, or
+  // the very same object, so it stays until that object is superseded.
   const leftovers = found.filter(
     ({ verified }) =>
       verified === undefined || (verified.kind !== 'owner' && !proven.used.has(toHex(verified.seal))),
@@ -90,7 +90,10 @@ export function refuseMissingFolder(): never {
 const HEAL =
   'If the HSM is healthy, have the node heal from the others: holdfast node start --heal, one node at a time';
 
-/** For a token that has no intact counter object. @throws `token-unsuitable` unless the node may heal */
+/**
+ * Makes a new store id for a token that has no intact counter object.
+ * @throws `token-unsuitable` unless the node may heal
+ */
 export function newStoreId(storage: TokenStorage, { heal }: Claim): Uint8Array {
   if (heal) return randomBytes(16);
   requireReadable(storage.findAll());

@@ -34,11 +34,14 @@ import type { Proven } from './proof.ts';
  */
 export const OBJECTS_MAX = 140;
 const OTHER_OBJECTS = 12;
-/** Each step also checks the owner, which costs the token a call. */
+/**
+ * How many objects one step of compaction destroys. Each step also checks the owner, which costs the token a
+ * call.
+ */
 const DESTROYED_PER_STEP = 16;
 /** A run becomes a digest only if it has at least 1/RUNS_MAX of the journal's maximum number of objects. */
 const RUNS_MAX = 8;
-/** One step of the count in a root's version (objects.ts). */
+/** Added to a root's version to raise its count, the upper 32 bits, by one (objects.ts). */
 const NEXT_ROOT = 1n << 32n;
 
 /** Number of commits that fit into one journal object. @param pageBytes maximum value of a data object */
@@ -139,15 +142,16 @@ export class PageBackend implements Backend {
   }
 
   /**
-   * The copy outranks every root that is still on its way, and uses up the start's number before any object
-   * has it. If it arrives late itself, it outranks at most another copy of the same root.
-   * The old root stays until the next checkpoint, in case a power cut tears the copy.
+   * Reserves the number of a new start, by writing a copy of the root with a higher version. The copy takes
+   * precedence over every root that is still on its way to the HSM, and uses up the start's number before any
+   * object has it. If the copy arrives late itself, it supersedes at most another copy of the same root. The
+   * old root stays until the next checkpoint, in case a power cut tears the copy.
    */
   fence(lowest: bigint): bigint {
     const { version } = this.#root.body;
     const reserved = version < NEXT_ROOT ? 0n : version % NEXT_ROOT;
     const start = reserved < lowest ? lowest : reserved + 1n;
-    // It skips the count that a checkpoint on its way would have.
+    // Raise the count by two, to skip the one that a checkpoint still on its way would have.
     const body = { ...this.#root.body, version: (version / NEXT_ROOT + 2n) * NEXT_ROOT + start };
     this.#fenced.push(this.#root.handle);
     this.#root = { handle: this.#storage.create(this.#storeId, 'root', body).handle, body };
@@ -155,7 +159,8 @@ export class PageBackend implements Backend {
   }
 
   append({ first, quarantine = false, readmitted = 0, commits = [] }: Write, status: NodeStatus): void {
-    // An nShield takes objects of 8,192 bytes, which is less than a full batch.
+    // Split a batch that does not fit into one object. An nShield takes objects of 8,192 bytes, which is less
+    // than a full batch.
     const more = commits[commitsIn(this.#root.body.pageBytes)];
     if (more !== undefined) {
       const some = commits.slice(0, commits.indexOf(more));
@@ -176,7 +181,7 @@ export class PageBackend implements Backend {
     const endsQuarantine = this.#status.quarantined && !status.quarantined && readmitted === 0;
     this.#status = status;
     for (const { key, counters, sequence } of commits) this.#pages.write(key, counters, sequence);
-    // A journal object can end a quarantine only with a readmission, but a root can say so.
+    // Write a root to record the end of the quarantine. A journal object can end one only with a readmission.
     if (endsQuarantine) this.#checkpoint();
   }
 
@@ -194,7 +199,7 @@ export class PageBackend implements Backend {
   #compactOnce(): void {
     const some = this.#garbage.splice(-DESTROYED_PER_STEP);
     if (some.length > 0) {
-      // A new owner may have objects under these handles.
+      // Check ownership first, because a new owner may have objects under these handles.
       checkOwner(this.#storage, this.#owner);
       for (const handle of some) this.#storage.destroy(handle);
       return;
@@ -231,7 +236,7 @@ export class PageBackend implements Backend {
     const named = old.body.pages.map(({ seal }) => seal);
     let oldPage: Handle | undefined;
     if (index !== undefined) {
-      // With its root's version, it differs from every page that an earlier start has left over.
+      // Give the page its root's version, so that it differs from every page left over from an earlier start.
       const version = old.body.version + NEXT_ROOT;
       const page = this.#storage.create(this.#storeId, 'page', { ...this.#pages.next(index), version });
       this.#pages.written(index);

@@ -59,7 +59,7 @@ export class Pages {
     return this.#pages.every(({ used }) => used + RESERVE_ENTRIES * ENTRY_BYTES <= this.#capacityBytes);
   }
 
-  /** The fullest page decides when the store takes no new slots. That is at 1. */
+  /** How full the fullest page is, from 0 to 1. At 1 the store takes no new slots. */
   get fillRatio(): number {
     const fullest = Math.max(...this.#pages.map(({ used }) => used));
     return Math.min(1, fullest / (this.#capacityBytes - RESERVE_ENTRIES * ENTRY_BYTES));

@@ -41,7 +41,10 @@ export interface Proven {
 const refuse = (what: string, evidence?: Evidence): never =>
   fail('token-unsuitable', `the counters in the token are not proven: ${what}`, evidence);
 
-/** A page without commits may be left from an interrupted creation, which chose another id for the store. */
+/**
+ * Whether the object is a page without commits. Such a page may be left from an interrupted creation, which
+ * chose another id for the store.
+ */
 export const isBlank = (object: VerifiedObject): boolean =>
   object.kind === 'page' && object.body.version === 0n;
 
@@ -51,7 +54,7 @@ export const storeIdIn = (objects: readonly VerifiedObject[]): Uint8Array | unde
 
 /** @throws `token-unsuitable` naming what is missing or contradicts itself */
 export function prove(found: readonly VerifiedObject[]): Proven {
-  // A token may list an object twice, and a cluster may have two copies of it.
+  // Remove duplicates. A token may list an object twice, and a cluster may have two copies of it.
   const objects = [...new Map(found.map((object) => [toHex(object.seal), object])).values()];
   const storeId =
     storeIdIn(objects) ??
@@ -83,7 +86,10 @@ export function prove(found: readonly VerifiedObject[]): Proven {
   };
 }
 
-/** A quarantine lasts until a fleet entry readmits the node, or a later root says that it is over. */
+/**
+ * Replays the journal to find the quarantine state. A quarantine lasts until a fleet entry readmits the node,
+ * or a later root says that it is over.
+ */
 function quarantineOf(root: Root, chain: readonly Link[]): Pick<Proven, 'quarantined' | 'readmitted'> {
   return chain
     .filter(({ last }) => last > root.sequence)
@@ -131,7 +137,10 @@ function journalAfter(root: Root, objects: readonly VerifiedObject[]): Link[] {
   return chain;
 }
 
-/** Walks back from the highest sequence. Forwards, a start that arrived late would look like the way on. */
+/**
+ * Builds the chain backwards, from the highest sequence to the anchor. Going forwards, the record of a start
+ * that arrived late would look like the chain's continuation.
+ */
 function chainTo({ anchor, anchorSeal }: Root, links: readonly Link[]): Link[] {
   const latestThenLongest = links
     .filter(({ first }) => first > anchor)
@@ -147,16 +156,17 @@ function chainTo({ anchor, anchorSeal }: Root, links: readonly Link[]): Link[] {
   return chain;
 }
 
-/** Whether an object beside the chain holds no acknowledged commit that the chain lacks. */
+/** Whether an object outside the chain is harmless: it holds no acknowledged commit that the chain lacks. */
 function isSuperseded(stray: Link, root: Root, chain: readonly Link[], all: readonly Link[]): boolean {
-  // A crash after writing a digest leaves its run, and a late digest may end in the chain.
+  // The chain already covers the object. A crash after writing a digest leaves the merged objects behind, and
+  // a late digest may end at an object of the chain.
   if (chain.some((link) => covers(link, stray) || equalBytes(link.end, stray.end))) return true;
   const start = startOf(stray.first);
   const next = chain.find(({ first }) => startOf(first) > start);
   if (next === undefined) return false;
   // A process that lost the token may have written one more object, which is not acknowledged.
   if (equalBytes(next.previous, stray.previous)) return true;
-  // Nor does anything depend on a start in which nothing else happened.
+  // A start without any later write is harmless too, because nothing depends on it.
   const isAlone = all.every((link) => link === stray || startOf(link.first) !== start);
   return isAlone && start > startOf(root.anchor) && stray.first === stray.last && stray.entries.length === 0;
 }

@@ -18,7 +18,7 @@ import type { TokenStorage } from '../token-objects.ts';
 import { commitsOf, linkOf } from './journal.ts';
 import { Pages } from './pages.ts';
 
-/** Used only if no root and no page is left. */
+/** The number of pages to assume if no root and no page is left. */
 const PAGES = 16;
 
 const highest = (values: readonly bigint[]): bigint =>
@@ -67,7 +67,7 @@ export function salvage(
     version: (root?.version ?? 0n) + 1n,
     sequence,
     anchor: sequence,
-    // No journal object that turns up later may continue this root.
+    // A random seal, so that no journal object that turns up later can continue this root.
     anchorSeal: randomBytes(32),
     quarantine: true,
     readmitted: Math.max(root?.readmitted ?? 0, ...links.map(({ readmitted }) => readmitted)),

@@ -12,7 +12,7 @@ import { fail, HoldfastError } from '#protocol/base';
 
 /** Increase it when the format changes. */
 const VERSION = 1;
-/** `base` is the sealed object of the token that names the nodes. */
+/** `base` holds the Merkle root, sealed by the token, of the tree in `nodes`. */
 const TABLES = `
   CREATE TABLE nodes (path INTEGER PRIMARY KEY, node BLOB NOT NULL) STRICT;
   CREATE TABLE log (number INTEGER PRIMARY KEY, before BLOB NOT NULL, entries BLOB NOT NULL) STRICT;
@@ -31,7 +31,7 @@ const RESERVE_BYTES = 256 * 2 ** 20;
 
 /** A logged write that the tree's nodes may not include yet. */
 export interface Row {
-  /** The sealed object of the token before this write. */
+  /** The sealed Merkle root before this write. */
   readonly before: Uint8Array;
   /** The entries, in the format of a leaf. */
   readonly entries: Uint8Array;
@@ -87,7 +87,7 @@ export class Disk {
 
   /**
    * Writes nodes, and empties the journal.
-   * @param sealed names the tree with these nodes
+   * @param sealed the sealed Merkle root of the tree with these nodes
    */
   flush(nodes: ReadonlyMap<number, Uint8Array>, sealed: Uint8Array): void {
     const write = this.#database.prepare(
@@ -173,8 +173,8 @@ function prepare(database: DatabaseSync): void {
 }
 
 /**
- * Turns an error of the disk into `disk-full` or `token-unavailable`, which pass. Returns other errors
- * unchanged. Apply it only outside of the tree's code, which takes a `HoldfastError` for damage.
+ * Turns a disk error into `disk-full` or `token-unavailable`, which are transient. Returns other errors
+ * unchanged. Apply it only outside of the tree's code, which treats a `HoldfastError` as damage.
  */
 export function asDiskRefusal(error: unknown): unknown {
   const code = Number(errcodeOf(error)) & 0xff;

@@ -81,7 +81,8 @@ export function openTree(storage: TokenStorage, disk: Disk, options: OpenOptions
   if (!heal) requireReadable(found);
   const newest = newestMerkleRoot(found);
   const { tree, merkleRoot: chosen } = choose(disk, storage, storeId, found, options);
-  // An object that cannot be read may be the Merkle root that shows a rollback of the disk.
+  // Enter quarantine if any object is unreadable, because it may be the Merkle root that shows a rollback of
+  // the disk.
   const merkleRoot = found.some(({ unreadable }) => unreadable !== undefined)
     ? { ...chosen, quarantine: true }
     : chosen;
@@ -118,7 +119,7 @@ export function openTree(storage: TokenStorage, disk: Disk, options: OpenOptions
   return opened;
 }
 
-/** Refuses counters of another node, which moving or healing would erase. */
+/** Refuses a folder with another node's counters, which moving or healing would erase. */
 function requireOwn(storage: TokenStorage, disk: Disk, storeId: Uint8Array): void {
   const base = disk.base();
   if (base === undefined || equalBytes(unseal(storage, base)?.storeId ?? new Uint8Array(), storeId)) return;
@@ -201,7 +202,10 @@ function read(disk: Disk, storage: TokenStorage, storeId: Uint8Array): OnDisk | 
     : undefined;
 }
 
-/** Only the resulting hash vouches for the journal, so a row may be any bytes. */
+/**
+ * Prepares an update, or returns undefined for invalid entries. A journal row may hold any bytes, because
+ * only the resulting root hash authenticates it.
+ */
 function tryUpdate(tree: Tree, entries: Uint8Array): TreeUpdate | undefined {
   try {
     return tree.prepareUpdate(entries);

@@ -28,12 +28,12 @@ import type { Disk } from './disk.ts';
 import type { Tree } from './tree.ts';
 
 /**
- * How many nodes and writes may wait for the disk. The more wait, the fewer are written twice. They take up
- * to 80 MiB of memory, and a second at the next start.
+ * How many tree nodes and journal rows may accumulate before a flush. The more there are, the fewer nodes are
+ * written twice. They take up to 80 MiB of memory, and a second at the next start.
  */
 const DIRTY_MAX = 32_768;
 const ROWS_MAX = 1024;
-/** How many Merkle roots may wait to be destroyed while commits follow each other. */
+/** How many old Merkle roots may wait to be destroyed while the store is busy with commits. */
 const GARBAGE_MAX = 16;
 
 export type MerkleRoot = Fields<'tree'>;
@@ -108,7 +108,10 @@ export class TreeBackend implements Backend {
     // Nothing to reserve: only the disk limits a tree, and the journal is written first.
   }
 
-  /** The disk has each write before the token does, so a late Merkle root is only an old one. */
+  /**
+   * Writes no fence. The disk has each write before the token does, so a Merkle root that arrives late is
+   * just an old one.
+   */
   fence(lowest: bigint): bigint {
     return lowest;
   }
@@ -161,14 +164,18 @@ export class TreeBackend implements Backend {
   }
 
   #destroyGarbage(): void {
-    // A new owner may have objects under these handles.
+    // Check ownership first, because a new owner may have objects under these handles.
     checkOwner(this.#storage, this.#found.owner);
     for (const handle of this.#garbage) this.#storage.destroy(handle);
     this.#garbage = [];
   }
 }
 
-/** Pages keep only a part of a slot's key. @param tag as in a page */
+/**
+ * Returns the tree key of a slot that was moved from pages: its tag, padded with zeros. Pages keep only that
+ * part of a key.
+ * @param tag as in a page
+ */
 export const keyOfPaged = (tag: Uint8Array): Uint8Array =>
   concatBytes(tag, new Uint8Array(KEY_BYTES - TAG_BYTES));
 

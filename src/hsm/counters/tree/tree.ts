@@ -86,8 +86,8 @@ export class Tree {
   }
 
   /**
-   * Yields all leaves under these nibbles. Updates may come in between, so each node is reached from the
-   * current root. An inner node stays one.
+   * Yields all leaves under these nibbles. The tree may be updated between two leaves, so each node is looked
+   * up from the current root. An inner node never becomes a leaf.
    * @throws as `read`
    */
   *leaves(nibbles: readonly number[] = []): Generator<Uint8Array> {
@@ -161,7 +161,7 @@ export class Tree {
     for (const [path, node] of nodes) this.#dirty.set(path, node);
   }
 
-  /** Call it when the disk has the fresh nodes. */
+  /** Moves the changed nodes to the cache. Call it when they have been written to the disk. */
   written(): void {
     for (const [path, node] of this.#dirty) this.#cache(path, node);
     this.#dirty = new Map();

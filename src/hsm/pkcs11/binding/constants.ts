@@ -26,7 +26,7 @@ export const P11 = Object.assign(Object.create(pkcs11js) as typeof pkcs11js, {
   CKZ_DATA_SPECIFIED: 1,
   CKM_EC_EDWARDS_KEY_PAIR_GEN: 0x1055,
   CKM_EDDSA: 0x1057,
-  /** The same two in Luna clients that numbered them before the standard did. */
+  /** The two Ed25519 mechanisms above, in Luna clients that numbered them before the standard did. */
   CKM_LUNA_EC_EDWARDS_KEY_PAIR_GEN: 0x8000_0c01,
   CKM_LUNA_EDDSA: 0x8000_0c03,
   CKK_EC_EDWARDS: 0x40,
@@ -37,7 +37,7 @@ export const P11 = Object.assign(Object.create(pkcs11js) as typeof pkcs11js, {
   CKR_ACTION_PROHIBITED: 0x1b,
 });
 
-/** A ceremony names every attribute of every call. */
+/** A cache for `constantName`, because a ceremony looks up the name of every attribute of every call. */
 let namesByValue: Map<unknown, string[]> | undefined;
 
 /**
@@ -60,7 +60,10 @@ export function describeTemplate(template: Template): string {
   return `{${attributes.join(', ')}}`;
 }
 
-/** Of a byte string it gives only the length, because the bytes may be part of a key. */
+/**
+ * Describes an attribute's value. For a byte string it gives only the length, because the bytes may be part
+ * of a key.
+ */
 function describeValue(type: number, value: Template[number]): string {
   if (typeof value === 'number' && type === P11.CKA_CLASS) return constantName('CKO_', value);
   if (typeof value === 'number' && type === P11.CKA_KEY_TYPE) return constantName('CKK_', value);

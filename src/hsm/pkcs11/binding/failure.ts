@@ -1,12 +1,15 @@
 /**
- * The errors of an HSM, and what their codes say of PINs and of space. They never decide whether the HSM or
- * the input is at fault (capabilities/refusal.ts).
+ * The errors of an HSM, and what their codes say about PINs and space. The codes are never used to decide
+ * whether the HSM or the input is at fault (capabilities/refusal.ts).
  */
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
 import { constantName, P11 } from './constants.ts';
 import { roleOfCall } from './object-roles.ts';
 
-/** An HSM refuses within milliseconds. A Luna's client waits 20 s for one that is silent. */
+/**
+ * A failure that takes this long counts as a timeout. An HSM refuses within milliseconds, and a Luna's client
+ * waits 20 s for an HSM that does not answer.
+ */
 const TIMEOUT_MS = 5_000;
 
 /** The HSM returned something other than CKR_OK. The message has what a vendor's support asks for first. */
@@ -50,15 +53,18 @@ function nameOf(returned: number): string {
 }
 
 /**
- * pkcs11js 2.1.7 has the value of some calls only in the message, as in "CKR_DEVICE_MEMORY:49":
- * C_CreateObject, C_FindObjects and others.
+ * Extracts the return value from an error message such as "CKR_DEVICE_MEMORY:49". pkcs11js 2.1.7 has it only
+ * there for C_CreateObject, C_FindObjects and some other calls.
  */
 function returnedIn(message = ''): number {
   const [, value] = /^\w+:(\d+)$/.exec(message) ?? [];
   return value === undefined ? -1 : Number(value);
 }
 
-/** Such a PIN is never tried again, because a few wrong PINs lock a token. */
+/**
+ * The return values for a refused PIN. Such a PIN is never tried again, because a few wrong PINs lock a
+ * token.
+ */
 const PIN_REFUSED: ReadonlySet<number> = new Set([
   P11.CKR_PIN_INCORRECT,
   P11.CKR_PIN_INVALID,
@@ -82,8 +88,8 @@ for (const name in P11)
   if (name.startsWith('CKR_') && name !== 'CKR_VENDOR_DEFINED') STANDARD.add(P11[name as keyof typeof P11]);
 
 /**
- * Whether the standard does not say what this error means. After an HSM restarts, some last until sessions
- * are reopened.
+ * Whether the error's code is not in the standard. After an HSM restarts, some such errors persist until the
+ * sessions are reopened.
  */
 export function isUnknown(error: unknown): boolean {
   return error instanceof HsmError && !STANDARD.has(error.returned);

@@ -42,7 +42,8 @@ export function findToken(module: Module, name: TokenName): FoundToken {
 function selectToken(tokens: readonly FoundToken[], { label, serial, slot }: TokenName): FoundToken {
   const fitting = tokens.filter((token) => hasName(token, { label, serial, slot }));
   const [found, second] = fitting;
-  // Callers pass whole configurations, and the PIN in them must not end up in an error's evidence.
+  // Copy only the naming fields. Callers pass whole configurations, and the PIN in them must not end up in an
+  // error's evidence.
   const wanted = {
     ...(label !== undefined && { label }),
     ...(serial !== undefined && { serial }),

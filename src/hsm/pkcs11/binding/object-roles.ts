@@ -1,4 +1,7 @@
-/** Says in an error's words what a PKCS#11 call was about. A handle's number would tell nobody anything. */
+/**
+ * Describes the object of a PKCS#11 call in words, for error messages. A handle's number would tell nobody
+ * anything.
+ */
 import { type Handle, P11, type Template } from './constants.ts';
 
 /** The template that made or found each object. An entry lasts as long as somebody keeps the handle. */

@@ -36,7 +36,7 @@ export interface FoundToken {
 /** Texts of CK_TOKEN_INFO are padded with blanks. Some HSMs pad them with zeros. */
 export const unpadded = (text: string): string => text.replace(/[\0 ]+$/, '');
 
-/** A fleet entry needs a model. A token that states none goes by its vendor. */
+/** Returns the token's model, or its vendor if it states none, because a fleet entry needs a model. */
 export const modelOf = ({ model, manufacturerID }: TokenInfo): string =>
   unpadded(model) || unpadded(manufacturerID) || 'unknown';
 
@@ -62,7 +62,7 @@ export class Module {
     try {
       watched('C_GetFunctionList', () => this.#library.load(path));
     } catch (cause) {
-      // In the message, because causes do not reach the process that prints it.
+      // Put the cause into the message, because causes do not reach the process that prints the error.
       fail('configuration', `the PKCS#11 module does not load: ${(cause as Error).message}`, {
         module: path,
       });
@@ -144,7 +144,7 @@ export class Module {
 
   /**
    * Returns the tokens of all slots (find.ts chooses one). A slot that cannot be read, such as a reader with
-   * somebody else's card, hides no other.
+   * somebody else's card, does not hide the other slots.
    */
   readSlots(): { tokens: FoundToken[]; unreadable: HsmError[] } {
     const tokens: FoundToken[] = [];
@@ -214,7 +214,8 @@ export class Module {
     try {
       this.logIn(token, session, pin);
     } catch (error) {
-      // A session that stays open would keep the next login alive after its own session ended.
+      // Close the session. If it stayed open, it would keep the next login alive after that login's own
+      // session ended.
       try {
         session.close();
       } catch {

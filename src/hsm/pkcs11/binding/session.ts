@@ -104,8 +104,8 @@ export class Session {
   }
 
   /**
-   * An empty template would also find objects with which a token describes itself, such as CKO_PROFILE and
-   * CKO_MECHANISM. They have no label, and nobody can remove them.
+   * Finds all token objects. An empty template would also find the objects with which a token describes
+   * itself, such as CKO_PROFILE and CKO_MECHANISM. Those have no label, and nobody can remove them.
    */
   storedObjects(): Handle[] {
     return this.find({ [P11.CKA_TOKEN]: true });
@@ -116,7 +116,7 @@ export class Session {
     return this.readAll(object, [type], [length])[0] ?? new Uint8Array();
   }
 
-  /** Returns the raw values of several attributes, for as many calls to the HSM as one. */
+  /** Returns the raw values of several attributes, with no more calls to the HSM than one attribute takes. */
   readAll(object: Handle, types: readonly number[], lengths: readonly number[]): Uint8Array[] {
     const template = types.map((type, i) => ({ type, value: lengths[i] ?? 0 }));
     const found = this.#callOn(

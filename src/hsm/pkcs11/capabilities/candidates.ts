@@ -1,4 +1,4 @@
-/** Tries the ways in which HSMs do one thing, and says why none works. */
+/** Tries the alternative ways in which HSMs implement a feature, and reports why if none works. */
 import { fail, HoldfastError } from '#protocol/base';
 import { answerOf } from '../binding/failure.ts';
 import { HsmError, type Session } from '../binding/pkcs11.ts';
@@ -8,10 +8,10 @@ import { judge } from './refusal.ts';
 export type Refusal = HsmError | HoldfastError;
 
 /**
- * Judges a trial. Otherwise one random error would make a node believe, until its next start, that its HSM lacks
- * a sealing suite.
- * @param control by default the HSM makes a key pair, which every node's token must do
- * @returns undefined if it works
+ * Runs a trial, and returns the HSM's refusal if it repeats (refusal.ts). Otherwise one random error would
+ * make a node believe, until its next start, that its HSM lacks a sealing suite.
+ * @param control a call that must succeed; by default making a key pair, which every node's token must do
+ * @returns undefined if the trial works
  * @throws `HsmError` if the HSM is failing
  */
 export function refusalOf(
@@ -27,7 +27,11 @@ export function refusalOf(
   }
 }
 
-/** @param lacking what is wrong if none works @throws as `refuse` */
+/**
+ * Returns the first candidate whose trial works.
+ * @param lacking the error message if none works
+ * @throws as `refuse`
+ */
 export function firstThatWorks<T>(
   session: Session,
   candidates: readonly T[],

@@ -14,11 +14,14 @@ export interface Claims {
    * host are. After a start the node then votes only when the others vouch for it.
    */
   readonly class: 'device' | 'host';
-  /** Whether the token must be taken to protect nothing. Clients refuse it unless told otherwise. */
+  /** Whether the token must be assumed to protect nothing. Clients refuse it unless told otherwise. */
   readonly simulated: boolean;
 }
 
-/** The claims that need no ceremony. @param chosen a profile that somebody named can only weaken them */
+/**
+ * Returns the claims that hold without a ceremony's evidence.
+ * @param chosen the configured profile, which can only weaken them
+ */
 export function claimsOf(info: Identity, chosen: Profile): Claims {
   return { class: 'host', simulated: recognise(info).software !== false || chosen.software === true };
 }
@@ -41,19 +44,21 @@ export const isUnknown = (token: Named): boolean => profileOf(token).software ==
 /** Whether the token is a Luna HA group. Its members can diverge, and deleted objects can return. */
 export const isHaGroup = ({ model }: Pick<Named, 'model'>): boolean => model.startsWith('LunaVirtual');
 
-/** Returns the claims that people made for a token, without those that it is known not to deserve. */
+/** Returns the claims that people made for a token, weakened where its profile shows that they are false. */
 export function claimsWithin(token: Named, made: Claims): Claims {
   const { software = false, objectsOnHost = false } = profileOf(token);
   return { class: objectsOnHost ? 'host' : made.class, simulated: software || made.simulated };
 }
 
 /**
- * Returns what a fleet entry must say of a token that a ceremony has recorded. A model only describes, and an
- * update can change it, so entries repeat the recorded one. The claims hold unless they are known to be false.
+ * Returns what a fleet entry must say of a token that a ceremony has recorded. Entries repeat the recorded
+ * model, because a model is only descriptive and an update can change it. The recorded claims hold unless
+ * they are known to be false.
  */
 export function listedAs(token: Named, recorded: Listed): Listed {
   const claims = claimsWithin(token, recorded);
-  // Earlier releases recorded HA groups with class `device`, and those entries are still active.
+  // Force class `host` only if the token has joined an HA group since the ceremony. Earlier releases recorded
+  // HA groups with class `device`, and those entries are still active.
   const hasJoinedGroup = isHaGroup(token) && !isHaGroup(recorded);
   return { ...claims, ...(hasJoinedGroup && { class: 'host' }), model: recorded.model };
 }

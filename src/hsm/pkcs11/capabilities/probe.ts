@@ -62,8 +62,8 @@ const KWP = [
 ];
 
 /**
- * The standard way to unwrap a share, and two others. NSS refuses an EC key without this attribute, and does
- * not read it.
+ * The ways to unwrap a share: the standard one, and two others. NSS refuses an EC key without CKA_NSS_DB, but
+ * does not read its value.
  */
 const UNWRAPS: readonly Partial<ShareSuite>[] = [
   {},
@@ -88,7 +88,7 @@ export function probeToken(
   probeSigning(session);
   probeMacKey(session);
   const suite = probeShares(session, has, profile);
-  // Last, because Yubico's module hangs for good after it has refused a private data object.
+  // Probe this last, because Yubico's module hangs permanently after it has refused a private data object.
   probeObjectFormat(session);
   return { ...describeToken(info, name), suite };
 }
@@ -148,7 +148,7 @@ export function probeSigning(session: Session): void {
     withKeyPair(session, 'sign', (key, point) =>
       requireSignature(compress(point), bytes, sign(session, key, 'p256-sign', bytes)),
     );
-  // The usual control is part of this trial.
+  // Use a search as the control, because the default control, making a key pair, is part of this trial.
   const refusal = refusalOf(session, trial, () =>
     session.find({ [P11.CKA_LABEL]: NODE_KEYS.identity.label }),
   );
@@ -185,7 +185,8 @@ function probeOpening(session: Session, has: ReadonlySet<number>, profile: Profi
         if (first !== undefined) return { ...common, sealings: [first, ...others] };
         for (const [i, name] of SEALING_SUITES.entries())
           if (isUnwrapRefusal(refusals[i])) refusedAtUnwrap.push({ ...common, sealings: [name] });
-        // Other HSMs refuse an attribute of NSS, which says nothing about what they lack.
+        // Do not report refusals of the NSS variant. Other HSMs refuse its attribute, which says nothing
+        // about what they lack.
         if (unwrap.shareExtra === undefined) all.push(...refusals.filter((refusal) => refusal !== undefined));
       }
     }
@@ -201,8 +202,8 @@ const isUnwrapRefusal = (refusal: Refusal | undefined): boolean =>
   refusal instanceof HsmError && refusal.call === 'C_UnwrapKey';
 
 /**
- * Opens a share by the first of these suites. Some HSMs accept a template and ignore it, so it asks for each
- * key.
+ * Opens a test share with the first of `suite.sealings`, and checks that no key on the way is readable or
+ * extractable. Some HSMs accept a template and then ignore it.
  */
 export function tryOpening(session: Session, suite: ShareSuite): void {
   const requireInside = (key: Handle, what: string): void => {

@@ -9,12 +9,14 @@ export type Verdict<T> =
   | { readonly value: T; readonly refusal?: undefined }
   | { readonly value?: undefined; readonly refusal: HsmError };
 
-/** One more than a refusal needs, so that one random error changes no verdict. */
+/** Maximum number of attempts: one more than a refusal needs, so that one random error changes no verdict. */
 const ATTEMPTS = 3;
 
 /**
+ * Runs `attempt`, and returns its value, or the HSM's refusal if that repeats after `control` has passed.
  * Both functions report a failure of the HSM as `HsmError`. Their other errors pass through.
- * @throws `HsmError` if the HSM is at fault: a time-out, or the first failure if three attempts give no verdict
+ * @throws `HsmError` if the HSM is at fault: a time-out, or the first failure if three attempts give no
+ * verdict
  */
 export function judge<T>(attempt: () => T, control: () => unknown): Verdict<T> {
   const failures: HsmError[] = [];
@@ -24,7 +26,8 @@ export function judge<T>(attempt: () => T, control: () => unknown): Verdict<T> {
     const { refusal } = outcome;
     if (refusal === undefined) return outcome;
     const hasRepeated = hasControlPassed && failures.some(({ call }) => call === refusal.call);
-    // The clean-up may fail after the HSM has done what it was asked.
+    // A failed C_DestroyObject is not a refusal: the clean-up may fail after the HSM has done what it was
+    // asked.
     if (hasRepeated && refusal.call !== 'C_DestroyObject') return outcome;
     failures.push(refusal);
     if (failures.length === ATTEMPTS) throw failures[0];
@@ -49,6 +52,6 @@ export function readOptional(session: Session, object: Handle, type: number): Ui
   ).value;
 }
 
-/** Whether the HSM answers with something other than zeros. */
+/** Whether the attribute can be read, and has a byte other than zero. */
 export const isSet = (session: Session, key: Handle, type: number): boolean =>
   readOptional(session, key, type)?.some((byte) => byte !== 0) ?? false;

@@ -5,7 +5,7 @@
 import { getEnvironmentData, setEnvironmentData, threadId } from 'node:worker_threads';
 
 const KEY = 'holdfast:calls';
-/** More than a token can have sessions. */
+/** Number of rows in the table: more threads than a token can have sessions. */
 const THREADS_MAX = 128;
 /** A thread's row: an i32 that is odd during a call and changes with each, and the function's name. */
 const COUNT_BYTES = 4;
@@ -39,7 +39,10 @@ export function watched<T>(name: string, call: () => T): T {
 
 export interface RunningCall {
   readonly name: string;
-  /** How many earlier samples have seen it. No clock counts, so a machine that was suspended blames no HSM. */
+  /**
+   * How many earlier samples have seen this call. Samples are counted instead of time, so that a suspended
+   * machine does not make an HSM look slow.
+   */
   readonly samples: number;
 }
 

@@ -58,7 +58,7 @@ export class ModuleProcess {
       execArgv: [...before, ...process.execArgv.filter((option) => INHERITED_OPTION.test(option))],
       stdio: [...STDIO, ...Array<'pipe'>(threadsMax).fill('pipe')],
     });
-    // There are none if this process is out of descriptors. The event `error` follows then.
+    // `stdio` is missing if this process is out of descriptors. The `error` event then follows.
     this.#sockets = (this.#child.stdio?.slice(STDIO.length) ?? []) as Duplex[];
     for (const socket of this.#sockets) socket.on('error', () => undefined);
     const exited = (what: string): void => {
@@ -83,7 +83,7 @@ export class ModuleProcess {
     return this.#exit.promise;
   }
 
-  /** Its calls fail with `token-unavailable` once the process has ended. */
+  /** Starts a thread in the process. Calls to it fail with `token-unavailable` once the process has ended. */
   startThread<A extends Api, Event = never>(
     onEvent: (event: Event) => void = () => undefined,
   ): Remote<A, Event> {
@@ -100,7 +100,7 @@ export class ModuleProcess {
     this.#end(new HoldfastError('token-unavailable', 'the token is closed'));
     await Promise.race([this.exited, sleep(EXIT_MS, undefined, { ref: false })]);
     this.#child.kill('SIGKILL');
-    // Inside a driver, even a killed process may stay.
+    // Do not wait for the process. If it is stuck in a driver, even SIGKILL may not end it.
     this.#child.unref();
   }
 

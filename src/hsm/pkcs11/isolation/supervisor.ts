@@ -15,7 +15,9 @@ export interface Report {
   readonly failure?: string;
 }
 
-/** `process.exit` would wait for every thread, and for the module's exit handlers. */
+/**
+ * Kills this process at once. `process.exit` would wait for every thread, and for the module's exit handlers.
+ */
 const die = (): void => void process.kill(process.pid, 'SIGKILL');
 
 export function supervise(startThread: (options: WorkerOptions) => Worker): void {
@@ -35,7 +37,8 @@ export function supervise(startThread: (options: WorkerOptions) => Worker): void
         endIfOrphaned();
       });
   });
-  // Terminals and service managers signal all processes, but the parent needs its token to finish its work.
+  // Ignore these signals. Terminals and service managers send them to all processes, but the parent needs its
+  // token to finish its work.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
   setInterval(() => report({ oldest: sample() }), REPORT_MS);
   process.on('disconnect', endIfOrphaned);

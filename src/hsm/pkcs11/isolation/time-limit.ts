@@ -5,17 +5,27 @@ import * as v from '#protocol/schema';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 export const TIMEOUT_VARIABLE = 'HOLDFAST_HSM_TIMEOUT_SECONDS';
-/** Lets a module fail over to another HSM, and a node try again within a minute. */
+/** The default limit. It lets a module fail over to another HSM, and a node try again within a minute. */
 const TIMEOUT_SECONDS = 40;
 
-/** The limit of a running node. It stays far below the time for which late calls are expected (leftovers.ts). */
+/**
+ * The allowed range of a running node's call timeout. It stays far below the time for which late calls are
+ * expected (leftovers.ts).
+ */
 export const timeoutSeconds = v.int(1, 300);
 
-/** Finding an HSM and logging in never gets less time than a call of a running node. */
+/**
+ * Returns the environment that raises the default limit to a running node's, if that is longer. So finding an
+ * HSM and logging in never gets less time than a later call.
+ */
 export const timeoutEnvironment = (seconds = 0): Record<string, string> =>
   seconds > TIMEOUT_SECONDS ? { [TIMEOUT_VARIABLE]: `${seconds}` } : {};
 
-/** The limit of all other calls. @param ofModule the module's own variables @throws `configuration` */
+/**
+ * Returns the limit for all calls other than a running node's.
+ * @param ofModule the module's own environment variables
+ * @throws `configuration`
+ */
 export function usualLimitMs(ofModule: Environment = {}): number {
   const seconds = Number(process.env[TIMEOUT_VARIABLE] || ofModule[TIMEOUT_VARIABLE] || TIMEOUT_SECONDS);
   return seconds >= 1

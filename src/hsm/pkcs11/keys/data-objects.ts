@@ -15,7 +15,10 @@ const LABEL = 'holdfast-kept';
 const OURS = { [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_LABEL]: LABEL };
 const named = (name: string) => ({ ...OURS, [P11.CKA_APPLICATION]: name });
 
-/** Whether an object has the texts of a search's template. Some modules ignore attributes in searches. */
+/**
+ * Whether an object really has the string attributes of a search template. Some modules ignore attributes in
+ * searches.
+ */
 function matches(session: Session, handle: Handle, template: Template): boolean {
   const texts = Object.entries(template).filter(([, value]) => typeof value === 'string');
   return texts.every(([type, text]) => equalBytes(session.read(handle, Number(type)), utf8(String(text))));
@@ -47,7 +50,8 @@ export function writeValue(session: Session, name: string, value: Uint8Array): v
 }
 
 /**
- * If a process is killed while SoftHSM creates an object, an object with a class and nothing else remains.
+ * Finds the objects that have a class and nothing else. They remain if a process is killed while SoftHSM
+ * creates an object.
  */
 function incomplete(session: Session): Handle[] {
   const nameless = find(session, { [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_LABEL]: '' });

@@ -11,7 +11,8 @@ export const listsEd25519 = (mechanisms: ReadonlySet<number>): boolean =>
 export function generateEd25519(session: Session, publicHalf: Template, privateHalf: Template): KeyPair {
   const generate = (mechanism: number, curve: Uint8Array, template = privateHalf): KeyPair =>
     session.generateKeyPair({ mechanism }, { ...publicHalf, [P11.CKA_EC_PARAMS]: curve }, template);
-  // It names the standard's number, which would forbid the vendor's.
+  // Omit CKA_ALLOWED_MECHANISMS for a Luna. It lists the standard's mechanism number, and so would forbid the
+  // vendor's.
   const { [P11.CKA_ALLOWED_MECHANISMS]: _, ...forLuna } = privateHalf;
   return withFallback(
     () => generate(P11.CKM_EC_EDWARDS_KEY_PAIR_GEN, CURVE_NAME),

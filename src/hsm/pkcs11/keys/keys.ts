@@ -80,7 +80,7 @@ export function publicKey(session: Session, { label, kind }: KeySpec): Uint8Arra
   return kind === 'ed25519' ? raw : compress(raw);
 }
 
-/** NSS sets CKA_LOCAL on no key, not even on one that it has just made. */
+/** Whether the token sets CKA_LOCAL on a key that it has just generated. NSS sets it on no key. */
 const marksLocalKeys = (session: Session): boolean =>
   withKeyPair(session, 'sign', (key) => session.read(key, P11.CKA_LOCAL)[0] === 1);
 

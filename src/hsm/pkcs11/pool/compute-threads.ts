@@ -7,7 +7,10 @@
 import type { Thread } from '../thread.ts';
 import type { Call, Connected, ConnectRequest, IdleSession, Ran } from './messages.ts';
 
-/** About what a thread takes to start. More threads pay once calls have waited as long, in total. */
+/**
+ * About how long a thread takes to start. Another thread is worth starting once calls have waited this long
+ * in total.
+ */
 const THREAD_START_MS = 100;
 
 interface FreeThread {
@@ -22,7 +25,7 @@ export class ComputeThreads {
   readonly #others: Thread[] = [];
   readonly #waiting: ((free: FreeThread) => void)[] = [];
   #free: FreeThread[] = [];
-  /** Those that have no thread yet. */
+  /** The open sessions that have no thread yet. */
   #sessions: IdleSession[] = [];
   /** Resolves when the threads of the constructor run. */
   readonly #started: Promise<unknown>;
@@ -84,7 +87,10 @@ export class ComputeThreads {
     this.#giveSession(thread);
   }
 
-  /** One at a time, because a start takes the processor from the calls that wait. */
+  /**
+   * Starts another thread if calls are waiting. Only one starts at a time, because starting takes CPU time
+   * from the waiting calls.
+   */
   #grow(): void {
     if (this.#isGrowing || this.#waiting.length === 0 || this.#sessions.length === 0) return;
     this.#isGrowing = true;
@@ -92,7 +98,7 @@ export class ComputeThreads {
       this.#isGrowing = false;
       this.#grow();
     };
-    // A thread that fails ends the process, and the pool hears of that.
+    // Ignore a failure here. A failed thread ends the process, and the pool is told of that.
     this.#add().then(again, () => undefined);
   }
 }

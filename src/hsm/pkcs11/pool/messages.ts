@@ -47,7 +47,7 @@ export type Value =
 
 export type CallOutcome = { readonly value: Value } | { readonly refused: ErrorData };
 
-/** What the thread is for. Without a probe it only signs. */
+/** What the thread is for. A compute thread with `probes` false only signs. */
 export type ThreadRole =
   | {
       readonly role: 'compute';

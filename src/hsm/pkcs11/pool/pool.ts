@@ -50,7 +50,9 @@ type PoolState = 'up' | 'away' | 'dead';
  * batch.
  */
 const COMPUTE_BATCH_MAX = 8;
-/** A vote may have to wait for one batch of handshakes. */
+/**
+ * Maximum number of handshakes in one batch. It is small, because a vote may have to wait for one such batch.
+ */
 const HANDSHAKE_BATCH_MAX = 4;
 
 /**
@@ -65,13 +67,19 @@ const RETRY_MS = { first: 100, most: 5000 };
 /** How often the token is opened before an error counts. Devices fail single calls at random. */
 const ATTEMPTS = 3;
 
-/** Calls for which the token makes and destroys objects. All commits of a batch share theirs. */
+/**
+ * Estimates how many of these calls make the token create and destroy objects. All commits of a batch count
+ * as one.
+ */
 const objectCallsIn = (calls: readonly Call[]): number =>
   calls.filter(({ op }) => op === 'open' || op === 'evaluate').length +
   3 * calls.filter(({ op }) => op === 'copy').length +
   Number(calls.some(({ op }) => op === 'commit'));
 
-/** A MAC, because a module may answer questions about sessions without asking its HSM. */
+/**
+ * The call that checks whether the HSM is alive. It is a MAC, because a module may answer questions about
+ * sessions without asking its HSM.
+ */
 const HEARTBEAT: Call = { op: 'sign', spec: NODE_KEYS.tags, bytes: utf8('holdfast/v1/token/heartbeat') };
 
 export class Pool {
@@ -100,8 +108,8 @@ export class Pool {
       this.#outcomes(batch, await this.#threads.compute.run(batch));
     this.#queue.addLane('compute', Array(options.workers).fill(compute), { batchMax: COMPUTE_BATCH_MAX });
     if (options.node) {
-      // Handshakes have one session more than the lane above can use. Anybody can cause them, so they
-      // compete for only half of the others.
+      // Handshakes get one session of their own, beyond those of the `compute` lane. Anybody can cause
+      // handshakes, so they may use only half of the other sessions.
       const sessions = 1 + Math.floor(options.workers / 2);
       this.#queue.addLane('handshakes', Array(sessions).fill(compute), { batchMax: HANDSHAKE_BATCH_MAX });
       const count = async (batch: readonly Call[]) => {
@@ -188,12 +196,13 @@ export class Pool {
 
   #startThreads(): TokenThreads {
     return new TokenThreads(this.#options, (error) => {
-      // A reload proves the counters anyway, and must not run beside a reconnection.
+      // Ignore the loss during a reload, which verifies the counters anyway and must not run at the same time
+      // as a reconnection.
       if (!this.#isReloading) this.#markAway(error);
     });
   }
 
-  /** Only a call shows that an HSM has gone silent. */
+  /** Sends heartbeats, because only a call shows that an HSM has stopped answering. */
   async #beat(everyMs: number): Promise<void> {
     while (!this.#closed) {
       await sleep(everyMs, undefined, { ref: false });
@@ -217,10 +226,12 @@ export class Pool {
 
   async #connect({ reload, resumes }: Reopening): Promise<Connected> {
     const threads = this.#threads;
-    // To find its HSM and log in, a module may take longer than for a call at work.
+    // Use the longer default limit while connecting. Finding the HSM and logging in may take longer than a
+    // normal call.
     threads.process.callLimitMs = undefined;
     const connected = await threads.connectCompute(reload);
-    // Without its sealing suite the node would refuse good shares. An update may take any other away.
+    // Require the sealing suite in use, without which the node would refuse good shares. An HSM update may
+    // remove any other suite.
     const inUse = this.#options.sealingInUse?.();
     const found: readonly string[] = connected.findings?.suite.sealings ?? [];
     const needed = inUse === undefined ? this.#first.findings?.suite.sealings : [inUse];
@@ -260,7 +271,8 @@ export class Pool {
     const errors = outcomes.flatMap((outcome) => ('error' in outcome ? [outcome.error] : []));
     if (reply.gone) this.#markAway(errors[0]);
     else this.#reloadIfDue(objectCallsIn(calls));
-    // Callers and clients would take `disk-full` for their own disk.
+    // Report `disk-full` as `token-unavailable`, because callers and clients would think that their own disk
+    // is full.
     return outcomes.map((outcome) =>
       'error' in outcome && outcome.error.code === 'disk-full'
         ? { error: awayError(outcome.error) }
@@ -303,7 +315,8 @@ export class Pool {
 
   /** Tries to open new sessions. If that fails, it finalizes the module and loads it again. */
   async #reconnect(): Promise<void> {
-    // After a failed write SoftHSM may remember an object that its disk does not have.
+    // Reload the module if the disk was full. After a failed write, SoftHSM may remember an object that its
+    // disk does not have.
     let reload = this.#isDiskFull;
     let refusals = 0;
     for (
@@ -336,7 +349,8 @@ export class Pool {
   /** Replaces all sessions, and their process if it is lost. @throws `alarm` if the token has other keys now */
   async #reopen(how: Reopening): Promise<void> {
     const { process: child } = this.#threads;
-    // The old process has the lock on the counters' folder.
+    // Wait until the old process has ended or disconnected, because it holds the lock on the counters'
+    // folder.
     await (child.hasEnded ? child.exited : this.#threads.disconnect());
     if (this.#closed) fail('token-unavailable', 'the token is closed');
     if (child.hasEnded) this.#threads = this.#startThreads();

@@ -25,7 +25,8 @@ export function whenRestartNeeded(
     why: new HoldfastError('token-unavailable', `${what}: restart this ${program}`),
     inPlace,
   });
-  // The exit code of a refused PIN keeps a service manager from starting the program, and so trying it, again.
+  // Keep the error of a refused PIN. Its exit code stops a service manager from restarting the program and
+  // trying the PIN again.
   const afterDeath = (why: HoldfastError): RestartReason =>
     isPinRefused(why)
       ? { why, inPlace: false }

@@ -1,6 +1,6 @@
 /**
- * What the pool concludes from errors: which may pass and are retried, which are final, and which function of
- * the HSM keeps failing. One error says little, because HSMs fail now and then.
+ * What the pool concludes from errors: which are transient and are retried, which are final, and which
+ * function of the HSM keeps failing. One error says little, because HSMs fail now and then.
  */
 import { type Evidence, HoldfastError } from '#protocol/base';
 
@@ -12,15 +12,15 @@ export const awayError = (cause: HoldfastError | undefined): HoldfastError =>
     ? new HoldfastError('token-unavailable', 'the token is unavailable, because its disk is full', {}, cause)
     : new HoldfastError('token-unavailable', 'the token is unavailable', cause?.evidence ?? {}, cause);
 
-/** Only a login can show that the PIN is wrong, whatever code another call returns. */
+/** Whether the token refused the PIN. Only C_Login can show that, whatever code another call returns. */
 export const isPinRefused = (error: unknown): boolean =>
   error instanceof HoldfastError &&
   error.code === 'pin-refused' &&
   (error.evidence['call'] ?? 'C_Login') === 'C_Login';
 
 /**
- * Whether waiting may cure this. An HSM that refuses calls may recover, even if it cannot open any share now.
- * So may a machine that has no memory for a new process.
+ * Whether the error may go away with time. An HSM that refuses calls may recover, even if it cannot open any
+ * share now. So may a machine that has no memory for a new process.
  */
 export const isTransient = (error: unknown): boolean =>
   error instanceof HoldfastError
@@ -28,8 +28,8 @@ export const isTransient = (error: unknown): boolean =>
     : (error as NodeJS.ErrnoException).syscall === 'spawn';
 
 /**
- * Whether a failed start is tried again. The PIN is unproven then, and a vendor's own code may say that it is
- * wrong.
+ * Whether to retry a failed start. A vendor-defined code from C_Login is not retried, because the PIN is
+ * unproven at a start, and that code may mean that it is wrong.
  */
 export function isWorthRetrying(error: unknown): boolean {
   if (!(error instanceof HoldfastError) || isPinRefused(error)) return false;

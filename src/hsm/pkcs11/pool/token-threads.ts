@@ -44,7 +44,8 @@ export class TokenThreads {
       onLost,
     });
     const start = (): Thread => this.process.startThread((lost) => onLost(fromErrorData(lost)));
-    // Many sessions mean a slow HSM, where one thread is too few for the first crowd.
+    // Start a quarter of the threads at once. Many sessions mean a slow HSM, where one thread is too few for
+    // the first burst of requests.
     this.compute = new ComputeThreads(start, Math.ceil(options.workers / 4));
     this.writer = options.node ? start() : undefined;
   }

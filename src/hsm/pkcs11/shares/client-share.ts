@@ -1,7 +1,8 @@
 /**
- * Uses a share that a client sealed, and finds out whose fault a failure is. The control (refusal.ts) is the test
- * share: it is sealed to the same key, and takes the same way. (Attack: register shares that make the HSM answer
- * as if it were broken. Every node would take itself out of service.)
+ * Uses a share that a client sealed, and decides whether a failure is the fault of the share or of the HSM.
+ * The control (refusal.ts) is the test share: it is sealed to the same key, and opened by the same calls.
+ * (Attack: register shares that make the HSM answer as if it were broken. Every node would take itself out of
+ * service.)
  *
  * Nothing is remembered, so a share that was refused is tried anew each time.
  */
@@ -23,7 +24,7 @@ export interface Opener {
 const controlFor = ({ point }: Opener, { sealed, copy }: ShareCall): OpenCall =>
   copy === undefined ? testCall(point, sealed.sealing) : testCallThroughCopy(point);
 
-/** Opens the test share in the way of this one. @throws `HsmError` */
+/** Opens the test share the same way as this call's share: directly, or through a copy. @throws `HsmError` */
 export const openControl = (opener: Opener, call: ShareCall): void =>
   requireOpens(opener.session, opener.sealing, opener.suite, controlFor(opener, call));
 
@@ -59,7 +60,10 @@ export function evaluateShare(opener: Opener, call: ShareCall, element: Uint8Arr
   );
 }
 
-/** The evidence names no `call`, because the pool would count that as a failure of the HSM (pool/retry.ts). */
+/**
+ * Returns the value, or throws `share-refused`. The evidence names no `call`, because the pool would count
+ * that as a failure of the HSM (pool/retry.ts).
+ */
 function accept<T>({ value, refusal }: Verdict<T>): T {
   if (refusal === undefined) return value;
   return fail('share-refused', 'the sealed share does not open', { answer: refusal.message }, refusal);

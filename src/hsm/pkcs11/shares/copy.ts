@@ -35,7 +35,8 @@ export function copyShare(opener: Opener, call: OpenCall, next: CopyBinding): Ui
       () => wrapAndTry(session, sealing, suite, call, next),
       () => openControl(opener, call),
     );
-    // Without the call as evidence, because the node must not count as failing for the sake of its spare.
+    // Leave the call out of the evidence, so that a failed copy for the spare does not mark the node's HSM as
+    // failing.
     return value ?? fail('token-unsuitable', `${CANNOT_COPY}: ${refusal.message}`);
   } catch (error) {
     // If the share opens, the failure is not the fault of the client who sealed it.

@@ -138,7 +138,7 @@ export function withKeyPair<T>(
   use: (key: Handle, point: Uint8Array) => T,
 ): T {
   const signs = purpose === 'sign';
-  // Without CKA_PRIVATE: on a public key an nShield refuses true, and AWS CloudHSM refuses false.
+  // Omit CKA_PRIVATE: on a public key an nShield refuses true, and AWS CloudHSM refuses false.
   const publicHalf: Template = {
     [P11.CKA_TOKEN]: false,
     [P11.CKA_EC_PARAMS]: P256_PARAMS,
@@ -148,7 +148,7 @@ export function withKeyPair<T>(
     { ...publicHalf, [P11.CKA_VERIFY]: signs },
     { ...HIDDEN, [P11.CKA_SIGN]: signs, [P11.CKA_DERIVE]: !signs },
   );
-  // The public half is destroyed first, because in some HSMs it goes with the private one.
+  // Destroy the public key first, because some HSMs destroy it together with the private key.
   return using(session, pair.privateKey, (key) =>
     using(session, pair.publicKey, (publicKey) =>
       use(key, session.read(publicKey, P11.CKA_EC_POINT).subarray(-65)),

@@ -105,7 +105,7 @@ interface TransportKey {
   readonly decrypt: (wrapped: Uint8Array) => Uint8Array;
 }
 
-/** A session keeps its key, because making one takes more calls than an evaluation. */
+/** Each session's cached transport key. Making one takes more calls than an evaluation. */
 const transportKeys = new WeakMap<Session, TransportKey>();
 
 function wrapOut(session: Session, suite: ReadoutSuite, product: Handle): Uint8Array {
@@ -129,7 +129,7 @@ export function dropTransportKey(session: Session): void {
   try {
     if (transport !== undefined) session.destroy(transport.handle);
   } catch (error) {
-    // It ends with the session anyway.
+    // Ignore an HSM error, because the key is destroyed with the session anyway.
     if (!(error instanceof HsmError)) throw error;
   }
 }
@@ -163,7 +163,7 @@ function agreedKey(session: Session, { sealings: [sealing], readout, ...how }: R
 }
 
 function generatedKey(session: Session, number: number): TransportKey {
-  // The ciphertext hides nothing from anybody, so a fixed IV does no harm.
+  // The wrapped value is not secret, so a fixed IV does no harm.
   const hasIv = number === P11.CKM_AES_CBC || number === P11.CKM_AES_CBC_PAD;
   const mechanism = { mechanism: number, ...(hasIv && { parameter: Buffer.alloc(16) }) };
   const handle = session.generateKey(

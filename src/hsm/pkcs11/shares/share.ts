@@ -83,7 +83,10 @@ export function requireOpens(session: Session, sealing: Handle, suite: ShareSuit
   if (!equalBytes(found, expected)) throw wrongResult('C_DeriveKey', 'it does not fit the public share');
 }
 
-/** A broken HSM may give a wrong result in place of an error, so both are judged alike. */
+/**
+ * Reports a wrong result as an `HsmError`. A broken HSM may give one in place of an error, so both are judged
+ * alike.
+ */
 export const wrongResult = (call: string, message: string): HsmError =>
   new HsmError(call, { message }, 'a share');
 
@@ -150,7 +153,10 @@ export function withUnwrapped<T>(
   });
 }
 
-/** Most HSMs refuse a template that names the length. A Luna before firmware 7.9.3 demands it. */
+/**
+ * Unwraps an AES key, first without CKA_VALUE_LEN and then with it. Most HSMs refuse that attribute here, but
+ * a Luna before firmware 7.9.3 demands it.
+ */
 function unwrapAesKey(
   session: Session,
   { wrapping: mechanism }: ShareSuite,

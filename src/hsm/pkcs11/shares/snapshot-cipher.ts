@@ -1,6 +1,7 @@
 /**
- * Encrypts the pages of a snapshot for spare tokens (docs/spec/restore.md, "Format"). The secret has the form of a
- * share k with a copy for each spare, so a token needs no call that it lacks today. The key comes from x(k*G).
+ * Encrypts the pages of a snapshot for spare tokens (docs/spec/restore.md, "Format"). The secret has the form
+ * of a share k with a copy for each spare, so a token needs only the calls that it already uses for shares.
+ * The key comes from x(k*G).
  */
 import {
   createCipheriv,
@@ -24,8 +25,8 @@ import type { ShareCall } from './share.ts';
 
 const LABEL = 'holdfast/v1/snapshot-key';
 /**
- * In place of a registration's digest. (Attack: somebody puts the sealed key into a registration of their own, and
- * a successor evaluates it for them.)
+ * The digest to which the snapshot key's copies are bound, in place of a registration's. (Attack: somebody
+ * puts the sealed key into a registration of their own, and a successor evaluates it for them.)
  */
 const DIGEST = hash(utf8(LABEL));
 const CURVE = 'prime256v1';
@@ -53,7 +54,7 @@ export class SnapshotCipher {
     const recipients = spares.map(({ signer: node, incarnation, spareSealingKey: to }) => {
       const binding = createECDH(CURVE);
       binding.setPrivateKey(copyScalar({ node, to, from, digest: DIGEST }));
-      // Both points with this x give the same result.
+      // Either point with this x coordinate gives the same shared secret, so take the one with prefix 2.
       const transport = ephemeral.computeSecret(concatBytes(Uint8Array.of(2), binding.computeSecret(to)));
       return { node, incarnation: incarnation + 1, to, wrapped: wrapOnHost(transport, kek) };
     });
@@ -63,7 +64,11 @@ export class SnapshotCipher {
     };
   }
 
-  /** @param evaluate in the spare of `node` @throws `share-refused` in any other token */
+  /**
+   * Recovers the snapshot's key with a spare token.
+   * @param evaluate evaluates in the spare of `node`
+   * @throws `share-refused` in any other token
+   */
   static async open(
     { from, wrapped, recipients }: SealedSnapshotKey,
     node: Id,
@@ -82,7 +87,7 @@ export class SnapshotCipher {
     return new SnapshotCipher((await evaluate(call, concatBytes(base, base))).subarray(0, 32));
   }
 
-  /** The index is the nonce, so use each one once. */
+  /** Encrypts a page. The index is the nonce, so never use one twice. */
   encrypt(index: number, content: readonly PageItem[]): string {
     const cipher = createCipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index));
     const plain = deflateRawSync(encodeText(pageItems, content));

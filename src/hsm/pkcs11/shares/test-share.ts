@@ -60,7 +60,10 @@ export function sealTestShare(
 /** PKCS#8 up to the scalar, for an ECPrivateKey that leaves out its optional public key (RFC 5915). */
 const WITHOUT_PUBLIC_KEY = hex('3041020100301306072a8648ce3d020106082a8648ce3d030107042730250201010420');
 
-/** Opens the share in that form, which no client sends. @throws `HsmError` if the token refuses it */
+/**
+ * Opens the test share in the form without a public key, which no client sends.
+ * @throws `HsmError` if the token refuses it
+ */
 export function tryWithoutPublicKey(session: Session, suite: ShareSuite): void {
   const [name] = suite.sealings;
   withTestShare(session, name, (sealing, call, point) => {

@@ -1,6 +1,6 @@
 /**
- * Names the file or folder that keeps SoftHSM from working. SoftHSM itself only answers CKR_GENERAL_ERROR, or
- * leaves the token out of its list.
+ * Finds the file or folder whose permissions or absence keep SoftHSM from working. SoftHSM itself only
+ * answers CKR_GENERAL_ERROR, or leaves the token out of its list.
  */
 import { accessSync, constants, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,8 @@ export function tokensFolder(env: NodeJS.ProcessEnv): string | undefined {
 }
 
 /**
- * Call it only to explain a failure: a shared folder may hold the tokens of other users too.
+ * Checks access to the token files. Call it only to explain a failure, because a shared folder may hold other
+ * users' tokens too.
  * @param only the folder of one token
  * @throws `token-unavailable`, because the owner of the files can be corrected while the program waits
  */

@@ -47,7 +47,8 @@ export class SoftHsmFolder {
   }
 
   /**
-   * Call it before a login. It writes a file, because quotas do not show in the free space.
+   * Checks that the disk has space. Call it before a login. It writes a trial file, because quotas do not
+   * show in the free space.
    * @throws `disk-full`
    */
   requireSpace(): void {
@@ -69,7 +70,7 @@ export class SoftHsmFolder {
 
   /**
    * Creates an object, and checks that its file is complete.
-   * @param undo makes SoftHSM forget an object whose file is not
+   * @param undo makes SoftHSM forget the object if the file is incomplete
    * @throws `disk-full`
    */
   write(valueBytes: number, create: () => Handle, undo: (handle: Handle) => void): Handle {
@@ -128,7 +129,10 @@ function isComplete(file: Buffer, valueBytes: number): boolean {
   return hasValue && at === file.length;
 }
 
-/** Files come and go while SoftHSM works, and it reports a missing folder itself. */
+/**
+ * Runs `read`, and returns undefined after a file system error. Files come and go while SoftHSM works, and it
+ * reports a missing folder itself.
+ */
 function orMissing<T>(read: () => T): T | undefined {
   try {
     return read();

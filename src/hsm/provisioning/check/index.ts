@@ -80,7 +80,8 @@ async function check(config: CheckConfig): Promise<HsmReport> {
     ? NO_LOAD
     : await checkUnderLoad({ ...config, slot: slot.readUInt32LE(0) }, session, profile, suite, hasData);
   checks.push(...load.trials);
-  // A second start would take the counters away from a node that runs.
+  // With a node's token, only use its keys. Starting a second node would take the counters away from the
+  // running one.
   if (hasKeys && suite !== undefined) checks.push(...checkOwnKeys(session, suite));
   if (!inUse) checks.push(runCheck('sessions', true, () => checkSessions(open)));
   // This check ends every session.

@@ -47,7 +47,10 @@ export function tryWrongPin(config: OpenConfig): CheckResult {
   }
 }
 
-/** It has the same form, so that only its value can be the reason for a refusal. */
+/**
+ * Returns the PIN with its last character changed. The format is the same, so only the value can be the
+ * reason for a refusal.
+ */
 function wrongPinLike(pin: Secret<string>): Secret<string> {
   const text = pin.reveal();
   return new Secret(text.slice(0, -1) + (text.endsWith('0') ? '1' : '0'));

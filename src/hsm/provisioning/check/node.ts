@@ -26,12 +26,13 @@ const SLOT = toId('5a'.repeat(32));
 export async function checkNode(config: TokenConfig): Promise<Check[]> {
   const results = new Map<StepName, CheckResult>();
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-check-'));
-  // A node names a folder too, which only a token without space for pages uses.
+  // Pass a default folder for the counters, as a node does. Only a token without space for pages uses it.
   const node = new TestNode({ ...config, workers: 1, outside: { folder, heal: false, isDefault: true } });
   let current: StepName = 'start';
   try {
     await withTestNode(config, async () => {
-      // The node has a process of its own. Afterwards this one must not go by the objects that it remembers.
+      // Finalize the module. The test node runs in its own process, so the objects that this process has
+      // cached would be stale afterwards.
       new Module(config.module, config.initString).finalize();
       try {
         for (current of STEPS) results.set(current, await node[current]());

@@ -2,7 +2,7 @@
 import { HsmError, P11, type Session } from '../../pkcs11/binding/pkcs11.ts';
 import { type CheckResult, describeRefusal } from './result.ts';
 
-/** Two compute threads, the thread of the counters, and those of the TLS engine. */
+/** The sessions that a node needs: for two compute threads, the counters' thread, and the TLS engine. */
 const SESSIONS_NEEDED = 8;
 const SESSIONS_MAX = 64;
 

@@ -1,4 +1,4 @@
-/** What speaks against a token for a ceremony, as far as it shows without a login. */
+/** Problems that make a token unfit for a ceremony, as far as they show without a login. */
 import { HsmError, Module, P11, type TokenInfo, unpadded } from '../../pkcs11/binding/pkcs11.ts';
 import { chooseProfile, describeMissing } from '../../pkcs11/capabilities/probe.ts';
 import { listsEd25519 } from '../../pkcs11/keys/ed25519.ts';
@@ -10,7 +10,7 @@ export interface SlotProblems {
   readonly ignoresPin: string | undefined;
   /** The labels of the other tokens with a PIN that the module shows. */
   readonly labels: readonly string[];
-  /** The mechanisms of a node that it does not list. */
+  /** Names the mechanisms that a node needs and the token does not list. */
   readonly unfitForNode?: string | undefined;
   readonly lacksEd25519?: boolean;
 }

@@ -65,7 +65,7 @@ export async function measureEvaluations(options: SpeedTestOptions): Promise<Che
  */
 export function adviseSessions(withOne: number, withFour: number): number {
   const { workers } = POOL_DEFAULTS;
-  // More sessions would only wait for each other.
+  // If four sessions are not twice as fast as one, more would only wait for each other.
   if (withFour < 2 * withOne) return workers;
   return Math.min(ADVISED_MAX, Math.max(workers, Math.ceil(RECOVERIES_MAX / withOne)));
 }

@@ -1,6 +1,6 @@
 /**
- * Gives a token the keys and counters of a node for the time of a test. The keys have a CKA_ID of their own,
- * so that a node's real keys are never removed, and those of an interrupted check are.
+ * Gives a token the keys and counters of a node for the duration of a test. The keys have a special CKA_ID,
+ * so that the keys of an interrupted check can be removed, and a node's real keys never are.
  */
 
 import { fail } from '#protocol/base';
@@ -32,7 +32,7 @@ export function removeTestNode(session: Session): void {
   const keys = keysOfNode(session);
   if (keys.length === 0 || keys.some((key) => !text(session, key, P11.CKA_ID).startsWith(TEST_ID_PREFIX)))
     return;
-  // The keys go last, because only they show whose the counters are.
+  // Destroy the keys last, because only they show that the counters belong to a test.
   for (const object of [...countersOfNode(session), ...keys]) session.destroy(object);
 }
 

@@ -10,7 +10,10 @@ export interface Verdict {
   readonly accounts?: number;
 }
 
-/** Measured for a full tree with its journal (docs/understand/performance.md). */
+/**
+ * Disk space for a million accounts, measured for a full tree with its journal
+ * (docs/understand/performance.md).
+ */
 const MILLION_MIB = 200;
 
 export function verdictOf(checks: readonly Check[], { name, tried }: Profile, capacity?: Capacity): Verdict {

@@ -15,7 +15,7 @@ import { drillSnapshot, type SnapshotDrill } from '../drill-snapshot.ts';
 import { tryInspect } from '../inspect.ts';
 import { readSmartCard, writeSmartCard } from '../smart-card.ts';
 
-/** A `Secret` cannot be sent. */
+/** A configuration with the PIN as a string, because a `Secret` cannot be sent to another process. */
 export type Revealed<Config> = Omit<Config, 'pin'> & { readonly pin: string };
 
 function withPin<Config extends OpenConfig, Args extends unknown[], Result>(
@@ -32,7 +32,10 @@ function lookForToken({ module: path, initString, slot, serial, profile }: Omit<
 
 let nextLines = Promise.withResolvers<readonly string[]>();
 
-/** The parent reads the file, which may be a pipe that only it has. No lines mean the end. */
+/**
+ * Yields the file's lines from the parent process, which reads it: it may be a pipe that only the parent has.
+ * An empty array means the end.
+ */
 async function* linesOfParent(): AsyncGenerator<string> {
   for (;;) {
     nextLines = Promise.withResolvers();
@@ -43,7 +46,7 @@ async function* linesOfParent(): AsyncGenerator<string> {
   }
 }
 
-/** The first line tells a fleet snapshot from a file of copies. */
+/** Runs the drill for a fleet snapshot or a file of copies. The first line shows which it is. */
 async function drillFile(config: OpenConfig): Promise<DrillResult | SnapshotDrill> {
   const rest = linesOfParent();
   const first = await rest.next();
