@@ -1,6 +1,6 @@
 /**
- * Applies a profile's certificate authority to requests to the nodes. Where a platform cannot, errors get a
- * hint.
+ * Applies a profile's certificate authority to requests to the nodes. If the platform cannot do that, network
+ * errors get a hint about it.
  */
 import { whyFetchFailed } from '#protocol/base';
 import { membersOf, parseProfile } from '../fleet-keys/profile.ts';

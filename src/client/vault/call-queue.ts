@@ -34,7 +34,10 @@ async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: Ab
   }
 }
 
-/** Gives a call the result of an equal one that is still running, so that a double click is one call. */
+/**
+ * Runs the work, or shares the result of an identical call that is still running. So a double click makes one
+ * call.
+ */
 export function once<T>(call: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const twin = running.get(call) as Promise<T> | undefined;
   if (twin !== undefined) {

@@ -1,5 +1,6 @@
 /**
- * Checks before any guess that this platform can open the key. Otherwise a right passcode would look wrong.
+ * Checks before any guess that this platform can decrypt the backup key. Otherwise a right passcode would
+ * look wrong.
  */
 import { fail, requireGlobal, toHex } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';

@@ -44,7 +44,10 @@ export interface ConnectOptions
   readonly storage?: TextStorage;
   /** Stores of your own, instead of `storage`. Their errors pass through. */
   readonly stores?: DeviceStores | Stores;
-  /** The id of a fleet, or `active` for one that takes keys. Default: the fleet that keeps the account. */
+  /**
+   * The id of a fleet, or `active` for a fleet that accepts deposits. Default: the fleet that keeps the
+   * account.
+   */
   readonly fleet?: Id | 'active';
   /** The guesses, waiting times and shortest PIN of the passcodes that this app stores. */
   readonly policy?: VaultPolicy;
@@ -53,8 +56,8 @@ export interface ConnectOptions
   /** Replaces damaged entries of the device's storage. An unfinished guess may then count twice. */
   readonly resetStorage?: boolean;
   /**
-   * Called when a call goes on without another fleet, usually a retiring one. What that fleet still has of the
-   * account is missing from the result, and what the call removed may still work there until `move`.
+   * Called when a call goes on without another fleet, usually a retiring one. The result lacks the account's
+   * data in that fleet, and a method that the call removed may still work there until `move`.
    */
   readonly onUnreached?: (fleet: Id, error: HoldfastError) => void;
   /** Ends `connect` with the error `aborted`. Later calls take a signal of their own. */

@@ -1,4 +1,6 @@
-/** Runs the calls of a `Vault`: one at a time, and in the fleet that has the account by then. */
+/**
+ * Runs the calls of a `Vault`: one at a time, each in the fleet that has the account when the call starts.
+ */
 import { type Id, loadScript } from '#protocol/base';
 import { PASSCODE } from '#protocol/registration';
 import { isFleetFailure } from '../transport/fleet-failure.ts';

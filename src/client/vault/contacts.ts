@@ -87,7 +87,7 @@ function edited({ needed, contacts }: ContactList, { name, code, ...rules }: Edi
   return { needed: rules.needed ?? needed, contacts: [...others, ...added] };
 }
 
-/** Makes the code of a new contact, unless the contact would be refused. */
+/** Generates the code of a new contact, after checking that the contact can be added. */
 export async function newContactCode(account: Account, key: BackupKey, edit: Edit): Promise<string> {
   account.client.requireRegistering();
   await requireKey(account, key);

@@ -16,8 +16,8 @@ const TRIES_MAX = 8;
 const PAUSE_MS = 100;
 
 /**
- * A data slot in the fleet that currently has it. That may be a retiring fleet, if a move was interrupted
- * after the passcode.
+ * A data slot (secrets or contacts), read from the fleet that currently has it. That may be a retiring fleet,
+ * if a move was interrupted after the passcode.
  */
 export interface Held extends Slot {
   /** False while another write may be under way. */
@@ -62,8 +62,8 @@ export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void>
 }
 
 /**
- * Tells whether the copy makes its original unnecessary. A newer code or contact list always does. Secrets
- * are merged, so the copy must have all of them.
+ * Tells whether the original slot can be deleted, given its copy. For a recovery code or contact list, it
+ * always can. Secrets are merged, so the copy must have all of them.
  */
 function isCopied(original: Registration, copy: Registration, key: BackupKey): boolean {
   if (original.core.place.method.kind !== 'secrets') return true;
@@ -78,8 +78,8 @@ type Write = (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined>
 
 /**
  * Changes a data slot by compare-and-swap, and retries after a conflict.
- * @param write deposits with the options of `swapOf`. It is called again if another device came between, and may
- *   then find its own change. On the first try it can return nothing, to change nothing.
+ * @param write deposits with the options of `swapOf`. It is called again if another device wrote first, and
+ *   may then find its own change. On the first try it can return nothing, to change nothing.
  */
 export async function rewrite(
   account: Account,
@@ -118,7 +118,7 @@ async function repeatWrite(
     if (done === undefined) return;
     if (done.kind !== 'superseded') {
       requireDeposited(done);
-      // Reading the status saves the new record on this device, in case the nodes lose theirs.
+      // Read the status, which saves the new record on this device in case the nodes lose theirs.
       return void (await account.client.status(method).catch(() => undefined));
     }
     await sleep(PAUSE_MS * 2 ** tries * randomFraction(), account.signal);

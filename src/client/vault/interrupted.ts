@@ -16,12 +16,14 @@ import { hash } from '#protocol/statements';
 import { dropDeposit, generationOf } from '../device-state/kept-registration.ts';
 import { type Account, requireDeposited } from './account/account.ts';
 
-/** What became of a change whose call threw or never returned. `waiting`: it is announced. */
+/**
+ * The outcome of a change whose call threw or never returned. `waiting` means that the change is announced.
+ */
 export type Interrupted = 'took-effect' | 'no-effect' | 'waiting';
 
 /**
- * Returns the storage key of a slot's note. The note has a record of its own, which earlier releases never
- * read.
+ * Returns the storage key of a slot's note, which marks a change as begun. The note has a record of its own,
+ * which earlier releases never read.
  */
 const noteOf = ({ client }: Account, method: RecoveryMethodId): Id =>
   hash(utf8(`begun ${client.slot(method)}`));
@@ -76,8 +78,8 @@ export async function settleAll(fleets: readonly Account[]): Promise<void> {
 }
 
 /**
- * Drops the saved activation of a failed call, for a slot that has no notes. Otherwise the low-level client
- * would send it before the next guess.
+ * Drops the saved activation of a failed call, for a slot whose changes `settle` does not track. Otherwise
+ * the low-level client would send it before the next guess.
  */
 export async function dropFailedActivation(account: Account, method: RecoveryMethodId): Promise<void> {
   const { deposit } = await account.pendingStore.load(account.client.slot(method));
@@ -85,7 +87,7 @@ export async function dropFailedActivation(account: Account, method: RecoveryMet
     await dropDeposit(account.pendingStore, account.client.slot(method));
 }
 
-/** Drops what this device began in a slot and did not finish. */
+/** Discards this device's unfinished deposit in a slot, and the note about it. */
 export async function forgetChange(account: Account, method: RecoveryMethodId): Promise<void> {
   await dropDeposit(account.pendingStore, account.client.slot(method));
   if ((await loadNote(account, method)).begun !== undefined) await saveNote(account, method, {});
@@ -150,7 +152,8 @@ export async function change(
     await saveNote(account, method, {}).catch(() => undefined);
     return done;
   } catch (error) {
-    // Without its storage, the device cannot tell how far the change has come.
+    // Load the saved deposit to see how far the change got. If the storage fails, report that the change may
+    // be active.
     const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error, ASK_AGAIN));
     const wasSent = error instanceof HoldfastError && error.evidence['mayBeInForce'] === true;
     const isOpen = wasSent || (saved !== undefined && !saved.told);
@@ -176,5 +179,8 @@ export async function changeMethod(
   return change(account, method, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
 }
 
-/** How many owner keys of failed `store` calls a note keeps: far more than a person tries in a row. */
+/**
+ * The most owner keys of failed `store` calls that a note keeps. It is far more than the calls that a person
+ * tries in a row.
+ */
 const OWNERS_MAX = 16;

@@ -35,7 +35,7 @@ export abstract class RecoveryCalls {
 
   /**
    * Prepares `recover` while the person types, so that it needs one request less.
-   * @param options a signal, and whom to tell that the passcode is from before a restore
+   * @param options a signal, and a callback for the case that the passcode is from before a restore
    * @example
    * void vault.prepare();
    */

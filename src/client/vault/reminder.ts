@@ -33,7 +33,8 @@ async function readForReminder(
     return await abortable(() => connection.inTurn({ signal: limit.signal }, read), signal);
   } catch (error) {
     const isTimeout = limit.signal.aborted && !signal?.aborted;
-    // Treat foreign errors like a timeout, because the app's login may fail too while the device is offline.
+    // Treat an error that is not a `HoldfastError` like a timeout, because the app's login may fail too while
+    // the device is offline.
     return isTimeout || !(error instanceof HoldfastError) ? undefined : ignoreFleetFailure(error);
   } finally {
     clearTimeout(timer);

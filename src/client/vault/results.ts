@@ -51,7 +51,7 @@ export interface CallOptions {
 /** Options of the calls that replace or delete. */
 export interface ReplacedKeyOptions {
   /**
-   * Lets a key act at once although the passcode opens another one, if it still has a recovery method. The newer key
+   * Lets a replaced key approve the change at once, if that key still has a recovery method. The newer key
    * can be lost that way. By default such a call is announced, and waits.
    */
   readonly allowReplacedKey?: boolean;
@@ -59,7 +59,7 @@ export interface ReplacedKeyOptions {
 
 /** Options of `AccountManager.remove`. */
 export interface RemoveMethodOptions extends CallOptions, ReplacedKeyOptions {
-  /** @internal Refuses unless another recovery method that opens this key stays. */
+  /** @internal Refuses the removal unless another recovery method that opens this key remains. */
   readonly keepsOneOf?: Key;
 }
 
@@ -73,7 +73,7 @@ export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   /**
    * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
    * happens at once, and secrets and contacts go over to the new one. With `true` it is announced, and the
-   * owner has a week to cancel it. After a theft use `rotate`: this leaves the old key its power.
+   * owner has a week to cancel it. After a theft use `rotate`: `replace` does not revoke the old key.
    */
   readonly replace?: Key | boolean;
   /** With the other key as `replace`: false leaves the contacts with that key. */

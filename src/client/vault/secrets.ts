@@ -132,7 +132,7 @@ export async function setSecret(
   });
 }
 
-/** Lets these keys open the secrets of the old key, if it has any. */
+/** Re-encrypts the old key's secrets, if it has any, so that these keys open them. */
 export async function handOverSecrets(
   account: Account,
   old: BackupKey,

@@ -50,7 +50,7 @@ import { handOverSecrets } from './secrets.ts';
 
 interface Storing extends Omit<StoreOptions, 'replace'> {
   readonly replace: BackupKey | boolean;
-  /** Takes the nearest waiting time that the tenant allows, in place of failing. */
+  /** Uses the nearest waiting time that the tenant allows, instead of failing. */
   readonly adaptsPolicy?: boolean;
 }
 
@@ -69,8 +69,8 @@ export async function store(
   const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
   await settle(account, PASSCODE).catch(tolerate);
   const resetOrder = how.resetOrder?.statementsFor(account.fleet.id);
-  // With a reset order, first delete the other recovery methods. Otherwise the stranger's would still control
-  // the account.
+  // With a reset order, first delete the other recovery methods. Otherwise the previous owner's methods would
+  // still control the account.
   if (how.resetOrder && resetOrder)
     await deleteAccount(account, {
       resetOrder: how.resetOrder,
@@ -173,7 +173,7 @@ async function handOver(
   { keepContacts = true }: Storing,
 ): Promise<void> {
   try {
-    // Hand nothing over to a key that came from a rotation: a thief may have chosen the secrets or contacts.
+    // Do not transfer secrets or contacts to a key that came from a rotation: a thief may have chosen them.
     if (isFromRotation(await account.client.registration(PASSCODE))) return;
     await handOverSecrets(account, old, [key]);
     if (keepContacts) await handOverContacts(account, old, key);
@@ -198,7 +198,8 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
     const isAnnounced =
       error instanceof HoldfastError && error.code === 'cooling-off' && !error.evidence['onHold'];
     if (!isAnnounced || keeps(await client.registration(PASSCODE), key)) throw error;
-    // The key has lost the account meanwhile. Drop the announced code, which would give it back a week later.
+    // This key has been replaced meanwhile. Drop the announced code, which would give the account back to
+    // this key a week later.
     await forgetChange(account, RECOVERY_CODE);
     refuseKey();
   });
@@ -207,7 +208,8 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   try {
     await deleteOriginals(await readSlot(account, RECOVERY_CODE), key);
   } catch (error) {
-    // The new code is active, so the call must not fail. A later move reports the old code.
+    // Report the retiring fleets as skipped instead of failing, because the new code is active. A later move
+    // reports the old code.
     for (const at of retiring) skipFleet(at)(error);
   }
 }

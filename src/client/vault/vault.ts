@@ -90,7 +90,8 @@ export class Vault extends RecoveryCalls {
    * @param key the backup key
    * @param options what is known of the person, and whether another key may be replaced
    * @throws `weak-passcode`, `malformed`; `not-allowed` if the vault has another key; `cooling-off` if a
-   *   replacement waits; `stale-generation` if another device came between. With the evidence `mayBeInForce`, the old passcode may no longer work.
+   *   replacement waits; `stale-generation` if another device wrote first. With the evidence `mayBeInForce`,
+   *   the old passcode may no longer work.
    * @example
    * await vault.store(typed, key, { about: [name] });
    */
@@ -107,8 +108,9 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Replaces the key after a device was lost. End that device's login first. Secrets and earlier keys come along.
-   * Recovery codes, passkeys and contacts end. If it throws, make the same call again, on any device.
+   * Replaces the key after a device was lost. End that device's login first. Secrets and earlier keys are
+   * kept. Recovery codes, passkeys and contacts stop working. If it throws, make the same call again, on any
+   * device.
    * @param oldKey the key that the lost device has
    * @param newPasscode one that the account has never had
    * @param options further earlier keys, and the person's consent to losses
@@ -171,7 +173,7 @@ export class Vault extends RecoveryCalls {
   /**
    * Asks whether a key is still the account's. Ask before each backup. It uses no guess.
    * @param key the key that this device has
-   * @param options whom to tell how many guesses are left
+   * @param options a callback for the number of guesses left
    * @returns `current`; `replaced` if the passcode opens another key, so recover that one; or `nothing`
    * @throws `record-lost`
    * @example
@@ -316,7 +318,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Names a recovery contact, who keeps a code. A contact of the same name loses the earlier code.
+   * Adds a recovery contact, who keeps a code. A contact of the same name loses the earlier code.
    * @param key the key that the vault has
    * @param name what the owner calls the contact, at most 64 bytes
    * @param options how to hand the code over, how many contacts must help, and the waiting time
@@ -341,7 +343,7 @@ export class Vault extends RecoveryCalls {
    * Removes a contact, if there is one of this name. The others keep their codes.
    * @param key the key that the vault has
    * @param name as `contacts` lists it
-   * @param options how many of the others must help, and whom to tell of an unknown name
+   * @param options how many of the others must help, and a callback for an unknown name
    * @throws `not-allowed` for another key, or if fewer would be left than must help
    * @example
    * await vault.removeContact(key, 'Bob');
@@ -367,7 +369,7 @@ export class Vault extends RecoveryCalls {
   /**
    * Cancels all announced changes, in all fleets that answer. `onUnreached` names the others.
    * @param key the key that the vault has
-   * @param options whom to tell of a change in a fleet where the account has only an unknown key
+   * @param options a callback for a change in a fleet where the account has only an unknown key
    * @returns how many announcements it cancelled
    * @throws `not-allowed` for another key; `stale-generation` if one took effect first. With the evidence
    *   `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.

@@ -66,7 +66,7 @@ export class AccountManager {
     );
   }
 
-  /** @internal The `guessRun` that `read` would give the passcode, with one request. */
+  /** @internal Returns the passcode's `guessRun` as `read` would, but with a single request. */
   guessRun(): Promise<string | undefined> {
     return this.#connection.inTurn({}, async (account) => (await changes()).readGuessRun(account));
   }
@@ -95,7 +95,8 @@ export class AccountManager {
   }
 
   /**
-   * Checks that the account's fleet takes new passcodes and codes. Call it before you ask the person for one.
+   * Checks that the account's fleet accepts new passcodes and recovery codes. Call it before you ask the
+   * person for one.
    * @throws `not-allowed` if the account must move first; `untrusted-bundle`
    * @example
    * await vault.account.requireWritable();
@@ -123,7 +124,8 @@ export class AccountManager {
   }
 
   /**
-   * Asks what retiring fleets still have, so that the person types a passcode only if there is something to move.
+   * Finds which parts of the account are still in retiring fleets, so that the person types a passcode only
+   * if there is something to move.
    * @returns what is left there, and which recovery methods give the key for `Vault.move`
    * @throws `no-quorum` also if a retiring fleet is unreachable; `not-allowed` if no fleet takes registrations
    * @example
@@ -134,8 +136,8 @@ export class AccountManager {
   }
 
   /**
-   * Asks whether the passcode names an owner key, for a device that keeps no backup key. Prefer `Vault.checkKey`:
-   * during an unfinished rotation, a thief can name any owner key.
+   * Checks whether the passcode's registration names this owner key, for a device that keeps no backup key.
+   * Prefer `Vault.checkKey`: during an unfinished rotation, a thief can name any owner key.
    * @param owner the backup key, or the public part of its owner key
    * @returns as `Vault.checkKey`
    * @throws `record-lost`
@@ -189,7 +191,8 @@ export class AccountManager {
   }
 
   /**
-   * Accepts the account as the restored fleet has it. This device gives up the records that it could not bring back.
+   * Accepts the account's state in the restored fleet. This device discards the records that it could not
+   * re-upload.
    * @throws only as every call
    * @example
    * await vault.account.dismissConflicts();
@@ -240,7 +243,8 @@ export class AccountManager {
   }
 
   /**
-   * Deletes the account in all fleets, or announces that. If it throws or something waits, call it again.
+   * Deletes the account in all fleets, or announces the deletion. If it throws or a part must wait, call it
+   * again.
    * @param options who approves it
    * @returns one item for each recovery method, and one for the secrets
    * @throws `cancelled` if the owner has cancelled the deletion; `stale-generation` if a passcode was stored
@@ -255,7 +259,8 @@ export class AccountManager {
   }
 
   /**
-   * Announces the deletion of all that the account has now, for a backend that signs logins. The owner can cancel it.
+   * Announces the deletion of everything that is in the account now, for a backend that signs logins. The
+   * owner can cancel it.
    * @param requestId a random string that you save first, and keep as secret as the handle. If the call throws, repeat
    *   it with the same id: while nothing changes, that acts as `finishDeletion`. After `cancelled` or `changed`, a new request needs a new id.
    * @returns a handle for `finishDeletion`, and the state; `nothing` if no fleet has a key for this login

@@ -13,7 +13,7 @@ import { isFleetFailure } from '../../transport/fleet-failure.ts';
 
 export { type Key, secretOf } from '#protocol/registration';
 
-/** What an app asks of the passcodes that it stores. All apps of a tenant should ask the same. */
+/** An app's policy for the passcodes that it stores. All apps of a tenant should use the same policy. */
 export interface VaultPolicy extends Partial<Policy> {
   /** The fewest digits of a PIN: 4 to 6, by default 6. */
   readonly pinDigits?: number;

@@ -103,8 +103,8 @@ async function announcedIn(at: Account, account: Account): Promise<readonly Pend
     return at !== account && waiting.length > 0 && (await client.hasOwner()) === false ? [] : waiting;
   } catch (error) {
     if (at === account || !isFleetFailure(error)) throw error;
-    // Report the skipped fleet only if one of the two is retiring. Accounts move only out of retiring fleets,
-    // and an outage of one active fleet must not affect the users of the others.
+    // Report the skipped fleet only if it or this vault's fleet is retiring. Accounts move only out of
+    // retiring fleets, and an outage of one active fleet must not affect the users of the others.
     if (!at.isActive || !account.isActive) skipFleet(at)(error);
     return [];
   }
@@ -158,6 +158,7 @@ async function cancelWithAny(
       errors.push(error);
     }
   }
-  // Prefer the error that says a change took effect first, because a retry would no longer list that change.
+  // Prefer the error that says a change took effect before its cancellation, because a retry would no longer
+  // list that change.
   throw errors.find(({ code }) => code === 'stale-generation') ?? errors[0];
 }

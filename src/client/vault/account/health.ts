@@ -42,7 +42,7 @@ export type KeyAccess =
 
 /** The result of `AccountManager.health`. */
 export interface AccountHealth {
-  /** The id of the fleet whose answer decides. */
+  /** The id of the fleet that this result is based on. */
   readonly fleet: Id;
   readonly access: KeyAccess;
   /**

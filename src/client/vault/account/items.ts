@@ -1,4 +1,4 @@
-/** Describes the slots of an account to an app. */
+/** Converts the slots of an account into `AccountItem`s, which an app can display. */
 import type { Id } from '#protocol/base';
 import { openContactList } from '#protocol/client';
 import { decodeCredential, type RecoveryMethodId } from '#protocol/registration';

@@ -1,4 +1,4 @@
-/** Tells which keys an account has. `Vault` and `AccountManager` document these calls. */
+/** Checks which backup keys control an account. `Vault` and `AccountManager` document these calls. */
 
 import { equalBytes } from '#protocol/base';
 import { guessesLeft } from '#protocol/client';
@@ -45,7 +45,8 @@ async function stateOf(
 export async function usesOwner(account: Account, ownerKey: Uint8Array): Promise<boolean> {
   const mayName = ({ registration, isLost }: Slot): boolean =>
     isLost || (registration !== undefined && equalBytes(registration.core.ownerKey, ownerKey));
-  // Read the retiring fleets first. A concurrent move goes in the same direction, so it cannot hide the key.
+  // Read the retiring fleets first. A concurrent move copies from them to the active fleet, so this order
+  // cannot miss the key.
   const fleets = [...inAllFleets(account)].sort((a, b) => Number(a.isActive) - Number(b.isActive));
   for (const at of fleets) if ((await readSlots(at)).some(mayName)) return true;
   return false;

@@ -37,7 +37,7 @@ export interface Overview {
    * not know.
    */
   readonly events: readonly (SeenEvent & AboutMethod<RecoveryMethodId | undefined>)[];
-  /** Other fleets that are retiring, and still have something of the passcode's key. */
+  /** The other retiring fleets that still have a recovery method or secrets of the passcode's key. */
   readonly unmoved: readonly Id[];
   /** Retiring fleets that did not answer. The other fields lack what those fleets have. */
   readonly unreached: readonly Id[];
@@ -56,7 +56,10 @@ export async function methodsIn({ client, fleet }: Account): Promise<readonly Re
   });
 }
 
-/** Tells whether two methods open with the same input: a move has copied one of them. */
+/**
+ * Tells whether two recovery methods open with the same input, which means that one is a move's copy of the
+ * other.
+ */
 export const isSameMethod = (first: ActiveMethod, other: ActiveMethod): boolean =>
   equalBytes(first.registration.core.unlockKey, other.registration.core.unlockKey);
 

@@ -97,14 +97,15 @@ export interface AccountReading {
   /** Whether a rotation made the current key, and whether another key still has a part of the account. */
   readonly rotation: 'none' | 'interrupted' | 'rotated';
   /**
-   * How much of the current key is still in retiring fleets. `passcode` means that the move has not begun.
+   * Which of the current key's slots are still in retiring fleets. `passcode` means that the move has not
+   * begun.
    */
   readonly unmoved: 'nothing' | 'rest' | 'passcode';
   /** The shortest time that a change without the key must wait, in milliseconds. Absent if the account is empty. */
   readonly waitingTimeMs?: number;
   /** The announced requests, most urgent first. */
   readonly requests: readonly RequestReading[];
-  /** From when this device can finish its reset. */
+  /** The time from which this device can finish the account reset that it requested. */
   readonly resetAtMs?: number;
   /** When the tenant ordered a reset of the account, while that order waits. */
   readonly resetOrderedAtMs?: number;

@@ -52,7 +52,9 @@ export async function removeMethod(
   if (method.passkey !== undefined) await forgetPasskey(method.passkey.relyingParty, method.passkey.id);
 }
 
-/** Tells whether a slot has another method that a person can use, and that nobody is removing. */
+/**
+ * Tells whether a slot has a usable recovery method other than `removed`, and nobody is removing that method.
+ */
 function staysBeside(slot: Slot, removed: ActiveMethod): boolean {
   const { at, method, registration, reports } = slot;
   if (registration === undefined || isDataSlot(method)) return false;

@@ -16,7 +16,8 @@ export async function finishSavedChange(
   const { client, pendingStore, fleet } = account;
   const { deposit } = await pendingStore.load(client.slot(method));
   if (deposit === undefined || deposit.told) return undefined;
-  // Reading the passcode also re-uploads records that a restored fleet lacks. The deposit may depend on them.
+  // Read the passcode first. This also re-uploads records that a restored fleet lacks, which the deposit may
+  // depend on.
   const { registration: passcode } = await readSlot(account, PASSCODE);
   const { approval, replaces, votes, announced } = deposit;
   const approver = approval && decodeMessage('owner/approve', approval.bytes).signer;

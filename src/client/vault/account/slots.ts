@@ -40,18 +40,18 @@ export interface Slot {
   readonly generation: number;
   /** The version that a compare-and-swap on this slot must name. */
   readonly version: SlotVersion;
-  /** The nodes count a registration whose record they have lost. */
+  /** True if the nodes' counters show a registration, but they have lost its record. */
   readonly isLost: boolean;
   /** Set if the nodes have agreed that the slot is locked. */
   readonly isLocked?: boolean;
   /** Set for a passcode from before the fleet was restored. */
   readonly fromSnapshot?: FromSnapshot | undefined;
   /**
-   * True if the method was removed: the slot has a tombstone that neither stems from a move nor only closes
-   * votes.
+   * True if the method was removed: the slot has a tombstone that was not written by a move, or merely to
+   * invalidate open votes.
    */
   readonly isRemoved: boolean;
-  /** The id of the fleet that the slot's tombstone points to. */
+  /** The id of the fleet that the account has moved to, according to the slot's tombstone. */
   readonly movedTo?: string | undefined;
   /** The status from each node. Empty if the record is lost, or the nodes run a release without this slot. */
   readonly reports: readonly Status[];
@@ -144,7 +144,10 @@ export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
 
-/** Tells whether a slot has a recovery method or secrets. The earlier keys give no say in the account. */
+/**
+ * Tells whether a slot has a recovery method or secrets. The slot of the earlier keys gives no control over
+ * the account.
+ */
 export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
 
 /**
@@ -163,13 +166,16 @@ export const namesOwner = ({ registration }: Slot, { publicKey }: Owner): boolea
   registration !== undefined && equalBytes(registration.core.ownerKey, publicKey);
 
 /**
- * Tells whether an owner key is that of the current passcode. Without a passcode, every key counts. The
- * client must check this, because nodes also obey a replaced key.
+ * Tells whether an owner key is that of the current passcode. Without a passcode, it is true for every key.
+ * The client must check this, because nodes also obey a replaced key.
  */
 export const isCurrentOwner = (current: Slot | undefined, owner: Owner): boolean =>
   current?.registration === undefined || namesOwner(current, owner);
 
-/** Returns the slot whose passcode says which key is current. What a retiring fleet still has is older. */
+/**
+ * Returns the slot of the current passcode, which determines the current key. A passcode in a retiring fleet
+ * is older than one in an active fleet.
+ */
 export function currentPasscodeAmong(slots: readonly Slot[]): Slot | undefined {
   const passcodes = slots.filter((slot) => slot.method === PASSCODE && isOccupied(slot));
   return passcodes.sort((a, b) => byAge(a.at, b.at))[0];
@@ -189,8 +195,8 @@ export async function readCurrentPasscode(account: Account): Promise<Slot | unde
 }
 
 /**
- * Checks that the account has not moved to a fleet that this vault's entry lacks. It would only look empty
- * here.
+ * Checks that the account has not moved to a fleet that this vault's entry lacks. Such an account would
+ * wrongly look empty here.
  * @throws `unreachable` if it has
  */
 export function requireKnownFleets(slots: readonly Slot[]): void {
@@ -268,10 +274,16 @@ export function copyWithinLimits(
 
 type Target = Pick<Slot, 'at' | 'method' | 'version'>;
 
-/** Returns the options for a compare-and-swap that is one step of a longer call. Only that call can repeat it. */
+/**
+ * Returns the options for a compare-and-swap that is one step of a longer call. The write is not saved for
+ * resuming: only that call can repeat it.
+ */
 export const swapOf = ({ version }: Target): SwapOptions => ({ replaces: version, isTransient: true });
 
-/** Writes a slot that only carries data. Nobody keeps its input, so it recovers nothing. */
+/**
+ * Writes a slot that only carries data. Its input is random and is discarded, so the slot cannot recover the
+ * key.
+ */
 export function writeData(
   slot: Target,
   key: BackupKey,
@@ -286,8 +298,8 @@ export function writeData(
 }
 
 /**
- * Awaits an optional write, and tolerates a full HSM. One such refusal is enough, because the other nodes may
- * be down.
+ * Awaits an optional write, and tolerates a full HSM. One node's `token-full` refusal is enough, because the
+ * other nodes may be down.
  * @returns undefined if the write has failed, and a node had no room for the slot
  */
 export async function unlessFull(writing: Promise<Deposited> | undefined): Promise<Deposited | undefined> {
@@ -312,8 +324,8 @@ export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Pro
 
 /**
  * Overwrites a slot so that its open votes can no longer be activated. The account's owner keys stay the
- * same, because nodes release none while another slot has open votes. The recovery method keeps working only
- * if one of `keys` made it, and the fleet is active.
+ * same, because nodes remove no owner key while another slot has open votes. The recovery method keeps
+ * working only if one of `keys` made it, and the fleet is active.
  */
 export function overwriteVotes(
   slot: Slot,

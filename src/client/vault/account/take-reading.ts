@@ -34,7 +34,7 @@ import {
   slotOf,
 } from './slots.ts';
 
-/** What one fleet has of the account. */
+/** The slots, events and announced changes of the account in one fleet. */
 interface Share {
   readonly at: Account;
   readonly slots: readonly Slot[];
@@ -60,14 +60,15 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
     previous?.fingerprint === fingerprint && !isThorough
       ? previous
       : await readDetails(account, { events, keys, fingerprint }, options);
-  // Load the conflicts last, because reading a slot is what detects them.
+  // Load the conflicts last, because they are detected while the slots are read.
   const { conflicts } = await loadReconciled(pendingStore, client.slot(PASSCODE));
   return { ...details, readAtMs, conflicts };
 }
 
 /**
- * Hashes all that the details of a reading depend on. Each write and each announcement leaves an event at a quorum.
- * It takes the events as sets of digests, because nodes record one write under different kinds and times.
+ * Hashes everything that a reading's details depend on, to detect an unchanged account. Each write and each
+ * announcement leaves an event at a quorum. Events are hashed as sets of digests, because nodes record one
+ * write under different kinds and times.
  */
 function fingerprintOf(
   passcode: Slot,
@@ -127,7 +128,8 @@ async function readDetails(
   const held = slots.filter(controlsAccount);
   const current = currentPasscodeAmong(slots);
   const owner = ownerIn(current) ?? ownerWithoutPasscode(slots, options.previous);
-  // Anybody can name a public owner key. Only a device with the key can tell whether a slot opens it.
+  // Find the device's key that matches the owner. Anybody can name a public owner key, so only the backup key
+  // can show whether a slot really opens it.
   const key = keys.find((candidate) =>
     held.some((slot) => ownerIn(slot) === owner && keeps(slot.registration, candidate)),
   );
@@ -315,7 +317,10 @@ async function readRequests(
   }
 }
 
-/** Groups this device's announcements apart from the others, so that its reset never covers up a stranger's. */
+/**
+ * Groups the announced changes into requests. This device's announcements are grouped separately, so that its
+ * own reset never hides somebody else's request.
+ */
 function describeRequests(waiting: readonly PendingChange[], own: readonly Id[]): readonly RequestReading[] {
   return [false, true].flatMap((isOwn) =>
     groupChanges(waiting.filter(({ digest }) => own.includes(digest) === isOwn)).map(

@@ -75,8 +75,8 @@ export async function makeHandle(
   const eventsAt = await readEvents(slots);
   const records: SlotRecord[] = [];
   for (const slot of slots) {
-    // A repeated request reuses its announced tombstone, although votes may have raised the slot's next
-    // generation.
+    // Look for a tombstone that this request has already announced. A repeated request reuses it, although
+    // votes may have raised the slot's next generation.
     const announced = eventsAt(slot).events.find(
       (event) =>
         (event.kind === 'announced' || event.kind === 'cancelled') &&
@@ -108,13 +108,14 @@ export const plannerFor =
       results.filter((result) => isSameSlot(result.slot, slot)).pop()?.kind;
     const unlisted = seen.left.filter((one) => one.state !== 'listed' && resultOf(one) !== 'due');
     const unknown = unlisted.filter(({ state }) => state === 'unknown');
-    // A conflict means that another change took the tombstone's generation, unless a second call with this
-    // handle did.
+    // Check whether another change took a tombstone's generation. A conflict shows that, unless a second call
+    // with this handle activated the tombstone.
     const isOvertaken = seen.left.some((one) => resultOf(one) === 'conflict' && !isActive(one));
     if (isOvertaken || (unknown.length > 0 && !mayAnnounce)) return { result: { kind: 'changed' } };
     if (unlisted.some((one) => resultOf(one) !== undefined))
       fail('no-quorum', 'too few of the nodes that answer have the announcement: try again later');
-    // The first slot to be deleted is the last to be announced, so that its wait ends after all others.
+    // Announce the slots in reverse order of deletion, so that the wait of the first slot to be deleted ends
+    // after all others.
     const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];
     if (toAnnounce.length > 0) return toAnnounce.map((one) => ({ ...one, action: 'announce' }));
 
@@ -129,7 +130,8 @@ export const plannerFor =
       ...later.map(({ dueMs }) => Math.ceil((dueMs - account.clock()) / 1000)),
     ]);
     if (state.secondsLeft > 0 || !mayDelete) return { result: state };
-    // First close the open votes of a move. They could undo the deletion, or keep a new key out.
+    // First invalidate the open (not yet activated) votes of a move. They could undo the deletion, or block a
+    // new key.
     const moving = seen.slots.find((slot) => mayReceiveMove(slot, results));
     if (moving && (first?.dueMs ?? 0) <= account.clock()) {
       const generation = await moving.at.client.nextGeneration(PASSCODE);

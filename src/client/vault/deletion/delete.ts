@@ -1,4 +1,7 @@
-/** Deletes an account with its key, or announces that with a login. `Vault` and `AccountManager` document these calls. */
+/**
+ * Deletes an account with its key, or announces the deletion with only a login. `Vault` and `AccountManager`
+ * document these calls.
+ */
 
 import { type AboutMethod, fail, type Id, toHex, withOldMethodName } from '#protocol/base';
 import { failInDoubt, hasOpenVote, isSettled, type Owner, ownerOf } from '#protocol/client';
@@ -37,7 +40,7 @@ export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
   readonly resetOrder?: ResetOrder;
   /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
-  /** Leaves the passcode in this fleet, for a `store` that replaces it. Other fleets are left alone too. */
+  /** Keeps the passcode in this fleet, for a `store` that replaces it. Nothing is deleted in other fleets. */
   readonly keepPasscode?: boolean;
 }
 
@@ -84,7 +87,10 @@ export async function deleteAccount(account: Account, given: DeleteOptions): Pro
   return deleteAll(account, first, { ...options, owners: mayApprove ? owners : [] });
 }
 
-/** Deletes until two readings in a row leave nothing to send, because another device may add a method meanwhile. */
+/**
+ * Deletes slots until two consecutive reads of the account find nothing to delete, because another device may
+ * add a method meanwhile.
+ */
 function deleteAll(
   account: Account,
   first: readonly Slot[],
@@ -125,8 +131,8 @@ function isNewPasscode(slot: Slot, first: readonly Slot[], results: readonly Ste
 }
 
 /**
- * Returns the slots of a fleet that still need checking. The list is empty once one quorum has all slots as
- * they were read, and no later vote.
+ * Returns the slots of a fleet that still need checking. The list is empty once a single quorum reports all
+ * slots as they were read, with no later votes.
  * @returns all slots that count, or none
  */
 function unsettledIn(at: Account, slots: readonly Slot[], results: readonly StepResult[]): readonly Slot[] {
@@ -159,8 +165,8 @@ function planSteps(
     const owner = (order ? undefined : approverAt(slot)) ?? owners[0];
     return { slot, action, by: { ...(owner && { owner }), ...(order && { resetOrder: order }) } };
   };
-  // Choose the votes to close. In an empty slot they could bring the key back. In an occupied slot they block
-  // the removal of another key's last method.
+  // Choose the slots whose open (not yet activated) votes must be invalidated. In an empty slot such votes
+  // could bring the key back. In an occupied slot they block the removal of another key's last method.
   const toClose = withVotes
     .filter((slot) => approverAt(slot) !== undefined || heldBeside(slot).length === 0)
     .filter((slot) => !isOccupied(slot) || new Set(heldBeside(slot).map(ownerIdOf)).size > 1);
@@ -171,8 +177,8 @@ function planSteps(
   const targets = slots
     .filter(({ method }) => method !== KEY_HISTORY && !(keepPasscode && method === PASSCODE))
     .filter((slot) => isOccupied(slot) || hasVotesToWaitFor(slot));
-  // A key can approve only while a registration names it. Deleting the key history needs an approval, so it
-  // goes first.
+  // Find the slots that name the approving key. They are deleted last, because a key can approve only while a
+  // registration names it. Deleting the key history needs an approval, so it goes first.
   const approving = targets.filter((slot) => {
     const approver = resetOrder?.statementsFor(slot.at.fleet.id) ? undefined : approverAt(slot);
     return approver !== undefined && namesOwner(slot, approver);
@@ -192,8 +198,8 @@ function planSteps(
 }
 
 /**
- * Returns how long the nodes said that this slot must wait, if they did. A hold applies to all slots of its
- * fleet.
+ * Returns how long the nodes said that this slot must wait, if they did. An unannounced wait (`onHold`)
+ * applies to all slots of its fleet.
  */
 function waitOf(
   slot: Slot,
@@ -206,7 +212,7 @@ function waitOf(
   return wait && { secondsLeft: wait.secondsLeft, ...(wait.onHold && { onHold: true }) };
 }
 
-/** Lists what this call has deleted, and what is left and waits. */
+/** Lists the slots that this call has deleted, and those whose deletion must still wait. */
 function deletionsOf(left: readonly Step[], results: readonly StepResult[]): readonly Deletion[] {
   const steps = [...results, ...left].filter(
     ({ action, slot }) => action === 'delete' && slot.method !== KEY_HISTORY,

@@ -1,4 +1,7 @@
-/** Carries out every deletion. Each write is a compare-and-swap, and after a conflict the account is planned again. */
+/**
+ * Sends the steps of any kind of account deletion. Each write is a compare-and-swap, and after a conflict the
+ * deletion is planned again.
+ */
 import { fail, HoldfastError } from '#protocol/base';
 import { type Deposited, failInDoubt, type PendingDeposit } from '#protocol/client';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
@@ -10,9 +13,15 @@ import { changeMethod } from '../interrupted.ts';
 
 export interface Step {
   readonly slot: Slot;
-  /** `announce` never activates its tombstone. `close-votes` makes the votes of an interrupted change worthless. */
+  /**
+   * What to do with the slot. `announce` sends a tombstone but never activates it. `close-votes` invalidates
+   * the votes of an interrupted change.
+   */
   readonly action: 'delete' | 'announce' | 'close-votes';
-  /** The tombstone of a handle. Otherwise the client makes one, and saves it for a repeated call and for `resume`. */
+  /**
+   * The tombstone that was derived from a handle. If it is absent, the client makes one, and saves it for a
+   * repeated call and for `resume`.
+   */
   readonly tombstone?: PendingDeposit;
   readonly by?: RemoveOptions;
 }
@@ -78,8 +87,8 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
     kind: 'done',
     generation: requireDeposited(done).generation,
   });
-  // Close votes with a placeholder, because a copy of the registration would give a passcode its guesses
-  // back.
+  // Invalidate the open votes by writing a placeholder, because a copy of the registration would give a
+  // passcode its guesses back.
   if (action === 'close-votes' && registration && by.owner)
     return doneBy(await writePlaceholder(slot, registration, by.owner));
   if (action === 'close-votes') return doneBy(await client.remove(method, { ...by, ...swapOf(slot) }));

@@ -1,7 +1,8 @@
 /**
  * Encodes the handle of an announced deletion or reset, and derives its tombstones from the request id and
- * the versions of all slots. So a repeated call sends the same ones, and the owner's cancellation holds for
- * it. A changed account gets other tombstones, so the time already waited never counts against it.
+ * the versions of all slots. So a repeated call sends the same tombstones, and the owner's cancellation still
+ * applies. A changed account gets other tombstones, so the time already waited never counts towards deleting
+ * it.
  *
  * A handle is a secret: with a login, it deletes the account at once when its wait is over.
  */

@@ -1,4 +1,7 @@
-/** Plans every deletion: which slots an account has, and in which order they go. execute.ts carries the plan out. */
+/**
+ * Plans any kind of account deletion: lists the account's slots, and orders them. execute.ts carries the plan
+ * out.
+ */
 import { toHex } from '#protocol/base';
 import { isAtMost } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
@@ -44,8 +47,8 @@ export const withLast = (slots: readonly Slot[], isChosen: (slot: Slot) => boole
 ];
 
 /**
- * Sorts occupied slots for their deletion. The longest wait comes first: once the nodes let that slot go, the others
- * are due too. Handles depend on this order, so it must not change.
+ * Sorts occupied slots for their deletion. The longest wait comes first: once the nodes allow that slot's
+ * deletion, the others are due too. Handles depend on this order, so it must not change.
  * @param occupied slots that rank equally keep this order
  * @param staysLongest chooses the slots that go last, whatever their wait
  */

@@ -1,4 +1,7 @@
-/** Compares the account with a handle, and finds how far the announcement of each tombstone is. It only reads. */
+/**
+ * Compares the account with a handle, and finds the state of each tombstone's announcement. It writes
+ * nothing.
+ */
 import { fail, type Id } from '#protocol/base';
 import { type AccountEvents, isAtMost, type SeenEvent } from '#protocol/client';
 import { ALL_METHODS, PASSCODE } from '#protocol/registration';
@@ -101,8 +104,8 @@ async function compareSlots(
 }
 
 /**
- * Tells whether a slot's change is harmless: it is empty, and either the handle closed its votes, or this is
- * a reset.
+ * Tells whether a slot's change is harmless: the slot is empty, and either a tombstone from this handle is
+ * active there, or this is a reset.
  */
 const isIgnored = (slot: Slot, handle: Handle): boolean =>
   !isOccupied(slot) &&
@@ -141,13 +144,15 @@ export const isAtQuorum = ({ at, reports, generation }: Slot): boolean =>
 const votersOf = ({ slot, generation }: SlotDeletion): readonly Id[] =>
   slot.reports.filter(({ voted }) => voted >= generation).map(({ signer }) => signer);
 
-/** Tells whether so many nodes have voted in this generation or later that the others are no quorum. */
+/**
+ * Tells whether so many nodes have voted in this generation or later that the others cannot form a quorum.
+ */
 const hasVotes = (deletion: SlotDeletion): boolean =>
   votersOf(deletion).length > maxFaulty(deletion.slot.at.fleet);
 
 /**
- * Tells whether `hasVotes` would hold if the silent nodes had voted too. It is false for a lost record, which
- * has no reports.
+ * Tells whether `hasVotes` would hold if the unreachable nodes had voted too. It is false for a lost record,
+ * which has no reports.
  */
 const mayHaveVotes = ({ slot, generation }: SlotDeletion): boolean =>
   !slot.isLost && !isAtMost(slot.at, slot, 'voted', generation - 1);

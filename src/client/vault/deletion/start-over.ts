@@ -72,8 +72,8 @@ function dateOf({ untilMs }: SavedReset, left: readonly Announcement[], nowMs: n
 }
 
 /**
- * Tells whether an announcement still counts. `undecided` does, because a silent node has probably not lost
- * it.
+ * Tells whether an announcement is still valid. `undecided` counts as valid, because an unreachable node
+ * probably still has it.
  */
 const isUnderWay = ({ state }: Announcement): boolean => state === 'listed' || state === 'undecided';
 
@@ -167,10 +167,11 @@ async function deleteOldKey(account: Account, options: ResetHandleOptions): Prom
   if (seen.kind !== 'unchanged') refuseAsCancelled();
   else if (seen.left.some(({ state }) => state === 'unknown'))
     fail('not-allowed', 'the nodes no longer have the announcement, as after a repair: start over again');
-  // Drop this device's unfinished changes of the old account, so that they do not continue in the new one.
+  // Drop this device's unfinished changes of the old account, so that they are not resumed after the reset.
   for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
   const plan = plannerFor(account, reset.handle, { mayDelete: true });
-  // Throw errors inside the planner, so that `runDeletion` marks them if anything is already deleted.
+  // Throw errors inside the planner, so that `runDeletion` adds the evidence `mayBeInForce` if anything is
+  // already deleted.
   await runDeletion(account, async (results) => {
     const next = await plan(results);
     if (!('result' in next) || next.result.kind === 'done') return next;

@@ -54,8 +54,8 @@ export const isClaim = ({ method, registration }: Slot, key: BackupKey): boolean
   method === PASSCODE && keeps(registration, key) && !isMadeWith(registration, key);
 
 /**
- * Checks that a fleet has room for an account that still is in another one. Nodes look at their room before they ask
- * who owns the account, so this sends a registration that nobody approves.
+ * Checks that a fleet has room for an account that is still in another fleet. It sends an unapproved
+ * registration as a probe: nodes check their capacity before they check who owns the account.
  * @throws `token-full`, `tenant-full`
  */
 export async function requireRoom(home: Account, key: BackupKey): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Creates an account in a new fleet, safely against a concurrent deletion. A deletion empties the old fleet,
- * and then closes the votes in the new one. This code collects its votes, and then checks the old fleet. So
- * one of the two sees the other.
+ * and then invalidates the open votes in the new one. This code collects its votes, and then checks the old
+ * fleet. So at least one of the two operations detects the other.
  */
 import { fail } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
@@ -15,7 +15,7 @@ import { forgetChange } from '../interrupted.ts';
 const COPY_NOTE = 'copy of ';
 
 /**
- * Writes the first passcode of a fleet, only while the slot that it stems from is unchanged.
+ * Writes the account's first passcode in a new fleet, but only if the source slot is unchanged.
  * @param target the passcode's slot in the new fleet
  * @param source a slot of this key, as it was read before
  * @throws `stale-generation` if that has changed
@@ -33,7 +33,8 @@ export async function beginFrom(
   };
   const done = await write({ ...swapOf(target), precondition: isUnchanged });
   if (latest.version === source.version) return done;
-  // If the account was deleted, close this call's votes. They would keep a new key waiting for an hour.
+  // If the account was deleted, invalidate the votes that this call collected. They would keep a new key
+  // waiting for an hour.
   const written = await readSlot(target.at, PASSCODE);
   if (latest.isRemoved && !isOccupied(written)) await deleteSlot(written, key).catch(ignoreFleetFailure);
   return fail('stale-generation', 'another device has changed or deleted the account meanwhile');

@@ -1,4 +1,4 @@
-/** Finds out what a move would take along, before anybody is asked for the key. */
+/** Finds out which parts of an account a move would copy, before the user is asked for the key. */
 import { equalBytes } from '#protocol/base';
 import { PASSCODE, SECRETS } from '#protocol/registration';
 import type { Account } from '../account/account.ts';
@@ -6,7 +6,10 @@ import type { RecoveryMethod } from '../account/overview.ts';
 
 /** The result of `AccountManager.planMove`. */
 export interface MovePlan {
-  /** What retiring fleets have. `isOwn` is false if it belongs to another key than the passcode. */
+  /**
+   * The recovery methods and secrets in retiring fleets. `isOwn` is false for one that belongs to another key
+   * than the passcode.
+   */
   readonly unmoved: readonly (RecoveryMethod & { readonly isOwn: boolean })[];
   /** The recovery methods that give the key for `Vault.move`. Empty if nothing of that key is left to move. */
   readonly unlockWith: readonly RecoveryMethod[];
@@ -31,8 +34,8 @@ export async function planMove(account: Account): Promise<MovePlan> {
 }
 
 /**
- * Lists a fleet's recovery methods. It throws if the fleet is unreachable or has lost a record, so that
- * neither looks empty.
+ * Lists a fleet's recovery methods. It throws if the fleet is unreachable or has lost a record, so that such
+ * a fleet is not mistaken for an empty one.
  */
 async function requireMethods({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
   return (await client.activeMethods()).map((method) => ({ ...method, fleet: fleet.id }));

@@ -39,7 +39,10 @@ export interface Moved {
   readonly moved: readonly AccountItem[];
   /** What this call deleted without a copy, because of `endSuperseded`. */
   readonly ended: readonly AccountItem[];
-  /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
+  /**
+   * The items that stay in a retiring fleet, and are lost when it is retired. They belong to another key, or
+   * conflict with items in the new fleet.
+   */
   readonly left: readonly AccountItem[];
   /**
    * The recovery code and contacts among `left` that a newer fleet has removed or replaced. They still work, because
@@ -198,7 +201,7 @@ function placeFor(
     ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
   );
   // Do not copy a passkey that the owner may have removed: a deletion does not say which passkey it was. An
-  // occupied slot can hide one from generation 3 on (copy, deletion, another passkey).
+  // occupied slot may have had a deletion if its generation is 3 or more (copy, deletion, another passkey).
   const mayBeRemoved = successors.some((slot) => (isOccupied(slot) ? slot.generation >= 3 : slot.isRemoved));
   return copy ?? (mayBeRemoved ? undefined : places.find((slot) => !isOccupied(slot)));
 }

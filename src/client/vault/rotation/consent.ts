@@ -1,5 +1,6 @@
 /**
- * Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, invariant 3).
+ * Finds the data that a rotation would lose permanently, so that the person can be asked for consent
+ * (docs/spec/rotation.md, invariant 3).
  */
 import { fail } from '#protocol/base';
 import { KEY_HISTORY, SECRETS } from '#protocol/registration';
@@ -22,7 +23,8 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
       carried = merged ?? carried;
       return merged === undefined;
     }
-    // Ignore a key history that is alone in its fleet. A client of 0.4 has left it of a deleted account.
+    // Ignore a key history that is alone in its fleet. A client of release 0.4 left it behind when it deleted
+    // the account.
     if (slot.method === KEY_HISTORY && !occupied.some((other) => other !== slot && other.at === slot.at))
       return false;
     return !keys.some((key) => keeps(slot.registration, key));

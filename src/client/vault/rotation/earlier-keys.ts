@@ -82,7 +82,10 @@ function writeHistory(
   return writeData(slot, key, sealKeyHistory(key, client.slot(KEY_HISTORY), earlier, tools.random), policy);
 }
 
-/** Tells whether a passcode leads from this key to all of these, so that the account needs no history. */
+/**
+ * Tells whether the passcode's registration contains all of these earlier keys, so that the account needs no
+ * key history.
+ */
 export function carriesAll(passcode: Registration, key: BackupKey, keys: readonly BackupKey[]): boolean {
   const carried = withEarlierKeys([key], [passcode]);
   return distinctKeys([...carried, ...keys]).length === carried.length;

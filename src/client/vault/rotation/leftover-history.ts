@@ -1,6 +1,7 @@
 /**
- * Deletes the earlier keys that a deleted account has left. A deletion without the key cannot, because only an owner
- * key changes that slot. In the next account, a rotation would take them for a part that it must not lose.
+ * Deletes the earlier keys that a deleted account has left behind. A deletion without the key cannot remove
+ * them, because only an owner key changes that slot. In the next account, a rotation would mistake them for
+ * data that it must preserve.
  */
 import { KEY_HISTORY } from '#protocol/registration';
 import { type Account, type BackupKey, requireDeposited } from '../account/account.ts';

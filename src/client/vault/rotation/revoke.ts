@@ -1,5 +1,5 @@
 /**
- * Takes all power from the old keys once a new one is active: steps 4 to 8 of docs/spec/rotation.md.
+ * Revokes the old keys once the new key is active: steps 4 to 8 of docs/spec/rotation.md.
  *
  * Limits with full HSM tokens: if only some are full and a node is down, the final verification can fail
  * although the old key has no slot left. A client of release 0.7 reports a rotation that has no `key-history`
@@ -99,8 +99,8 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     );
     const slot = slotOf(slots, SECRETS);
     for (const foreignSlot of foreign) if (foreignSlot !== slot) await write(deleteSlot(foreignSlot, key));
-    // Name the home fleet in the tombstone, so that it does not count as a removal: a silent fleet may have
-    // more secrets.
+    // Name the home fleet in the tombstone, so that it does not count as a removal: an unreachable fleet may
+    // have more secrets.
     if (foreign.includes(slot))
       await write(addSecrets(slot, key, keys, secrets, policy) ?? deleteSlot(slot, key, home.fleet.id));
     // If the home fleet has no room, the secrets stay in their old fleet, and `emptyFleet` cannot finish
@@ -188,8 +188,8 @@ function itemsToEnd(
 }
 
 /**
- * Returns the slots that must be settled. Outside the home fleet it skips the key history, which no longer
- * counts, and slots that an earlier release lacks.
+ * Returns the slots that must be free of open votes before the rotation is complete. Outside the home fleet
+ * it skips the key history, which no longer counts, and slots that an earlier release lacks.
  */
 function decisive(slots: readonly Slot[], { home }: Revocation): readonly Slot[] {
   return slots.filter(
@@ -197,7 +197,10 @@ function decisive(slots: readonly Slot[], { home }: Revocation): readonly Slot[]
   );
 }
 
-/** Returns the slots whose votes must be overwritten. Those of a minority need not be, and may be lies. */
+/**
+ * Returns the slots whose votes must be overwritten. Votes that only a minority reports can stay, and may be
+ * false reports.
+ */
 export function openVotes(
   { fleet }: Account,
   slots: readonly Slot[],

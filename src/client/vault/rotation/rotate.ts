@@ -82,7 +82,7 @@ export interface Rotated {
 interface Survey {
   /** The slots of all fleets that answer, those of the home fleet first. */
   readonly slots: readonly Slot[];
-  /** The passcodes that this device had seen last. */
+  /** The passcode registrations that this device saw last. */
   readonly remembered: readonly Registration[];
   readonly failures: ReadonlyMap<Id, HoldfastError>;
 }
@@ -230,7 +230,8 @@ async function findSuccessor(
 }
 
 /**
- * Lists all known keys for the key history. Those that do not fit come last, and the `given` keys always fit.
+ * Lists all known keys for the key history. Keys beyond the history's limit come last, and the `given` keys
+ * are always within the limit.
  * @returns the latest keys first
  */
 function keysToKeep(
@@ -256,8 +257,8 @@ function keysToKeep(
 }
 
 /**
- * Closes the open votes in the home fleet. If the passcode is the old key's only slot, nodes replace it only
- * while there are none.
+ * Invalidates the open votes in the home fleet. If the passcode is the old key's only slot, nodes replace it
+ * only while there are none.
  * @returns the slots afterwards
  */
 async function closeVotes(
@@ -369,7 +370,7 @@ async function registerNewKey(
   );
   if (done.kind === 'waiting' && !done.onHold)
     fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
-  // If another write came between, the next reading shows which one is active.
+  // Tolerate a concurrent write. The next read of the account shows which registration is active.
   if (done.kind !== 'superseded') requireDeposited(done);
 }
 
