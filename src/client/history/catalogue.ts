@@ -47,8 +47,8 @@ export interface Catalogue {
   readonly sequence: number;
   isBelowFloor(id: string): boolean;
   /**
-   * Tells whether this call takes a snapshot's record and manifest from the cache. No other snapshot is
-   * pruned in favour of such a one.
+   * Tells whether this call takes a snapshot's record and manifest from the cache. A prune never relies on
+   * such a snapshot to replace another.
    */
   isCached(id: string): boolean;
 }
@@ -70,7 +70,8 @@ export async function readCatalogue(session: Session, known?: Inventory): Promis
   let suspected: readonly string[] = [];
   for (let readings = 1; ; readings += 1) {
     const catalogue = await readOnce(session, known);
-    // During a concurrent prune, one reading can miss a snapshot although the storage is honest.
+    // Read again before reporting a snapshot as missing. During a concurrent prune, one read can miss a
+    // snapshot although the storage is honest.
     const missing = missingIn(catalogue);
     if (readings === READINGS_MAX || missing.every((id) => suspected.includes(id))) return catalogue;
     suspected = missing;
@@ -115,8 +116,8 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   };
   const tombstones = new Map(floorNames.filter(isTombstone).map((name) => [subjectOf(name), name]));
 
-  // Expect no snapshot if the key may be replaced: a prune under a later key leaves a floor that this device
-  // cannot verify.
+  // Do not report any snapshot as missing if the key may be replaced: a prune under a later key leaves a
+  // floor that this device cannot verify.
   const expected = mayBeReplaced ? [] : [...seen, ...floors.map(subjectOf), ...expectedRivals];
   const ids = keys.newestFirst([...listed, ...expected].filter((id) => keys.isAuthentic(id)));
   const ownById = new Map(own.map((entry) => [entry.id, entry]));
@@ -243,8 +244,8 @@ function markUntrusted(entries: readonly Entry[]): Entry[] {
 }
 
 /**
- * Returns the snapshot that a restore takes by default. A newer record that does not open wins, because it
- * may be the default. The result is never untrusted.
+ * Returns the snapshot that a restore takes by default. If a newer record cannot be read, it returns that
+ * snapshot, because it may be the default. The result is never untrusted.
  */
 const defaultEntry = ({ entries, ancestry }: Catalogue): Entry | undefined =>
   entries.find(({ id, record }) => id === ancestry.defaultId || record === undefined) ?? entries[0];

@@ -52,7 +52,7 @@ export async function openCheckProgress(session: Session, { keys }: Catalogue) {
 
 /**
  * Tells whether a snapshot relies on packs of an earlier key that no check has read yet. Whoever stole that
- * key may have overwritten them, and a backup reads none back.
+ * key may have overwritten them, and a backup does not verify them.
  */
 export async function isCheckDue(
   session: Session,

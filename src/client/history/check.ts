@@ -124,8 +124,8 @@ class Verifier {
 }
 
 /**
- * Chooses the objects that fit this call's budget. A round goes from the newest object to the oldest, so that
- * new ones cannot keep it from ending.
+ * Chooses the next objects to verify within this call's byte budget. A round of checks goes from the newest
+ * object to the oldest, so that new objects cannot keep it from ending.
  */
 function nextInRound({ keys, inventory, manifests }: Catalogue, last: string, budgetBytes: number) {
   const sizes = new Map([...inventory.packs, ...manifests].filter(([id]) => keys.epochOf(id)));

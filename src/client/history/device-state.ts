@@ -25,7 +25,10 @@ export interface Remembered {
 /** Positions in a manifest, as pairs of a start and an exclusive end, in ascending order. */
 export type Ranges = readonly number[];
 
-/** A snapshot whose data this device has had. Only the rules for backups without marks use it. */
+/**
+ * A source: a snapshot that this device made, or restored items from. Only the rules for backups without
+ * marks use it.
+ */
 export interface Source {
   readonly id: string;
   /** The items that the device has restored. Absent for a snapshot that the device made. */

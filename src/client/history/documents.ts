@@ -20,7 +20,8 @@ export const MANIFEST = {
   folder: 'manifests',
   bytesMax: MANIFEST_BYTES_MAX,
   decode: decodeRoot,
-  // A smaller manifest costs little to download, which also shows that it is intact.
+  // Cache only manifests of at least this size. A smaller one is cheap to download, and downloading shows
+  // that it is intact.
   cachedFromBytes: 32 << 10,
 } as const;
 /**
@@ -106,8 +107,8 @@ export async function readDocument<T>(
   try {
     return { content: decode(plain), digest };
   } catch (error) {
-    // Believe "a later release wrote this" only under the current key. With an earlier key, a thief could use
-    // it to stop every call.
+    // Pass on `unrecognised` ("a later release wrote this") only for objects under the current key. Otherwise
+    // a thief with an earlier key could use that error to stop every call.
     if (!(error instanceof HoldfastError) || (error.code === 'unrecognised' && keys.isCurrent(id)))
       throw error;
     return refuse(`is invalid: ${error.message}`);

@@ -92,7 +92,7 @@ export interface History {
   prune(options: PruneOptions): Promise<Pruned>;
 
   /**
-   * Adds up what the storage holds.
+   * Measures how much storage is used.
    * @returns the space that is used, and the histories of other keys
    * @throws only as every call
    * @example

@@ -1,4 +1,4 @@
-/** Which packs a storage has, and which of them a backup may rely on. */
+/** Provides `Inventory`, which lists the packs in a storage, and tells which of them a backup may rely on. */
 import type { Chunk } from './format/chunk-table.ts';
 import { type Listing, type Session, subjectOf } from './session.ts';
 
@@ -16,8 +16,8 @@ export class Inventory {
   }
 
   /**
-   * Reads the inventory. It lists the packs last: a prune deletes a pack before its intent, so one of the two
-   * listings shows the deletion.
+   * Reads the inventory. It lists the packs last: a prune deletes a pack before its intent (the marker that
+   * announces the deletion), so one of the two listings shows the deletion.
    */
   static async read(session: Session): Promise<Inventory> {
     const [intents, damaged] = await Promise.all([session.list('intents'), session.list('damaged')]);

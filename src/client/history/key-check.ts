@@ -76,8 +76,8 @@ async function requireCurrentKey(session: Session, options?: CheckKeyOptions): P
 }
 
 /**
- * Checks the key before a backup, unless the caller already has. Only a passcode without guesses takes
- * further requests.
+ * Checks the key before a backup, unless the caller already has. It sends further requests only if the
+ * passcode has no guesses left.
  * @throws as `requireCurrentKey`
  */
 export async function checkKeyForBackup(
@@ -156,7 +156,7 @@ export async function refuseReplacedKey(session: Session): Promise<void> {
  * Identifies the unknown keys in the storage. Call it after the listing: only a key that was there before the
  * vault said "current" cannot be a later one.
  * @param keyIds the ids of keys that this device lacks
- * @param hasWritten whether there are snapshots under the device's own key. They would have brought all
+ * @param hasWritten whether there are snapshots under the device's own key. Their records would list all
  *   earlier keys.
  * @returns the earlier epochs, and whether one of the others may be a later one
  */
@@ -169,8 +169,8 @@ export async function identifyKeys(
   const pairOf = (keyId: string): string => `${keys.current.keyId}/${keyId}`;
   const { foreign } = await state.read();
   const areForeign = keyIds.every((keyId) => foreign.includes(pairOf(keyId)));
-  // Check the device's memory as well as the listing. (Attack: the thief deletes everything under the new
-  // key, and adds a snapshot.)
+  // Check the device's saved state as well as the listing. (Attack: the thief deletes everything under the
+  // new key, and adds a snapshot.)
   if (areForeign && !(await isKnownAsReplaced(session))) return { earlier: [], mayBeReplaced: false };
 
   const answer = await askState(session);

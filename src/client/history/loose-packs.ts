@@ -30,7 +30,8 @@ const chunksIn = (index = new ChunkTable()): Chunk[] =>
  */
 export async function chunksInPack(session: Session, catalogue: Catalogue, id: string): Promise<Chunk[]> {
   const { cache, primitives } = session.setup;
-  // A pack has only one index, so this key and nonce never meet another plaintext.
+  // Encrypt the cached index with a key of its own. A pack has only one index, so this key and nonce are
+  // never used for another plaintext.
   const cipher = new ObjectCipher(primitives, catalogue.keys.current, cacheNameOf('indexes', id));
   const length = Math.min(catalogue.inventory.packs.get(id) || 1, PACK_BYTES);
   const sealed = await cache.get('indexes', id, { offset: 0, length });
@@ -60,7 +61,7 @@ function readIndex(
   return readPackIndex({ id, bytes }, session.cipher(keys.current, 'packs', id), readFrom);
 }
 
-/** Whether a backup could take a chunk from this pack that does not open. */
+/** Tells whether this pack has a chunk that a backup could reuse, but that fails to decrypt. */
 export async function offersDamage(
   session: Session,
   catalogue: Catalogue,

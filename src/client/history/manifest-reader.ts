@@ -1,4 +1,4 @@
-/** Reads the manifests of either format for one call. */
+/** Provides `ManifestReader`, which reads manifests of format 1 or 2 during one history call. */
 import { concatBytes, fail, HoldfastError } from '#protocol/base';
 import type { Catalogue, Entry } from './catalogue.ts';
 import { alwaysCached, CONTINUED_MANIFEST, MANIFEST, readDocument } from './documents.ts';
@@ -20,7 +20,7 @@ import { type Listing, type Session, unlessDamaged } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
 export interface FullManifest extends Manifest {
-  /** In format 2, the chunks of the manifest's own parts. */
+  /** In format 2 the manifest is itself stored in chunks. This table lists those chunks. */
   readonly parts?: ChunkTable;
 }
 
@@ -41,7 +41,7 @@ function extentsOf(chunks: ChunkTable): Extents {
 }
 
 export class ManifestReader {
-  /** The packs in which a manifest part does not open. */
+  /** The packs in which a part of a manifest could not be read. */
   readonly damagedPacks = new Set<string>();
   readonly #session: Session;
   readonly #catalogue: Catalogue;

@@ -1,9 +1,12 @@
-/** Keeps the memory of a transfer small. */
+/** Frees buffers early, to limit the memory that a transfer uses. */
 
-/** Below this, freeing costs more than it saves. */
+/** The smallest buffer that is freed early. For smaller ones, freeing costs more than it saves. */
 const WORTH_FREEING_BYTES = 2048;
 
-/** Frees a buffer that nobody else has. A garbage collector would first let a hundred megabytes pile up. */
+/**
+ * Frees a buffer at once. The caller must hold the only reference to it. A garbage collector would first let
+ * a hundred megabytes pile up.
+ */
 export function free(bytes: Uint8Array): void {
   if (bytes.length < WORTH_FREEING_BYTES || bytes.length !== bytes.buffer.byteLength) return;
   try {

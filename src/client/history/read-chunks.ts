@@ -25,7 +25,7 @@ export type ReadChunk =
   | { readonly chunk: ItemChunk; readonly content: Uint8Array }
   | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
 
-/** What one request fetches. */
+/** The byte range of a pack that one request downloads. */
 interface Span {
   readonly pack: string;
   readonly start: number;

@@ -18,7 +18,7 @@ const BATCHES_AT_ONCE = 4;
  */
 export type ItemWriter = (item: ItemInfo, pieces: AsyncIterable<Uint8Array>) => Promise<unknown>;
 
-/** An item from an offset on. */
+/** An item to restore, and the byte offset at which to start. */
 export interface Wanted {
   readonly item: StoredItem;
   readonly offset: number;
@@ -28,7 +28,7 @@ export const describeItem = ({ name, version, bytes }: StoredItem): ItemInfo => 
 
 /** Reads the chunks of one item from a stream that may continue with other items. */
 export class ItemReader {
-  /** Whether the stream now stands at the next item. */
+  /** True once all chunks of the item were read, so that the stream is positioned at the next item. */
   isComplete = false;
   /** How many bytes the reader has yielded. */
   bytes = 0;

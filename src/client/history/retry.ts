@@ -5,8 +5,8 @@ import { isRemoteFault } from '../transport/retryable.ts';
 
 export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
 /**
- * The retry delays of a restore. They outlast a tunnel, because a person is waiting and no scheduler starts
- * it again.
+ * The retry delays of a restore. They are long enough for a short loss of network, as in a tunnel, because a
+ * person is waiting and no scheduler starts it again.
  */
 export const RESTORE_DELAYS_MS: readonly number[] = [...RETRY_DELAYS_MS, ...Array(15).fill(10_000)];
 

@@ -78,7 +78,7 @@ export class Session {
   readonly progress = { done: 0, total: 0, bytes: 0, totalBytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
   /** The bytes that a prune can free once this backup has finished. */
   droppedBytes = 0;
-  /** Whether the last question to the vault met a transient failure. */
+  /** True if the last request to the vault failed with a transient error. */
   isVaultUnavailable = false;
   readonly #onProgress: HistoryCallOptions['onProgress'];
 

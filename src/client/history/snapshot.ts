@@ -1,4 +1,4 @@
-/** A snapshot that an app has opened. */
+/** Provides `Snapshot`, through which an app reads and restores the items of an opened snapshot. */
 import { fail } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';

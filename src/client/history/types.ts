@@ -104,11 +104,14 @@ export interface ItemInfo {
 export interface HistoryProgress {
   /** Items that are finished. A check counts snapshots, and a prune packs. */
   readonly done: number;
-  /** What `done` will reach. */
+  /** The value that `done` will have at the end. */
   readonly total: number;
   /** Bytes of items that were read or restored. */
   readonly bytes: number;
-  /** What `bytes` will reach. A backup lowers it as it finds items unchanged, and raises it for items without `size`. */
+  /**
+   * The value that `bytes` will have at the end. A backup lowers it as it finds items unchanged, and raises
+   * it for items without `size`.
+   */
   readonly totalBytes: number;
   readonly uploadedBytes: number;
   readonly downloadedBytes: number;
@@ -144,8 +147,8 @@ export interface BackupOptions extends HistoryCallOptions {
   /** An item that cannot be read keeps its last copy, and does not fail the backup. */
   readonly skipUnreadable?: boolean;
   /**
-   * Snapshots that this one descends from whatever it lacks, because the person has confirmed it. They then
-   * expire, unless an item was skipped.
+   * The snapshots that the person has agreed to replace. The new one counts as their descendant, even if it
+   * lacks some of their data. They then expire, unless an item was skipped.
    */
   readonly replaces?: readonly string[];
   /** @internal What `Backups` knows about the data. It needs `marks`. */
@@ -222,7 +225,7 @@ export interface BackedUp {
    * False if the new snapshot does not descend from the default one, which a restore therefore still takes.
    */
   readonly isDefault: boolean;
-  /** The conflicting snapshots: the last ones of other lines, which this one does not descend from. */
+  /** The conflicting snapshots: the last ones of other branches, which this one does not descend from. */
   readonly rivals: readonly SnapshotInfo[];
   /** With `marks`: the items that have vanished or shrunk since the parent snapshot. */
   readonly gone?: readonly GoneItem[];
@@ -231,7 +234,7 @@ export interface BackedUp {
    * confirm the loss.
    */
   readonly held?: readonly string[];
-  /** The items that could not be read, or that a restore has yet to bring. */
+  /** The items that could not be read, or that a restore has not downloaded yet. */
   readonly skipped: readonly SkippedItem[];
   /**
    * The passcode is locked, and there is no other recovery method. Only a device with the key can fix that.

@@ -29,8 +29,8 @@ const TRIES = 4;
 type Items = Iterable<Item> | AsyncIterable<Item>;
 
 /**
- * Runs a backup after the earlier backups of this process. If one of those ended later, its older data would
- * replace this one's.
+ * Runs a backup after the earlier backups of this process. If an earlier one finished later, its older data
+ * would replace this one's.
  */
 export async function backUp(session: Session, given: Items, options: BackupOptions = {}): Promise<BackedUp> {
   const { setup, signal } = session;
@@ -47,8 +47,8 @@ export async function backUp(session: Session, given: Items, options: BackupOpti
   const rules = marks
     ? new MarkedRules(setup, { marks, replaces, restoring, policy, device: setup.device ?? device }, unmarked)
     : unmarked;
-  // Name the queue after the device's state. An app may open a history for each call, so nothing else shows
-  // that two are the same.
+  // Name the queue after the device name in the saved state, if there is one. An app may open a new `History`
+  // for each call, and nothing else shows that two of them are the same.
   return inTurn(
     `backup ${setup.hasState ? device : keyId}`,
     () => run(session, given, rules, options),
@@ -126,7 +126,10 @@ async function run(
   );
 }
 
-/** Tells whether the listing shows damage that no check has noted yet. */
+/**
+ * Tells whether the storage's listing lacks data of this manifest, in a pack that no check has marked as
+ * damaged yet.
+ */
 const lacksPacks = ({ inventory }: Catalogue, { chunks }: Manifest): boolean =>
   !chunks.every((chunk) => inventory.holds(chunk) || inventory.damaged.has(chunk.pack));
 
@@ -134,7 +137,7 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
   const { isDefault, continues, held } = lineage;
   const continued = catalogue.ancestry.withAncestors(continues);
   const rivals = catalogue.ancestry.heads.filter((head) => !continued.has(head));
-  // Include the ancestors of conflicting snapshots: a held snapshot is no head while a former phone's
+  // Include the ancestors of conflicting snapshots: a protected snapshot is not a head if a former phone's
   // snapshot descends from it.
   const inRivals = catalogue.ancestry.withAncestors(rivals);
   const infos = catalogue.entries

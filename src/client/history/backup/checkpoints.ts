@@ -1,7 +1,7 @@
 /**
  * Saves and loads checkpoints. A checkpoint is a manifest of the items that a long backup has read since the
  * previous checkpoint. Without them, each try would read those items again, and an app that runs for a minute
- * at a time would never finish. They are only hints: anybody may delete one.
+ * at a time would never finish. Checkpoints are only hints, so deleting one is safe.
  */
 import { type Catalogue, isRecent, nextSequence } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
@@ -31,7 +31,7 @@ export class Checkpoints {
 
   /**
    * Loads the recent checkpoints of earlier tries.
-   * @returns their items whose packs have arrived
+   * @returns the checkpointed items whose packs are all in the storage
    */
   async load(): Promise<Manifest> {
     const { keys, inventory } = this.#catalogue;

@@ -60,7 +60,7 @@ export function* withFilesOfFolders(
 }
 
 /**
- * Adds the items that a restore has yet to bring, unless the app has passed a file or a folder in their
+ * Adds the items that a restore has not downloaded yet, unless the app has passed a file or a folder in their
  * place.
  */
 export function withPending(

@@ -1,4 +1,4 @@
-/** Turns items into the rows of a manifest, and passes on the chunks that the storage lacks. */
+/** Turns items into the rows of a manifest, and passes the chunks that the storage lacks to the packer. */
 import { HoldfastError } from '#protocol/base';
 import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Keyring } from '../format/epoch.ts';
@@ -36,7 +36,10 @@ export class ManifestBuilder {
   readonly #items = new Map<string, StoredItem>();
   readonly #rows = new ChunkTable();
   readonly #added = new ChunkIndex();
-  /** Chunks that were moved to a new pack, by the hash that they had. Undefined if one is lost. */
+  /**
+   * The chunks that were moved to a new pack, by their old hash. The value is undefined for a chunk that
+   * could not be read.
+   */
   readonly #moved = new Map<string, Chunk | undefined>();
   readonly #buffer = new Uint8Array(LARGE_CHUNK_BYTES);
   readonly manifest: Manifest = { items: this.#items, chunks: this.#rows };

@@ -1,6 +1,6 @@
 /**
- * Defines `BackupPolicy`: what `Backups` knows about the app's data, and a caller of the low-level history
- * does not.
+ * Defines `BackupPolicy`: information about the app's data that `Backups` passes to a backup. Callers of the
+ * low-level history do not pass it.
  */
 import type { SizedItem } from '../format/record.ts';
 
@@ -23,7 +23,7 @@ export interface ReportedLoss extends Loss {
 }
 
 export interface BackupPolicy {
-  /** The items that a restore has yet to bring. They keep their copies. */
+  /** The items that a restore has not downloaded yet. The new snapshot keeps their earlier copies. */
   readonly awaited: readonly string[];
   /**
    * The snapshots to protect because the person has not answered an alert about them. The backup that raised

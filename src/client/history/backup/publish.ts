@@ -1,6 +1,6 @@
 /**
  * Turns uploaded chunks into a snapshot: writes the manifest, checks that no prune is deleting its packs,
- * writes the record, and checks that no prune has passed it.
+ * writes the record, and checks that no concurrent prune has expired it.
  */
 import { fail, HoldfastError, type Id, idFromBytes } from '#protocol/base';
 import { type Catalogue, nextSequence, readCurrentCatalogue } from '../catalogue.ts';
@@ -40,14 +40,14 @@ export interface Published {
 export async function publish(session: Session, draft: Draft): Promise<Published | undefined> {
   const { state, activity, clock } = session.setup;
   const { manifest, root, atStart } = draft;
-  // Read the catalogue again for a fresh sequence number. With the number from its start, a slow backup would
-  // be pruned first.
+  // Read the catalogue again for a fresh sequence number. A slow backup that kept the number from its start
+  // would look old, and be pruned first.
   const catalogue = await readCurrentCatalogue(session, atStart.inventory);
   const { keys } = catalogue;
   const judged = await draft.descent.judge(catalogue, draft);
   const { lineage, gone } = judged;
-  // To repack, also number past the manifests of interrupted backups. They keep their packs until a floor has
-  // passed them.
+  // When repacking, choose a sequence number above the manifests of interrupted backups too. Their packs are
+  // kept until a prune's floor is above those manifests.
   const passed = draft.repack
     ? [...catalogue.manifests.keys()].filter((other) => keys.current.hasMade(other))
     : [];

@@ -1,4 +1,4 @@
-/** Finds what a backup need not read or upload, because the storage has it. */
+/** Finds the items and chunks that the storage already has, so that a backup need not read or upload them. */
 import { type Catalogue, type Entry, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
 import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
@@ -11,7 +11,8 @@ import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
 
 /**
- * If checkpoints name this fraction of a pack, the rest is assumed to be padding, and its index is not read.
+ * If checkpoints cover at least this fraction of a pack, the rest is assumed to be padding, and the pack's
+ * index is not read.
  */
 const KNOWN_PART = 7 / 8;
 
@@ -23,11 +24,13 @@ export interface Reusable {
   readonly base: Manifest | undefined;
   /** The manifests whose item versions are trusted, the most trusted first. */
   readonly versions: readonly Manifest[];
-  /** The earlier epochs in which `find` may have chunks. */
+  /** The epochs of earlier backup keys whose chunks `find` may return. */
   readonly earlier: readonly Epoch[];
-  /** Whether `find` leaves out chunks of these manifests. */
+  /**
+   * True if the manifests that were read have chunks that cannot be reused, and that `find` therefore omits.
+   */
   readonly hasUnusable: boolean;
-  /** The packs that this backup moves out of. */
+  /** The mostly unused packs whose chunks this backup copies to new packs. */
   readonly sparse: ReadonlySet<string>;
   /** The recent packs that none of the read manifests names. */
   readonly unfinishedPacks: readonly string[];
@@ -83,8 +86,8 @@ export async function findReusable(
     !sparse.has(chunk.pack) &&
     !reader.damagedPacks.has(chunk.pack) &&
     keys.epochOf(chunk.pack) !== undefined;
-  // Never reuse a current-key chunk on the word of an untrusted manifest, because a restore checks only its
-  // tag. (Attack: a thief's row gives such a chunk the hash of another.)
+  // Never reuse a current-key chunk that only an untrusted manifest names, because a restore checks only the
+  // chunk's authentication tag. (Attack: a thief's row gives such a chunk the hash of another.)
   const mayBeForged = new Set(
     bases.flatMap(({ manifest, isBelieved }) => (isBelieved ? [] : tablesOf(manifest))),
   );
@@ -150,8 +153,8 @@ function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: s
 }
 
 /**
- * Reads the manifests to build on. The device's sources come first, and then the newest trusted one that
- * opens, the default, and the held or pinned ones.
+ * Reads the manifests that the backup can reuse. The device's sources come first. The others are the newest
+ * trusted snapshot that opens, the default snapshot, and the protected or pinned ones.
  */
 async function readBases(
   { entries, ancestry }: Catalogue,
@@ -173,7 +176,7 @@ async function readBases(
 
 /**
  * Chooses the packs to compact. It chooses none if the last try did not finish, because compaction may have
- * used up its time or its room.
+ * used up that try's time or storage quota.
  */
 async function choosePacksToCompact(
   { setup }: Session,

@@ -30,7 +30,8 @@ export class Upload {
   constructor(session: Session, catalogue: Catalogue, reusable: Reusable) {
     this.#session = session;
     this.#reusable = reusable;
-    // If the storage refuses uploads, read on while old packs look unused: they may be what fills the quota.
+    // If the storage refuses uploads, keep reading items as long as packs of unfinished backups look unused:
+    // those packs may be what fills the quota.
     this.#uploader = new Uploader(session, nextSequence(catalogue), () => this.#unusedSoFar().length > 0);
     this.#packer = new Packer(session.setup.primitives, this.#uploader);
     this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);

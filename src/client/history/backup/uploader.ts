@@ -20,7 +20,7 @@ export const FIRST_PACK_BYTES = 576 << 10;
 const WINDOW_MS = 15_000;
 
 export class Uploader {
-  /** The packs that were stored under another id than their chunks have. */
+  /** Maps a pack's original id, which its chunks still name, to the new id under which a retry stored it. */
   readonly renamed = new Map<string, string>();
   readonly #session: Session;
   readonly #sequence: number;

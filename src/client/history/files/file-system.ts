@@ -1,4 +1,7 @@
-/** What backups and restores of files need of a platform. Errors have the name of the POSIX error as their `code`. */
+/**
+ * Defines the file operations that a platform must provide for backups and restores. Errors have the name of
+ * the POSIX error as their `code`.
+ */
 import { fail, HoldfastError } from '#protocol/base';
 
 export interface FileInfo {

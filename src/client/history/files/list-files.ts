@@ -37,7 +37,7 @@ export async function hasLog(files: FileSystem, database: string): Promise<boole
 }
 
 export class FileList {
-  /** Files whose names no snapshot can hold. */
+  /** The files that were skipped because their names are not valid item names. */
   readonly misnamed: SkippedItem[] = [];
   /** The names of links, pipes and devices in folders. */
   readonly irregular: string[] = [];
@@ -109,8 +109,8 @@ export class FileList {
     return {
       ...item,
       ...options,
-      // With a version, the fingerprint decides whether to read the file. A database gets none, because a
-      // write through a memory map can leave its times unchanged.
+      // Give files a constant version, so that the fingerprint decides whether to read them. A database gets
+      // no version, because a write through a memory map can leave its times unchanged.
       version: options.inPlace ? undefined : '1',
       size: () => yieldToEventLoop().then(() => this.#files.stat(file).bytes),
       fingerprint: () => yieldToEventLoop().then(item.fingerprint),

@@ -45,7 +45,7 @@ async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterabl
   return again();
 }
 
-/** Lets a caller take part in placing each file. */
+/** Callbacks that let the caller control and observe how each restored file gets its final name. */
 export interface Placement {
   /** Tells whether the file is still wanted. Called just before it gets its final name. */
   isWanted(name: string): boolean;
@@ -133,7 +133,7 @@ class FolderRestore {
   }
 
   #clear(keepsHalfOf: (item: ItemInfo) => boolean): void {
-    // Another process may have finished, and removed the folder.
+    // Tolerate a missing staging folder: another process may have finished, and removed it.
     const left = unlessFailing(() => this.#files.list(this.#staging), ['ENOENT']) ?? [];
     if (left.length === 0) return;
     const kept = new Set(this.#snapshot.items.filter(keepsHalfOf).map(({ name }) => this.#partOf(name)));
@@ -165,7 +165,7 @@ class FolderRestore {
 
   #refuseLogs(name: string): void {
     for (const log of LOG_SUFFIXES.map((suffix) => name + suffix)) {
-      // With the suffix, the name may be too long for a file.
+      // Ignore errors about the name: with the suffix, it may be too long for the file system.
       const there = unlessFailing(() => this.#files.find(`${this.#root}/${log}`), REFUSALS);
       if (
         there?.kind === 'file' &&

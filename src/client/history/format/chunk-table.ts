@@ -1,4 +1,7 @@
-/** Lists and finds chunks. They stay in their stored form: as objects they would take five times the memory. */
+/**
+ * Provides `ChunkTable`, which lists chunks, and `ChunkIndex`, which finds them. Rows stay in their binary
+ * form: as objects they would take five times the memory.
+ */
 import { equalBytes, systemRandom } from '#protocol/base';
 
 const HASH_BYTES = 32;

@@ -1,4 +1,4 @@
-/** Encrypts the parts of a stored object, and says to which size it is padded. */
+/** Encrypts the parts of a stored object, and computes its padded size. */
 import type { Secret } from '#protocol/base';
 import { u32 } from '#protocol/fields';
 import { NONCE_BYTES, type Primitives, unlessRefused } from '../primitives.ts';

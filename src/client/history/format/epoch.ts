@@ -1,6 +1,6 @@
 /**
- * Derives a history's keys and object ids from one backup key (docs/spec/history.md). An epoch is the time of
- * one backup key.
+ * Derives a history's keys and object ids from one backup key (docs/spec/history.md). An epoch is the period
+ * in which one backup key is current.
  */
 import { expand, extract } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -33,7 +33,7 @@ export class Epoch {
   }
 
   /**
-   * Derives the key of one object. It depends on the name, so that an object does not open in the place of
+   * Derives the key of one object. It depends on the name, so that one object cannot be substituted for
    * another.
    */
   objectKey(name: string): Secret<Uint8Array> {

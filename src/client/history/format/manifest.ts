@@ -155,7 +155,7 @@ export function encodeManifest(
     write(u8.write(Number(item.inPlace)), u64.write(BigInt(item.bytes)));
   }
   if (!hasFingerprints) return encoded;
-  // Append the fingerprints last, where release 0.5 takes them for padding.
+  // Append the fingerprints last, where release 0.5 ignores them as padding.
   write(u8.write(1));
   for (const item of items.values()) {
     const fingerprint = utf8(item.fingerprint ?? '');

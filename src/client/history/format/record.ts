@@ -34,7 +34,7 @@ export interface SizedItem {
   readonly bytes: number;
 }
 
-/** How a snapshot relates to those that were there when it was made. */
+/** How a snapshot relates to the snapshots that existed when it was made. */
 export interface Lineage {
   readonly device: string;
   /** The snapshot's parent, and further snapshots that it descends from, directly or not. */
@@ -50,7 +50,7 @@ export interface Lineage {
    * Ancestors that are protected from pruning, and left out of `continues`, until the app confirms a loss.
    */
   readonly held?: readonly string[];
-  /** Those of `held` that `Backups` holds only because whole files are gone. */
+  /** The snapshots in `held` that `Backups` protects only because whole files are gone. */
   readonly heldForFiles?: readonly string[];
   /** The item that is a SQLite database, with the size of its pages in use. */
   readonly database?: SizedItem;

@@ -11,7 +11,7 @@ export const hasHalfOf = (next: Size, before: Size): boolean =>
 
 /**
  * Tells whether a snapshot of release 0.5 is large enough to become the default. A former phone on 0.5 must
- * not take that place from its successor.
+ * not take the default away from the phone that replaced it.
  */
 const outgrows = (next: Size, before: SnapshotRecord): boolean =>
   before.lineage === undefined
@@ -23,7 +23,10 @@ export class Ancestry {
   readonly defaultId: string | undefined;
   /** The snapshots that have no descendant, newest first. */
   readonly heads: readonly string[];
-  /** For each snapshot that only seems to have a descendant, the snapshot of release 0.5 that follows it. */
+  /**
+   * Maps a snapshot to the snapshot of release 0.5 that seems to descend from it, judging only by their
+   * sizes.
+   */
   readonly guessedSuccessors = new Map<string, string>();
   readonly #continues = new Map<string, readonly string[]>();
 

@@ -65,8 +65,8 @@ async function readUnreported({ activity }: Setup, read: ReadBase): Promise<Base
 }
 
 /**
- * Chooses the snapshot against which losses are measured: the parent by marks. The first backup with marks
- * has none, and uses its parent without marks.
+ * Chooses the snapshot against which losses are measured: the parent that the marks identify. The first
+ * backup with marks has no such parent, and uses the one that the rules without marks find.
  */
 function measureOf({ parents, unmarked }: Past, continued: readonly string[], { bases }: Contents) {
   const marked = parents.bases.find(({ isIntact }) => isIntact) ?? parents.bases[0];
@@ -90,7 +90,7 @@ export class MarkedRules implements LineageRules {
 
   /**
    * Finds where the backup's data comes from: its parents, the protected snapshots, and the items that a
-   * restore has yet to bring.
+   * restore has not downloaded yet.
    */
   async descentIn(catalogue: Catalogue, read: ReadBase): Promise<Descent> {
     const { marks, restoring, policy, device } = this.#call;
@@ -141,8 +141,8 @@ export class MarkedRules implements LineageRules {
     const holds = isLarge || gone.some(isUnintended) ? past.parents.ids : [];
     const lineage = lineageByMarks(catalogue, {
       ...this.#call,
-      // Under `Backups`, skipped items do not block `replaces`: it merges nothing, and a full quota must not
-      // keep the person from replacing a snapshot.
+      // With a policy from `Backups`, skipped items do not block `replaces`: `Backups` merges no snapshots,
+      // and a full quota must not keep the person from replacing a snapshot.
       hasSkipped: skipped.size > 0 && policy === undefined,
       isExact: policy !== undefined,
       holds: union(holds, policy?.held ?? []),
@@ -156,7 +156,8 @@ export class MarkedRules implements LineageRules {
       ),
       ...(policy ? holds : []),
     ];
-    // A snapshot that was held for its files may have been restored since, and have lost its database then.
+    // List the snapshots that are protected for a rollback. One that was protected only for its files may
+    // have been restored since, and the database may have been lost after that.
     const forRollback = [...(policy?.held ?? []), ...(loss.needsRollback ? holds : [])];
     const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id) && !forRollback.includes(id));
     // Also report the losses that interrupted backups could not report.

@@ -24,8 +24,8 @@ interface Candidate {
    */
   readonly hasSkipped: boolean;
   /**
-   * If true, `replaces` ends only the earlier holds that it names, and not those of their ancestors or the
-   * new ones.
+   * If true, `replaces` ends the protection only of the already protected snapshots that it names. Their
+   * ancestors, and the snapshots in `holds`, stay protected.
    */
   readonly isExact: boolean;
   /** The ancestors to protect, because the snapshot has lost too much of their data. */
@@ -109,12 +109,13 @@ function becomesDefault(
   if (markOf(holder) === undefined && next.unmarked.isDefault) return true;
   const [parent] = ancestors;
   if (parent === undefined) return next.hasRestoredUnmarked;
-  // Take the default back from a snapshot under an earlier key. (Attack: just after a rotation, the thief
-  // makes a default that no backup of the owner descends from.)
+  // Become the default if the present default is under an earlier key, and the parent was once the default.
+  // (Attack: just after a rotation, the thief makes a default that no backup of the owner descends from.)
   if (!keys.isCurrent(holder.id) && lineageOf(parent)?.isDefault) return true;
   // Become the default if the data has moved to this device, or was rolled back. A former phone only builds
-  // on its own last snapshot, so it does not. Limit: it does if it publishes at the same moment as the new
-  // phone, or if its own snapshots were pruned while an earlier phone's snapshot is still protected.
+  // on its own last snapshot, so it does not become the default. Limit: it does if it publishes at the same
+  // moment as the new phone, or if its own snapshots were pruned while an earlier phone's snapshot is still
+  // protected.
   return parent !== entries.find((entry) => lineageOf(entry)?.device === next.device);
 }
 
@@ -124,7 +125,8 @@ export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
   const replaced = next.hasSkipped ? [] : next.replaces;
   const confirmed = next.isExact ? new Set(replaced) : ancestry.withAncestors(replaced);
   const stands = (id: string): boolean => !confirmed.has(id) || (next.isExact && next.holds.includes(id));
-  // Take over the holds of a replaced snapshot. Otherwise nothing would ever ask the person about them.
+  // Keep protecting the snapshots that a replaced snapshot protected. Otherwise the person would never be
+  // asked about them.
   const takenOver = heldBy(catalogue, next.isExact ? replaced : []).filter(
     (id) => !ancestors.some((ancestor) => ancestor.id === id),
   );

@@ -1,6 +1,6 @@
 /**
- * Defines how a backup asks about its relation to earlier snapshots. There is one set of rules with marks,
- * and one without.
+ * Defines `LineageRules`, which relate a new backup to earlier snapshots. There is one implementation for
+ * backups with marks, and one for those without.
  */
 import type { Catalogue } from '../catalogue.ts';
 import type { Manifest } from '../format/manifest.ts';
@@ -41,15 +41,15 @@ export interface Judgement {
   afterRecord(id: string): Promise<void>;
 }
 
-/** Where the data of one try of a backup comes from. */
+/** The earlier snapshots that a backup's data comes from, as found for one try of the backup. */
 export interface Descent {
   /** The snapshots whose data the device has had. */
   readonly sources: readonly string[];
-  /** The held and pinned snapshots. Their data may come back, as when a memory card is put in again. */
+  /** The protected and pinned snapshots. Their data may come back, as when a memory card is put in again. */
   readonly kept?: readonly string[];
   /** Whether the device has finished a restore of one of the sources since its last backup. */
   readonly hasRestored?: boolean;
-  /** The items that a restore has yet to bring. */
+  /** The items that a restore has not downloaded yet. */
   readonly pending: readonly string[];
   /** Returns the manifests in which to look for the last copy of an unreadable item, in order. */
   lastCopiesIn(bases: readonly Base[]): Manifest[];

@@ -15,10 +15,13 @@ import {
 
 type Region = [bytes: Uint8Array, offset: number, length: number];
 
-/** Node does not document these members. Without them, its documented functions do the work. */
+/**
+ * A zlib stream with members that Node does not document. If they are missing, the documented functions are
+ * used instead.
+ */
 type Stream = (DeflateRaw | InflateRaw) & {
   readonly _handle?: { writeSync?(flush: number, ...inputAndOutput: [...Region, ...Region]): void };
-  /** Its first element is the room that is left in the output. */
+  /** The first element is the number of bytes that are still free in the output buffer. */
   readonly _writeState?: Uint32Array;
 };
 
@@ -38,7 +41,8 @@ class Context {
    * @returns undefined if this runtime has other internals
    */
   run(input: Uint8Array, bytesMax: number): Uint8Array | undefined {
-    // Bad input destroys a stream. Its error is thrown below.
+    // Create a new stream if bad input has destroyed the last one. Ignore its error event, because the error
+    // is thrown below.
     if (this.#stream?.destroyed !== false) this.#stream = this.#create().on('error', () => undefined);
     const { _handle: handle, _writeState: state } = this.#stream;
     if (handle?.writeSync === undefined || state === undefined) return undefined;

@@ -15,7 +15,7 @@ import { foreignManifests, sharedPacks } from './shared-packs.ts';
 export interface Removal {
   /** The oldest of the snapshots that are kept because they are new. */
   readonly floor?: string | undefined;
-  /** The snapshots that expire. The floor explains their absence. */
+  /** The snapshots that expire. The floor marker tells devices that they were pruned, and not lost. */
   readonly expired: readonly string[];
   /** The snapshots that are deleted individually. Each needs a tombstone. */
   readonly deleted: readonly string[];
@@ -108,8 +108,8 @@ export class Collector {
     const { keys, floors, tombstones, entries, records, manifests } = this.#catalogue;
     const floorName = floor && keys.current.floorAt(floor);
     if (floorName && !floors.includes(floorName)) await this.#session.mark('floors', floorName);
-    // Expired snapshots that a remaining record names as conflicting need a tombstone too: that record may
-    // become the newest, and devices expect its conflicts.
+    // Expired snapshots that a remaining record names as conflicting need a tombstone too. That record may
+    // become the newest, and devices would then report them as missing.
     const named = rivalsNamedIn(entries.filter(({ id }) => !expired.includes(id)));
     // Write the oldest tombstone first, so that an interrupted deletion never makes an earlier snapshot the
     // default.
@@ -173,8 +173,8 @@ export class Collector {
   }
 
   /**
-   * Deletes unused packs: writes an intent for each, checks for new manifests, and deletes the packs that are
-   * still unused.
+   * Deletes unused packs: writes an intent (a marker that announces the deletion) for each, checks for new
+   * manifests, and deletes the packs that are still unused.
    * @returns the packs that it deleted
    */
   async #deletePacks(unused: readonly string[]): Promise<string[]> {

@@ -67,8 +67,8 @@ export async function lastOfEachDay(
     if (hasDescendant || (await health.isGood(entry)))
       for (const ancestor of [id, ...ancestry.continuedBy(id)]) continued.add(ancestor);
     if (hasDescendant || !(await health.opens(entry))) continue;
-    // Keep a partly damaged snapshot, but do not count its day. One damaged photo must not cost the messages
-    // of all days.
+    // Keep a partly damaged snapshot, but do not count its day. Otherwise one damaged photo could cause the
+    // messages of all days to be pruned.
     kept.add(id);
     if (await health.isIntact(entry)) days.add(day);
   }

@@ -15,7 +15,7 @@ export interface Pin {
   /** The pin's name in the folder `floors`. */
   readonly name: string;
   readonly snapshot: string;
-  /** The prefix of the id that the next snapshot was to get when the pin was made. */
+  /** The key id and sequence number that the next snapshot would have had when the pin was made. */
   readonly position: string;
   readonly day: number;
 }
@@ -43,8 +43,8 @@ interface Pinned {
 }
 
 /**
- * Returns the pins that still hold. A pin ends only when the clock and the days of later snapshots both say
- * so, because one wrong clock must not end it.
+ * Returns the pins that have not expired. A pin expires only when both the clock and the dates of later
+ * snapshots say so, because one wrong clock must not end it.
  */
 export function activePins({ pins, entries, keys }: Pinned, keepDays: number, nowMs: number): Pin[] {
   return pins.filter(({ position, day }) => {

@@ -30,7 +30,8 @@ export async function prune(session: Session, options: Partial<PruneOptions> = {
 export async function readForDeletion(session: Session): Promise<Catalogue> {
   const catalogue = await readCatalogue(session);
   await requireConfirmedKey(session);
-  // Without the vault's earlier keys, a part of this history would look like another history.
+  // Refuse to delete if the vault did not return the earlier keys. Without them, a part of this history would
+  // look like another history.
   return catalogue.mayBeReplaced
     ? fail('unreachable', 'no fleet gave the earlier keys, so nothing was deleted')
     : catalogue;

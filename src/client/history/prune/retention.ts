@@ -12,7 +12,7 @@ interface Policy {
   readonly keep: number;
   readonly keepDays: number;
   readonly keepRivals: number | undefined;
-  /** The pins that still hold. */
+  /** The pins that have not expired. */
   readonly pins: readonly Pin[];
 }
 
@@ -46,7 +46,7 @@ export async function chooseRemoval(
   const health = healthIn(catalogue, read);
   const { isGood } = health;
   const daily = await lastOfEachDay(catalogue, keepDays, health);
-  // Spare the held snapshots explicitly: one may have a descendant on another line, which would let it
+  // Keep the protected snapshots explicitly: one may have a descendant on another branch, which would let it
   // expire.
   const held = heldBy(catalogue, ancestry.heads);
   const spared = new Set([...daily, ...held, ...pins.map(({ snapshot }) => snapshot)]);
@@ -59,8 +59,8 @@ export async function chooseRemoval(
   /** The good snapshots so far, and all their ancestors. */
   const continued = new Set<string>();
   /**
-   * Untrusted and broken snapshots can expire. But one that an earlier prune has kept is a conflicting
-   * snapshot, even if its record does not open just now.
+   * Tells whether a snapshot can expire because it is untrusted or broken. But one that an earlier prune has
+   * kept is a conflicting snapshot, even if its record does not open just now.
    */
   const isWorthless = ({ id, status }: Entry): boolean =>
     status === 'untrusted' ||

@@ -74,8 +74,8 @@ export class Quotas {
       const put = signed.get(name);
       if (put?.bytes !== charged(bytes)) continue;
       signed.delete(name);
-      // A backup writes its record last. So an upload that was signed earlier and is not listed has failed,
-      // or was deleted again.
+      // Stop charging for unlisted uploads that were signed before a listed record. A backup writes its
+      // record last, so those uploads have failed, or were deleted again.
       if (name.startsWith(`${prefix}snapshots/`)) settledAtMs = Math.max(settledAtMs, put.atMs);
     }
     for (const [name, { atMs }] of signed) if (atMs < settledAtMs) signed.delete(name);

@@ -107,7 +107,7 @@ async function transfer(
         response.body === undefined
           ? new Uint8Array(await response.arrayBuffer())
           : await readAtMost(response, Math.max(bytesMax, DOCUMENT_BYTES_MAX), noteArrival);
-      // An app's own `fetch` may give no headers.
+      // Read the headers optionally, because an app's own `fetch` may return none.
       return { status: response.status, body, header: (name) => response.headers?.get(name) ?? '' };
     }, controller.signal);
   } finally {

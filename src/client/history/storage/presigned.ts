@@ -1,4 +1,7 @@
-/** The four calls of a storage as requests to an S3-compatible store, whoever signs them. */
+/**
+ * Implements the four calls of a storage as presigned requests to an S3-compatible store. The caller supplies
+ * the signer.
+ */
 import { fail, fromUtf8, HoldfastError } from '#protocol/base';
 import { RETRY_DELAYS_MS, withRetries } from '../retry.ts';
 import { type Answer, exchange, startOf, type TransportOptions } from './exchange.ts';
@@ -75,7 +78,7 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
       const { status, body } = await send({ operation: 'get', name }, { ...call, range });
       if (status === 404) return undefined;
       if (status === 416) return new Uint8Array();
-      // A server may ignore the range.
+      // Cut out the range here if the server has ignored it, and sent the whole object.
       return status === 206 ? body : body.subarray(range.offset, range.offset + range.length);
     },
 
@@ -96,8 +99,8 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
 }
 
 /**
- * Detects an answer that is a network's login page, or is truncated. Neither may pass for damage, or for a
- * storage with fewer objects.
+ * Detects an answer that is a network's login page, or is truncated. Neither may be mistaken for damage, or
+ * for a storage with fewer objects.
  */
 function flawOf({ operation }: StorageRequest, { status, body, header }: Answer): string | undefined {
   if (operation === 'list')

@@ -1,4 +1,4 @@
-/** What `serverStorage` and `historyHandler` say to each other (docs/integrate/history-server.md). */
+/** Defines the messages between `serverStorage` and `historyHandler` (docs/integrate/history-server.md). */
 import * as v from '#protocol/schema';
 
 export const BATCH_MAX = 256;

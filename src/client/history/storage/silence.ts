@@ -12,7 +12,7 @@ const UPLOAD_BYTES_PER_MS = 8;
 export class Traffic {
   /** How often data has arrived on any request. */
   arrivals = 0;
-  /** False once an answer has come without a stream: then nothing shows until a whole download has ended. */
+  /** False once a response had no body stream. A download then shows no progress until it has ended. */
   showsProgress = true;
   /**
    * True if the last upload was overdue. The link may be slower than assumed, so the next one is not aborted
@@ -35,7 +35,7 @@ interface Request {
 export class SilenceWatch {
   readonly #request: Request;
   readonly #onSilence: () => void;
-  /** True while an upload has neither an answer nor used up its time. */
+  /** True while an upload is waiting for its response, and is within its time limit. */
   #isUploadInTime: boolean;
   #timer: ReturnType<typeof setTimeout> | undefined;
 

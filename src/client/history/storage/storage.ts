@@ -53,8 +53,8 @@ export interface HistoryStorage {
 }
 
 /**
- * The folders of a history, in the order in which they are deleted: no record outlives its data, and no pack
- * its markers.
+ * The folders of a history, in the order in which they are deleted: a record is deleted before its data, and
+ * a pack before its markers.
  */
 export const FOLDERS = [
   'snapshots',

@@ -26,7 +26,10 @@ export class UrlBatcher {
     this.#signAll = signAll;
   }
 
-  /** Adds a request to the next batch that is needed anyway. */
+  /**
+   * Notes a request that is likely to come, so that the next batch gets its URL too. It starts no batch
+   * itself.
+   */
   expect(request: SigningRequest): void {
     const key = keyOf(request);
     if (this.#expected.size < BATCH_MAX && this.#validUrl(key) === undefined)

@@ -22,7 +22,10 @@ import {
   worst,
 } from './verdict.ts';
 
-/** How many heads a backup compares itself with, and how many stand-ins it has. */
+/**
+ * The most heads (snapshots without a descendant) that a backup is compared with, and the most ancestors that
+ * it records in `standIns`.
+ */
 const LIMITS = { compared: 12, standIns: 3 };
 
 /** A snapshot that is about to be published. */
@@ -49,8 +52,8 @@ export interface SnapshotSuccession {
   /** The snapshots that become sources if the new snapshot's record is damaged, newest first. */
   readonly standIns: readonly string[];
   /**
-   * Items that a restore has yet to bring, and of which the new snapshot has only the last copy. The device
-   * may still lack them.
+   * Items that a restore has not downloaded yet, and of which the new snapshot has only the last copy. The
+   * device may still lack them.
    */
   readonly awaited: ReadonlySet<string>;
   /**
@@ -111,13 +114,16 @@ class Comparisons {
     return record !== undefined && hasHalfOf(this.#next, record.content);
   }
 
-  /** Whether the line of a former default takes that place back from a snapshot whose claim is weak. */
+  /**
+   * Tells whether the new snapshot, whose parent was once the default, becomes the default again. It does if
+   * the present default has an earlier key, or was chosen only by its size.
+   */
   takesBack(defaultId: string, parentId: string): boolean {
     const holder = this.entryOf(defaultId)?.record?.content;
     const parent = this.entryOf(parentId)?.record?.content;
     if (holder === undefined || parent === undefined || parent.lineage?.isDefault === false) return false;
-    // The default has an earlier key. (Attack: just after a rotation, the thief makes a snapshot that no
-    // backup of the owner descends from.)
+    // Replace a default under an earlier key, provided that the parent has an earlier key too. (Attack: just
+    // after a rotation, the thief makes a snapshot that no backup of the owner descends from.)
     if (!this.#catalogue.keys.isCurrent(defaultId)) return !this.#catalogue.keys.isCurrent(parentId);
     // A snapshot of release 0.5 became the default by its size alone, so one that is as large takes over.
     return holder.lineage === undefined && parent.lineage !== undefined && this.#next.bytes >= holder.bytes;
@@ -151,8 +157,8 @@ class Comparisons {
   }
 
   /**
-   * Returns a test for the items whose last copy is in doubt. If the copy's snapshot is damaged, every name
-   * is. If its record never arrived, none is.
+   * Returns a test for the items whose last copy is in doubt. If the copy's snapshot is damaged, all items
+   * are in doubt. If its record never arrived, none is.
    */
   async #doubtfulCopies(): Promise<Past['hasDoubtfulCopy']> {
     const { sources } = this.#next;
@@ -274,7 +280,8 @@ export async function findSnapshotSuccession(
     const verdicts = [judgeBySources(difference, past)];
     if (!hasBackedUp || compare.entryOf(id)?.record?.content.lineage?.device === next.device)
       verdicts.push(judgeByLikeness(difference));
-    // Even without saved state, a process knows which items it has not restored or could not read.
+    // Check whether the new snapshot lacks an item that was not restored or could not be read. A process
+    // knows that even without saved state.
     const lacksKnowingly = [...difference.changes].some(
       ([name, { after }]) => !after && (source || isLeftOut(next, name)),
     );

@@ -4,7 +4,9 @@ import { ChunkIndex } from '../format/chunk-table.ts';
 import { keyIdOf } from '../format/epoch.ts';
 import { chunksOf, type Manifest, rowsOf, type StoredItem } from '../format/manifest.ts';
 
-/** An item of the earlier snapshot that the new one does not have as it was, under any name. */
+/**
+ * An item of the earlier snapshot that has changed or vanished in the new one. A mere rename does not count.
+ */
 export interface Change {
   readonly before: StoredItem;
   /** The item in the new snapshot. Undefined if it has vanished. */
@@ -18,7 +20,8 @@ export interface Difference {
   /** The changed items, by name. */
   readonly changes: ReadonlyMap<string, Change>;
   /**
-   * The smallest of three fractions that are left: of the items, of the bytes, and of the bytes in databases.
+   * The fraction of the earlier snapshot that is left. It is the smallest of three measures: by items, by
+   * bytes, and by bytes in databases.
    */
   readonly keptPart: number;
   readonly sharedBytes: number;

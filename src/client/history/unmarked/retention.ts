@@ -57,8 +57,8 @@ export async function rankRivals(
 interface SizedRival {
   readonly entry: Entry;
   /**
-   * The snapshot's size. For a near copy of its device's next snapshot, as doubt about a small database
-   * leaves, only the bytes that differ.
+   * The snapshot's size. If it is nearly a copy of its device's next snapshot, only the bytes that differ
+   * count. Such copies are kept when the rules are unsure about a small database.
    */
   readonly bytes: number;
 }

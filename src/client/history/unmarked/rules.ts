@@ -27,7 +27,7 @@ const identityOf = (source: Source): string => (source.isNew ? JSON.stringify(so
 export class UnmarkedRules implements LineageRules {
   readonly #session: Session;
   readonly #replaces: readonly string[];
-  /** The new sources when the backup began. */
+  /** The sources that had `isNew` set when the backup began. */
   readonly #restored: readonly Source[];
   /**
    * The new sources whose restore had ended. A running restore may yet delete files that this backup has, so

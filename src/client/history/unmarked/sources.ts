@@ -16,7 +16,10 @@ export const LIMITS = { ranges: 2000, sources: 8 };
 export const mayAwaitItems = ({ wholeRestore, pending = [] }: Source): boolean =>
   wholeRestore === 'begun' || pending.length > 0;
 
-/** Stands in for the restores beyond the limit. No snapshot has its id, so all items are awaited. */
+/**
+ * A placeholder for unfinished restores that were dropped because of the limit. No snapshot has its id, so
+ * all items count as not yet restored.
+ */
 const FORGOTTEN_RESTORE: Source = { id: '', isNew: true, ranges: [], wholeRestore: 'begun' };
 
 export function withSource(sources: readonly Source[], added: Source): readonly Source[] {

@@ -11,7 +11,10 @@ import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from '
  */
 export type Verdict = 'continues' | 'resembles' | 'differs';
 
-/** From this size on, one day's messages never change nearly every chunk of a database. */
+/**
+ * The size from which a database counts as large. One day's messages never change nearly every chunk of such
+ * a database.
+ */
 export const LARGE_DATABASE_BYTES = 256 << 10;
 const NEARLY_ALL = 0.9;
 
@@ -170,26 +173,29 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
     if (isAncestorRestored) return 'resembles';
     return lead === 0 ? inDoubt : 'differs';
   });
-  // Doubt a restored database that was rewritten or reset: the app may have read it only to show it.
+  // Do not assume descent if a restored database was rewritten or reset: the app may have read it only to
+  // show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
-  // The app may have deleted its own item to make room for a restore that was then interrupted.
+  // Do not assume descent after an interrupted restore: the app may have deleted its own item to make room
+  // for that restore.
   const isRestoreInterrupted =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreInterrupted && mayBeNew(change)) verdicts.push('resembles');
-  // Doubt a small database that has shrunk, because not every interruption leaves a trace in the state.
+  // Do not assume descent if a small database has shrunk, because not every interruption leaves a trace in
+  // the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);
 }
 
 /**
  * Lists the restored items that the app does not seem to use. The SDK does not see where an app puts an item.
- * If most of those that are new to the device miss its backup, the app has only shown them, or put them into
- * another folder.
+ * If most of those that are new to the device are missing from its backup, the app has only shown them, or
+ * put them into another folder.
  */
 function unusedItemsOf({ difference, had }: Origin, { origins, hadUnknownData }: Past): string[] {
   const { manifest, changes } = difference;
-  // Doubt all changed items. The device's own database, with other messages, would pass for the restored one
-  // after a day of use.
+  // Treat all changed items as unused. The device's own database, with other messages, could be mistaken for
+  // the restored one after a day of use.
   if (hadUnknownData) return [...changes.keys()].filter(had);
   const older = origins.filter(({ source }) => !source.isNew);
   const gained = [...manifest.items.keys()].filter(
@@ -253,8 +259,8 @@ const isRepaired = ({ before, after }: Change): boolean =>
   !isMutable(before) && before.version === after?.version && before.fingerprint === after?.fingerprint;
 
 /**
- * Judges by whether all changed items have only grown. This serves a device that got its data in another way,
- * such as from the former phone.
+ * Judges an earlier snapshot by whether all its changed items have only grown. This is for a device that got
+ * its data in another way, such as from the former phone.
  */
 export function judgeByLikeness(earlier: Difference): Verdict {
   const hasGrown = (change: Change): boolean =>
