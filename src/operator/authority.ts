@@ -1,6 +1,6 @@
 /**
- * A certificate authority for the nodes' TLS keys. Any other will do as well, because trust in a node does not
- * depend on TLS: its identity key signs what it says (docs/spec/token.md).
+ * A certificate authority for the nodes' TLS keys. Any other CA would work too, because trust in a node does
+ * not depend on TLS: its identity key signs what it says (docs/spec/token.md).
  */
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -8,9 +8,9 @@ import type { JsonGeneralName, X509Certificate } from '@peculiar/x509';
 import { loadX509 } from '#platform/system';
 
 export interface Authority {
-  /** PEM. */
+  /** The CA certificate, in PEM. */
   readonly certificate: string;
-  /** P-256. */
+  /** The CA's private key, on P-256. */
   readonly key: KeyObject;
 }
 
@@ -46,7 +46,12 @@ export async function makeAuthority(
   return { certificate: pem(certificate), key };
 }
 
-/** @param publicKey SubjectPublicKeyInfo @param hosts names and IP addresses @returns PEM */
+/**
+ * Issues a TLS certificate.
+ * @param publicKey SubjectPublicKeyInfo
+ * @param hosts names and IP addresses
+ * @returns PEM
+ */
 export async function certify(
   { certificate, key }: Authority,
   { name, publicKey, hosts }: { name: string; publicKey: BufferSource; hosts: readonly string[] },
@@ -75,7 +80,11 @@ export async function certify(
   return pem(made);
 }
 
-/** @param request PKCS #10 in PEM @returns its SubjectPublicKeyInfo */
+/**
+ * Extracts the public key from a certificate request.
+ * @param request PKCS #10 in PEM
+ * @returns its SubjectPublicKeyInfo
+ */
 export function keyOfRequest(request: string): BufferSource {
   const x509 = loadX509();
   return new x509.Pkcs10CertificateRequest(request).publicKey.rawData;

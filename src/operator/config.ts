@@ -12,7 +12,7 @@ import { isId, toId } from '#protocol/base';
 import { custodyPolicy } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 
-/** The maximum that a witness admits. */
+/** The longest validity of a fleet entry that a witness admits, in days. */
 export const VALID_DAYS_MAX = 400;
 
 const id = v.pipe(v.string(), v.check(isId, 'expected 64 lower-case hex digits'), v.transform(toId));
@@ -159,7 +159,10 @@ export type OperatorConfig = v.Output<typeof config>;
 /** The configuration as the operator writes it. */
 export type OperatorConfigFile = v.Input<typeof config>;
 
-/** @throws `configuration` naming the file and the key */
+/**
+ * Reads and validates the operator's configuration.
+ * @throws `configuration` naming the file and the key
+ */
 export function readOperatorConfig(file: string): OperatorConfig {
   const { value, at } = readConfiguration(file, readableOperatorConfig);
   const { token: hsm, release, tls, witness, nodesAuthorityFile, fleets, ...rest } = value;

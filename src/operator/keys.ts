@@ -12,9 +12,9 @@ import type { SignBytes, Vkey } from '#protocol/notes';
 import type { WebOptions } from './clients/https.ts';
 import type { OperatorConfig } from './config.ts';
 
-/** Countersigns checkpoints. It is never a key that signs entries. */
+/** The operator's key that countersigns checkpoints. It never signs entries. */
 export const OPERATOR_KEY: KeySpec = { label: 'holdfast-operator', kind: 'ed25519' };
-/** The default, if the configuration names no other key. */
+/** The default entry-signing key, if the configuration names no other. */
 export const RELEASE_KEY: KeySpec = { label: 'holdfast-release', kind: 'ed25519' };
 
 export interface CosigningKey {
@@ -22,7 +22,11 @@ export interface CosigningKey {
   close(): Promise<void>;
 }
 
-/** @param vkey the operator's key in the roots @throws `configuration` if the token has another key */
+/**
+ * Opens the operator's key that countersigns checkpoints.
+ * @param vkey the operator's key in the roots
+ * @throws `configuration` if the token has another key
+ */
 export async function openCosigningKey(
   { token }: OperatorConfig,
   vkey: Vkey,

@@ -1,4 +1,7 @@
-/** What `holdfast doctor` has found: the result of each check, and what people must do by which date. */
+/**
+ * Collects the findings of `holdfast doctor`: the result of each check, and what people must do by which
+ * date.
+ */
 import { EXPIRIES, HoldfastError, REMEDIES, warningMs } from '#protocol/base';
 
 export type Level = 'ok' | 'warning' | 'error';
@@ -15,7 +18,7 @@ export interface Finding {
 export interface Duty {
   readonly level: Level;
   readonly what: string;
-  /** ISO 8601. Absent if no date ends it. */
+  /** The deadline, in ISO 8601. Absent if the duty has none. */
   readonly due?: string;
   /** What happens if nobody does it. */
   readonly otherwise: string;
@@ -68,7 +71,10 @@ export class Report {
     this.dueAt(dueMs, warningMs(kind, lifeMs), { ...duty, command: REMEDIES[EXPIRIES[kind].problem] });
   }
 
-  /** @param warnMs how long before `dueMs` somebody should begin */
+  /**
+   * Adds a duty with a deadline.
+   * @param warnMs how long before `dueMs` somebody should begin
+   */
   dueAt(dueMs: number, warnMs: number, duty: Omit<Duty, 'level' | 'due'>): void {
     const leftMs = dueMs - Date.now();
     const level = leftMs <= 0 ? 'error' : leftMs < warnMs ? 'warning' : 'ok';
@@ -78,7 +84,8 @@ export class Report {
 
 export function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // If a name has several addresses, the error of all of them has a code and no message.
+  // Fall back to the error's code. If a host name has several addresses and all fail, the error has a code
+  // and no message.
   const message = error.message || String((error as NodeJS.ErrnoException).code);
   const evidence = Object.entries(error instanceof HoldfastError ? error.evidence : {});
   const news = evidence.filter(([name, value]) => name !== 'answer' || !message.includes(String(value)));

@@ -27,6 +27,7 @@ export interface RollingRestartOptions {
 }
 
 /**
+ * Changes the nodes one at a time.
  * @returns the names of the changed nodes
  * @throws `unreachable` naming the node that does not vote
  */
@@ -95,7 +96,10 @@ async function stateOf({ url }: EntryNode, client: HttpClient): Promise<State> {
   }
 }
 
-/** @returns the measurement that the node reports */
+/**
+ * Waits until the node votes again.
+ * @returns the measurement that the node reports
+ */
 async function waitUntilVoting(
   node: EntryNode,
   { client, waitMs, say }: RollingRestartOptions,

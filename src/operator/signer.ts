@@ -24,7 +24,10 @@ export function toLowS(signature: Uint8Array): Uint8Array {
   return concatBytes(signature.subarray(0, 32), Uint8Array.from(Buffer.from(s, 'hex')));
 }
 
-/** @param key a person's public key: 32 or 33 bytes in base64url */
+/**
+ * Converts a person's public key to a `KeyObject`.
+ * @param key a person's public key: 32 or 33 bytes in base64url
+ */
 export function keyObjectOf(key: string): KeyObject {
   const raw = fromBase64url(key);
   const der = raw.length === 32 ? Buffer.concat([ED25519_SPKI_PREFIX, raw]) : Buffer.from(spkiOf(raw));

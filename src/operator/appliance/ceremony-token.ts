@@ -33,8 +33,8 @@ type Pin = Parameters<CeremonyToken['adopt']>[0];
 const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.file, 'the PIN file'));
 
 /**
- * Whether a listed vendor has certified the host's TPM. A host that gets a sealed policy needs a true endorsement
- * certificate, as its spares will.
+ * Tells whether a listed vendor has certified the host's TPM. A host that gets a sealed policy must have a
+ * valid endorsement certificate, as its spares must later. For other hosts, a vendor's root is enough.
  */
 export const isCertified = (
   { certificate, intermediates }: Enrolment,
@@ -44,7 +44,7 @@ export const isCertified = (
     ? isEndorsed(certificate, vendors, { intermediates })
     : hasVendorRoot(certificate, vendors, { intermediates });
 
-/** Enrols the host. @throws `not-allowed` unless it is one that the location permits; as `enrol` */
+/** Enrols the host. @throws `not-allowed` unless the location permits this host; as `enrol` */
 export async function requireHost(location: ApplianceLocation): Promise<Enrolment> {
   const { url, images, ...known } = location;
   const found = await enrol(url, known.endorsement);
@@ -63,7 +63,10 @@ export interface ApplianceAccess {
   readonly approval: () => Promise<string>;
 }
 
-/** The log in which a spare has waited, and the id of its change. */
+/**
+ * Identifies a spare's waiting time: the log in which it has waited, and the id of the change that proposed
+ * it.
+ */
 export interface Wait {
   readonly log: LogAccess;
   readonly change: Id;
@@ -86,7 +89,10 @@ export class ApplianceToken implements CeremonyToken {
   }
 
   readonly readSlot = () => this.#call<Facts>('readSlot', this.#slot, '');
-  /** The given PIN only approves ceremonies, because the image makes the token's real PINs itself. */
+  /**
+   * Initialises the token. The given PIN only approves ceremonies, because the appliance generates the
+   * token's real PINs itself.
+   */
   readonly initialise = (_: Pin, pin: Pin) => this.#call<void>('take', { slot: this.#slot }, textOf(pin));
   readonly adopt = (old: Pin, pin: Pin) =>
     this.#call<void>('take', { slot: this.#slot, old: { user: textOf(old) } }, textOf(pin));

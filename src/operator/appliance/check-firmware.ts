@@ -1,4 +1,6 @@
-/** Judges from the event log of any system whether an appliance could boot and attest there. Pure. */
+/**
+ * Decides from a machine's TPM event log whether an appliance could boot and attest on it. It does no I/O.
+ */
 
 import {
   describeEvent,

@@ -108,7 +108,8 @@ export async function admitImage(
 }
 
 /**
- * Proves an image's wait to a host of release 0.4, which takes two bundles.
+ * Proves to a host of release 0.4 that an image has waited in the log. That release takes two bundles as
+ * proof.
  * @throws `missing`; the host's error for the newest entry, if it accepts none
  */
 export async function showWaited(

@@ -3,13 +3,13 @@ import { createPublicKey } from 'node:crypto';
 import type { AgentStatus, Cause } from '#appliance/operator-client';
 import { keyObjectOf } from '../signer.ts';
 
-/** What ceremonies gave a host's TPM: the active token, the site's spare, or neither. */
+/** What a host's TPM keeps the PIN of: the active token, the site's spare, or neither (`cards`). */
 export type HostRole = 'token' | 'spare' | 'cards';
 
 const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';
 const SPARE_LOST =
   'If that cannot be done, the site has lost its spare: "holdfast deploy spare SITE --replace SPARE" makes another.';
-/** The causes that may pass, and so are no reason to give a host up. */
+/** The causes of failure that may be temporary, and so are no reason to abandon a host. */
 const PASSING: readonly (string | undefined)[] = ['device-error', 'token-disk'] satisfies Cause[];
 const REMEDIES: Readonly<Record<Cause, string>> = {
   'other-firmware':

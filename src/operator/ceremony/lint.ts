@@ -6,7 +6,7 @@ import { assert } from '#protocol/base';
 import { withRole } from './participants.ts';
 import type { Plan, Step } from './plan.ts';
 
-/** The attributes that must be read back after a key is made. Only the HSM itself can report them wrong. */
+/** The attributes that must be read back after a key is made. Only the HSM itself could misreport them. */
 const REQUIRED_ATTRIBUTES = [
   'CKA_LOCAL',
   'CKA_SENSITIVE',

@@ -36,7 +36,7 @@ export const signer = v.strictObject({ name: personName, key: signingKey });
 const signersParameters = v.strictObject({
   operator: signer,
   observers: v.list(signer, 1, 8),
-  /** They may be custodians too, as in a company of three. */
+  /** Allows the operator and the observers to be custodians too, as in a company of three people. */
   signersHoldCards: v.optional(v.literal(true)),
 });
 
@@ -91,7 +91,10 @@ export const attendedParameters = {
   custody,
 };
 
-/** For a ceremony that hands out no card: only as many custodians come as open its tokens. */
+/**
+ * The schema of `attendance` for a ceremony that hands out no card. With `threshold`, only as many custodians
+ * attend as are needed to open its tokens.
+ */
 export const thresholdAttendance = v.optional(v.literal('threshold'));
 
 export type AttendedParameters = v.Output<ReturnType<typeof v.strictObject<typeof attendedParameters>>> & {

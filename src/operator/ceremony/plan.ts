@@ -20,7 +20,7 @@ export interface Condition {
   /** The condition in words, for the dry run and the error message. */
   readonly must: string;
   readonly holds: (facts: Facts, recorded: RecordedFacts) => boolean;
-  /** The ceremony may continue without this, if an exception with a reason is recorded. */
+  /** The ceremony may continue although this condition fails, if an exception with a reason is recorded. */
   readonly excusable?: true;
 }
 
@@ -53,7 +53,7 @@ export interface SpokenDigest extends ScriptTopic {
   readonly onPaper?: true;
 }
 
-/** What observers confirm after the reading. */
+/** Returns the statement that observers confirm after a digest was read aloud. */
 export const digestConfirmation = ({ what, onPaper }: SpokenDigest): string =>
   `the 24 words of ${what} that were read aloud are the ones shown${onPaper ? ', and the ones on the paper that I brought' : ''}`;
 
@@ -76,11 +76,14 @@ export interface Step<Workspace> {
    * create the same.
    */
   readonly creates?: readonly string[];
-  /** If the step needs nothing but this token. The check before the ceremony then tries it on a new token. */
+  /**
+   * The name of a token, if the step needs nothing but that token. The check before the ceremony then tries
+   * the step on a new token.
+   */
   readonly worksOn?: string;
   /** The key that the step makes in that token. */
   readonly makesKey?: KeySpec;
-  /** Says how the step has turned out, if the plan leaves that to the token. */
+  /** Describes the step's result, if that depends on the token and is not fixed by the plan. */
   readonly outcome?: (facts: Facts) => string;
   /** The token on which this step tries misuse. */
   readonly misuseTarget?: string;

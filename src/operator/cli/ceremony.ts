@@ -261,9 +261,9 @@ function verify({ dir, transcript, entry, signer = new Map(), json }: VerifyOpti
   });
 }
 
-// Reads the parameters of a ceremony from their file. `{"file": PATH}` stands for the text of another file,
-// such as a fleet entry or a vkey. The path is relative to the folder of the parameters. The plan and the
-// transcript hold the text itself.
+// The options that give a ceremony's parameters. In a parameters file, `{"file": PATH}` stands for the text
+// of another file, such as a fleet entry or a vkey. The path is relative to the folder of the parameters. The
+// plan and the transcript hold the text itself.
 
 interface ParameterOptions {
   readonly nodes?: number;

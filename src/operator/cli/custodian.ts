@@ -87,7 +87,7 @@ function hasStoredPin(socket: string): boolean {
  * without them.
  */
 async function untilPinIsStored(socket: string): Promise<void> {
-  // systemd removes the folder when the core ends.
+  // Stop waiting if the socket's folder is gone: systemd removes it when the core ends.
   for (let waited = 0; waited < START_SECONDS && existsSync(dirname(socket)); waited += 1) {
     if (hasStoredPin(socket))
       return say('The host has stored the PIN. The node now restarts without custodians.');

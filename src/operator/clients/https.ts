@@ -29,7 +29,8 @@ export class Web {
     this.#who = who;
     const { isInToken, ...identity } = credentials ?? {};
     const tls = { ...identity, ...(authority !== undefined && { ca: authority }) };
-    // With a key in a token, connect directly: it signs only for the TLS thread, which supports no proxies.
+    // With a key in a token, connect directly: such a key signs only for the TLS thread, which supports no
+    // proxies.
     const route = isInToken ? { connect: connectorOver(() => tls, { limitMs }) } : { tls, proxy: true };
     this.#client = new HttpClient({ ...route, timeoutMs: limitMs });
   }

@@ -46,7 +46,8 @@ export async function readPage(
   timeoutMs = ANSWER_MS,
 ): Promise<{ status: number; text: string }> {
   const client = clientFor(endpoint, timeoutMs);
-  // The URL of a metrics listener may have a password for a proxy in front.
+  // Send the secret only to a TLS endpoint. The URL of a metrics listener may contain a password for a proxy
+  // instead.
   const answer =
     typeof endpoint === 'string'
       ? client.read(new URL(path, endpoint).href)

@@ -3,7 +3,7 @@ import { HttpClient } from '#platform/http';
 import * as v from '#protocol/schema';
 import { parseReadyJson } from './ready-json.ts';
 
-/** Maximum time for an answer. A healthy program needs much less. */
+/** The timeout of a readiness request. A healthy program answers much sooner. */
 const READINESS_TIMEOUT_MS = 2000;
 
 /**

@@ -67,7 +67,8 @@ export async function collectVotes(voters: Voters, request: Signed): Promise<Wit
   const others = await askOthers(voters, wanted.site, async (web, { id, url }) => {
     const answer = await web.post(url + ROUTE, 'application/json', encodeText(signedStatement, request));
     const { signed } = decodeText(nodeStatement, fromUtf8(answer), 'its answer');
-    // Ignore the entry's chains of tokens, because it may be from before that node's own withdrawals.
+    // Verify the vote without the entry's lists of successor tokens, because the entry may be older than that
+    // node's own withdrawals.
     const vote = verifyNodeStatement('node/withdrawal', signed, withoutSuccessors(voters.fleet), verifyP256);
     return matches({ ...wanted, signer: id }, vote)
       ? signed

@@ -96,7 +96,7 @@ export function locateToken(
     profile,
     initString,
     environment: Object.keys(variables).length > 0 ? variables : environment,
-    // The path is relative, so that the deployment's folder can move.
+    // Make the path relative to a ceremony's folder, so that the deployment's folder can move.
     tokenFiles: tokenFiles && {
       ...tokenFiles,
       folder: relative(at(ANY_CEREMONY), join(at(tokenFiles.folder), name)),

@@ -214,7 +214,8 @@ function clientFiles(lineage: FleetLineage): Files {
   const inUse = lineage.all.filter(({ state }) => state === 'active' || state === 'retiring');
   const { at, tls, login } = deployment;
   const isSimulated = entry.fleets.some(({ nodes }) => nodes.some(({ token }) => token.simulated));
-  // Only a deliberate trial lets clients accept simulated tokens, and not an HSM that counts as simulated by mistake.
+  // Let clients accept simulated tokens only in a deliberate trial. An HSM that counts as simulated by
+  // mistake must not have that effect.
   const isTrial =
     inUse
       .flatMap((member) => member.deployment.sites)

@@ -50,7 +50,7 @@ export function adviseFleet(
       'too few nodes answer with a token that works',
       `Start and unlock the nodes that are down. If their tokens are lost for good, run ${RESTORE}.`,
     );
-  // Too few others are left to vouch for a node.
+  // Advise the starting nodes if too few others are running to vouch for them.
   if (running.length - 1 < weakQuorum(fleet))
     for (const node of running)
       if (node.membership === 'starting' && !isQuarantined(node))
@@ -74,7 +74,8 @@ export function adviseHost(
   const restore = isApproved
     ? 'This host has the approval of a restore. If that is unfinished, the operator runs "holdfast deploy restore" again once all hosts run. If this node has voted since, start the others, or have the nodes readmitted.'
     : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore".';
-  // /ready has no code for a peer that answers but does not vote, so only unreachable peers settle the question.
+  // /ready has no code for a peer that answers but does not vote, so only unreachable peers prove that too
+  // few nodes vote.
   const diagnosis =
     (node.inReach ?? 1) - 1 < weakQuorum(fleet)
       ? 'Too few nodes vote to resynchronise this one.'

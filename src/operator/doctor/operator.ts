@@ -86,7 +86,8 @@ export async function checkWitness(
 
 async function fetchLogSize(web: Web, url: string): Promise<number> {
   const checkpoint = await web.get(`${url}/checkpoint`);
-  // An empty log may have signed nothing yet.
+  // Without a checkpoint, ask for the policy to recognise a witness: an empty log may have signed nothing
+  // yet.
   if (checkpoint === undefined && (await web.get(`${url}/policy`))) return 0;
   const parsed = checkpoint && tryVerify(() => parseCheckpoint(parseNote(fromUtf8(checkpoint)).text));
   return parsed?.size ?? fail('not-found', `a server answers at ${url}, but it has no log`);

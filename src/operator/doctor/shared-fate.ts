@@ -1,4 +1,7 @@
-/** Finds who could end a fleet in TPM custody by one firmware update. Pure. */
+/**
+ * Finds the vendors and providers whose single firmware update could lock out a fleet in TPM custody. It does
+ * no I/O.
+ */
 
 import type { FirmwareChange } from '#protocol/attestation';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';

@@ -82,11 +82,12 @@ export class EvidenceArchive {
       mkdirSync(dirname(join(staging, path)), { recursive: true, mode: MODES.folder });
       writeFileSync(join(staging, path), bytes, { mode: MODES.file, flush: true });
     }
-    // A temporary folder is private, and a timer's umask makes the rest so.
+    // Make all files readable for the web server. A temporary folder is private, and a timer's umask makes
+    // its content private too.
     for (const path of ['.', ...readdirSync(staging, { recursive: true, encoding: 'utf8' })])
       chmodSync(join(staging, path), files.has(path) ? MODES.file : MODES.folder);
-    // After an interruption between the renaming and the index, a complete folder is left that the index does
-    // not list.
+    // Remove a leftover folder. An interruption between the renaming and the index update leaves a complete
+    // folder that the index does not list.
     if (existsSync(target)) rmSync(target, { recursive: true });
     renameSync(staging, target);
     this.#listed.push(listed);

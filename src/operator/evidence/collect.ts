@@ -38,6 +38,7 @@ export interface CollectOptions {
 export type CollectedEvidence = Omit<PublicationInput, 'previous'>;
 
 /**
+ * Collects and checks the files of one publication.
  * @throws `missing` if no bundle was published yet; `untrusted-bundle` if a verifier would refuse the bundle;
  *   `configuration` if a file that the entry names is missing
  */
@@ -81,8 +82,8 @@ function requireValidBundle(
     nowMs,
     verify: verifyP256,
   });
-  // A retiring fleet accepts no registrations, and old tokens may exist still. The report says so, but that
-  // must not prevent publishing.
+  // Ignore the findings `fleet` and `tokens`. A retiring fleet accepts no registrations, and old tokens may
+  // exist still. The report says so, but that must not prevent publishing.
   const wrong = findings.find(
     ({ name, result }) => result !== 'good' && result !== 'noted' && name !== 'fleet' && name !== 'tokens',
   );

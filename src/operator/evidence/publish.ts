@@ -34,7 +34,10 @@ export interface PublishEvidenceOptions extends CollectOptions {
   readonly keepsRecent?: boolean;
 }
 
-/** Each publication stays for good, so a daily timer does not add one each day. It is stale after 14. */
+/**
+ * How long a publication counts as recent. Publications are kept for ever, so a daily timer must not add one
+ * each day. One is stale after 14 days.
+ */
 const RECENT_MS = 3 * DAY_MS;
 
 export interface PublishedEvidence {
@@ -44,7 +47,10 @@ export interface PublishedEvidence {
   readonly notice: TokenNotice | undefined;
 }
 
-/** @throws `path` if this entry was published today with another bundle; errors of the token */
+/**
+ * Adds a publication to the evidence folder.
+ * @throws `path` if this entry was published today with another bundle; errors of the token
+ */
 export function publishEvidence(
   folder: string,
   { signing, keepsRecent, ...options }: PublishEvidenceOptions,

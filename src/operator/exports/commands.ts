@@ -1,4 +1,4 @@
-/** The commands that make and look after a service. */
+/** Lists the CLI commands that set up and operate a service. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { Commands } from '#platform/output';
@@ -43,7 +43,10 @@ export const operatorCommands: Commands = {
   },
 };
 
-/** @param openStorage the backup command's access to folders and S3 */
+/**
+ * Returns the `snapshots` command.
+ * @param openStorage the backup command's access to folders and S3
+ */
 export const snapshotCommands = (openStorage: OpenStorage): Commands => ({
   snapshots: {
     about: 'list and get the snapshots that the daily job has stored',
@@ -57,7 +60,7 @@ export const developmentCommands: Commands | undefined = existsSync(new URL('../
       dev: {
         about: 'run a fleet on this machine',
         load: async () => {
-          // The modules of `dev` cannot even be imported without the addons.
+          // Build the native addons first, because the modules of `dev` cannot be imported without them.
           (await import('../cli/dev/prerequisites.ts')).buildAddons();
           return (await import('../cli/dev.ts')).devCommands();
         },

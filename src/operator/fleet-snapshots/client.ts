@@ -69,7 +69,10 @@ export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode
   });
 }
 
-/** Stands for a node that cannot be asked, so that its cause is listed with those of the others. */
+/**
+ * Returns a client whose calls all fail, for a node that cannot be asked. Its error is then listed with those
+ * of the other nodes.
+ */
 export const unreachableNode = (url: string, why: string): SnapshotNode => ({
   url,
   call: async () => fail('unreachable', why),

@@ -92,7 +92,7 @@ async function fetchOnce({ fleet, node, file, isLate }: Fetching): Promise<Verif
       const isIntact = part.pages === pages && part.last === digest;
       return isIntact ? part : fail('malformed', `${node.url} sent other pages than it signed`);
     }
-    // A page is one line of the file.
+    // Refuse a page with other characters, because each page must be one line of the file.
     if (page === undefined || !/^[\w-]+$/.test(page)) return fail('malformed', `${node.url} sent no page`);
     await appendFile(file, `${page}\n`);
     digest = nextPartDigest(digest, page);

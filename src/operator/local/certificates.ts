@@ -4,7 +4,7 @@ import { certify, makeAuthority } from '../authority.ts';
 
 export interface TlsServer {
   readonly name: string;
-  /** 33 bytes, compressed. The private key stays in the token. */
+  /** The server's public key: 33 bytes, compressed. The private key stays in the token. */
   readonly tlsKey: Uint8Array;
 }
 
@@ -16,10 +16,14 @@ export interface TlsCertificates {
 }
 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
-/** Apple refuses a server's certificate of more than 825 days, also under an authority that the app trusts. */
+/**
+ * The lifetime of a server certificate. Apple refuses a server's certificate of more than 825 days, also
+ * under an authority that the app trusts.
+ */
 const SERVER_LIFETIME_MS = 824 * 86_400_000;
 
 /**
+ * Makes a certificate authority, and a certificate for each server.
  * @param validFrom, validUntil milliseconds since 1970
  * @param host a further address of the servers
  */

@@ -18,7 +18,10 @@ const AUDIENCE = 'holdfast';
 const LOOPBACK = '127.0.0.1';
 const accountsUrl = (port: number): string => `http://${LOOPBACK}:${port}`;
 
-/** An emulated node is a hundred times slower. Others must ask it seldom, and wait for it. */
+/**
+ * Returns the timeouts and intervals for a fleet with appliances. An emulated node is a hundred times slower,
+ * so the others must ask it less often, and wait longer.
+ */
 const withAppliances = (isLogged: boolean) => ({
   peer: { handshakeLimitMs: 60_000, requestLimitMs: 60_000 },
   timing: { limitMs: 60_000, peerLimitMs: 30_000, rejoinIntervalMs: 3_000, catchUpIntervalMs: 10_000 },
@@ -54,7 +57,7 @@ export function developmentDeployment(
       entryFile: `../${FLEET_FILES.entry}`,
       core: null,
       dataDir: 'data',
-      // All clients have the same address here, so they share one limit.
+      // Raise the rate limit, because all clients have the same address here, and so share one limit.
       public: { host, requestsPerMinute: 1_000_000 },
       peer: { host: LOOPBACK },
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],

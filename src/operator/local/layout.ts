@@ -20,8 +20,8 @@ import { hostsOf, readRehearsal, type SimulatedHost } from './rehearsal.ts';
 export const PROJECT = join(import.meta.dirname, '../../..');
 export const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /**
- * An installed program keeps nothing in its own folder, because the next upgrade replaces that. scripts/fleet names the
- * checkout's folder for its bundle.
+ * The default folder of a development fleet. An installed program keeps nothing in its own folder, because
+ * the next upgrade replaces that. scripts/fleet names the checkout's folder for its bundle.
  */
 export const DEFAULT_FOLDER =
   process.env['HOLDFAST_DEV_DIR'] ?? resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
@@ -46,7 +46,7 @@ export interface Member {
   /** URL of a node's metrics, in Prometheus' text format. */
   readonly metrics?: string;
   readonly isAppliance?: true;
-  /** Of a simulated host: the URL of its agent. */
+  /** The URL of the agent, if the member is a simulated host. */
   readonly agent?: string;
 }
 
@@ -81,17 +81,23 @@ export const TRANSPARENCY_FILES = {
 
 export const transcriptFile = (folder: string): string => join(folder, FLEET_FILES.transcript);
 
-/** @throws `missing` if the folder holds no finished fleet, `malformed` if its transcript is invalid */
+/**
+ * Returns the layout of the development fleet in this folder.
+ * @throws `missing` if the folder holds no finished fleet, `malformed` if its transcript is invalid
+ */
 export function requireLayout(folder: string): FleetLayout {
   const rehearsal = readRehearsal(folder);
   if (rehearsal === undefined) return layoutOf(folder, requireParameters(folder));
   const members = (areSpares: boolean): Member[] =>
     hostsOf(rehearsal).flatMap((host) => (host.isSpare === areSpares ? hostMember(folder, host) : []));
-  // Not a spread, which would read `authority` now.
+  // Use `Object.assign`, because a spread would evaluate the getter `authority` now.
   return Object.assign(layoutOf(folder, rehearsal.fleet), { nodes: members(false), spares: members(true) });
 }
 
-/** @throws as `requireLayout` */
+/**
+ * Reads the parameters of a development fleet from its transcript.
+ * @throws as `requireLayout`
+ */
 export function requireParameters(folder: string): DevelopmentParameters {
   const file = transcriptFile(folder);
   const lines = existsSync(file) ? parseTranscript(readFileSync(file, 'utf8')).lines : [];
@@ -107,7 +113,10 @@ export const membersOf = ({ nodes, spares, accounts, witnesses }: FleetLayout): 
   ...witnesses,
 ];
 
-/** @throws `missing` if the fleet has no member of this name */
+/**
+ * Finds a member by its name.
+ * @throws `missing` if the fleet has no member of this name
+ */
 export function memberOf(layout: FleetLayout, name: string): Member {
   const members = membersOf(layout);
   const found = members.find((member) => member.name === name);
@@ -148,7 +157,7 @@ function layoutOf(
             witnessMember(folder, TRANSPARENCY_FILES.witness, overTheAir.witnessPort),
             witnessMember(folder, TRANSPARENCY_FILES.cosigner, overTheAir.thirdPartyPort),
           ],
-    // A replacement adds one.
+    // Read the CA certificates on each use, because replacing a node adds one.
     get authority() {
       return authorities.map((name) => readFileSync(join(folder, name), 'utf8')).join('');
     },

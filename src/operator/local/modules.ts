@@ -11,7 +11,7 @@ import { fail } from '#protocol/base';
 import type { Folder } from '../ceremony/run/folder.ts';
 
 export interface DevelopmentModule {
-  /** The random bytes of a PIN. */
+  /** The number of random bytes in a PIN. */
   readonly pinBytes: number;
   /** The token's block in a configuration, without the PIN. @param folder the node's, an absolute path */
   readonly location: (
@@ -26,7 +26,10 @@ export interface DevelopmentModule {
    * folder.
    */
   readonly initialise: (workspace: Folder, node: string, staging: string) => Promise<void>;
-  /** @throws `configuration` */
+  /**
+   * Checks that the module is installed.
+   * @throws `configuration`
+   */
   readonly requireInstalled?: () => void;
 }
 
@@ -57,13 +60,13 @@ const softHsm: DevelopmentModule = {
 };
 
 const openCryptoki: DevelopmentModule = {
-  // Its PINs have at most 8 characters.
+  // Use 6 random bytes, because openCryptoki's PINs have at most 8 characters.
   pinBytes: 6,
   location: (_, label) => ({ module: OPENCRYPTOKI, label }),
   environment: () => ({}),
   launcher: (folder) => [join(PROJECT, 'scripts/opencryptoki'), join(folder, 'tokens')],
   initialise: async (workspace, node, staging) => {
-    // Every new token has this PIN of its security officer.
+    // The security officer's initial PIN, which every new token has.
     const first = '87654321';
     const env = {
       ...process.env,
@@ -124,6 +127,7 @@ const MODULES = new Map([
 export const MODULE_NAMES = [...MODULES.keys()];
 
 /**
+ * Returns a PKCS#11 module for development nodes.
  * @param name one of `MODULE_NAMES`, or the path of a module that passes its calls on to SoftHSM, such as a
  * test double
  */

@@ -11,12 +11,19 @@ const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768'
 /** Ports that this process has tried already. One that it handed out would look free while its program is down. */
 const allocated = new Set<number>();
 
-/** @param first without it, any free ones @throws as `freePorts` */
+/**
+ * Chooses the ports of a new fleet.
+ * @param first the first of consecutive ports. Without it, any free ports are chosen.
+ * @throws as `freePorts`
+ */
 export async function choosePorts(count: number, first?: number): Promise<number[]> {
   return first === undefined ? freePorts(count) : Array.from({ length: count }, (_, i) => first + i);
 }
 
-/** @throws `configuration` if too few ports are free */
+/**
+ * Finds this many free ports.
+ * @throws `configuration` if too few ports are free
+ */
 export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];
   const begin = randomInt(LOWEST, BEYOND);
@@ -32,7 +39,10 @@ export async function freePorts(count: number): Promise<number[]> {
   return found;
 }
 
-/** @returns false if the port is in use, or was handed out before */
+/**
+ * Reserves a port for this process.
+ * @returns false if the port is in use, or was handed out before
+ */
 export async function takePort(port: number): Promise<boolean> {
   if (allocated.has(port)) return false;
   allocated.add(port);

@@ -1,4 +1,7 @@
-/** The choices of a development fleet in TPM custody, which its folder has from before the ceremony. */
+/**
+ * Defines the settings of a development fleet in TPM custody, which are saved in its folder before the
+ * ceremony.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { port, readConfiguration } from '#platform/system';
@@ -11,20 +14,24 @@ export const REHEARSAL_FILE = 'rehearsal.json';
 
 const rehearsal = v.strictObject({
   fleet: developmentParameters,
-  /** For each node that of its host, and that of its spare's. */
+  /** The ports of the agents: for each node, that of its host and that of its spare's host. */
   agentPorts: v.array(port),
 });
 export type Rehearsal = v.Output<typeof rehearsal>;
 
 export interface SimulatedHost {
-  /** That of its token, and of its folder. */
+  /** The name of the host's token, and of its folder. */
   readonly name: string;
   readonly node: DevelopmentNode;
   readonly isSpare: boolean;
   readonly agentPort: number;
 }
 
-/** @returns undefined if the folder has no fleet in TPM custody @throws `configuration` */
+/**
+ * Reads the settings of a development fleet in TPM custody.
+ * @returns undefined if the folder has no such fleet
+ * @throws `configuration`
+ */
 export function readRehearsal(folder: string): Rehearsal | undefined {
   const file = join(folder, REHEARSAL_FILE);
   return existsSync(file) ? readConfiguration(file, rehearsal).value : undefined;

@@ -53,7 +53,8 @@ export async function chooseParameters(
     nodes: Array.from({ length: size }, (_, i) => ({
       name: `node-${i + 1}`,
       region: `region-${i + 1}`,
-      // Clients refuse a fleet in which one operator runs enough nodes to reach the threshold.
+      // Give each node its own operator, because clients refuse a fleet in which one operator runs enough
+      // nodes to reach the threshold.
       operator: `operator-${i + 1}`,
       url: `https://${address}:${port(3 * i)}`,
       publicPort: port(3 * i),
@@ -134,7 +135,10 @@ export async function runDevelopmentCeremony(
   });
 }
 
-/** @throws `configuration` naming the flag that asks for another fleet */
+/**
+ * Checks that an existing fleet matches the given options.
+ * @throws `configuration` naming the flag that asks for another fleet
+ */
 export function requireMatching(
   folder: string,
   { nodes, vaultPagePort }: DevelopmentParameters,

@@ -21,7 +21,9 @@ import { makeTlsCertificates, type TlsServer } from './certificates.ts';
 import { configurationsOf } from './configs.ts';
 import { type DevelopmentModule, developmentModule } from './modules.ts';
 
-/** Whatever a module says of itself, its PIN is in the folder. */
+/**
+ * Every development token counts as simulated, whatever its module reports, because its PIN is in the folder.
+ */
 const SIMULATED = { class: 'host', simulated: true } as const;
 /** Prefix of folders with unfinished tokens. */
 const STAGING_PREFIX = 'making-';
@@ -70,7 +72,10 @@ export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, T
     rmSync(staging, { recursive: true });
   }
 
-  /** @param label the token's, if it has come to this folder from another */
+  /**
+   * Opens a node's token, or returns undefined if it does not exist yet.
+   * @param label the token's, if it has come to this folder from another
+   */
   token(node: string, label = node): RemoteToken | undefined {
     if (!existsSync(this.path(node, 'tokens'))) return undefined;
     const module = this.#moduleOf(node);

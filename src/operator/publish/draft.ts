@@ -20,7 +20,7 @@ import { isSameRestore } from '#transparency/admission';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 import { VALID_DAYS_MAX } from '../config.ts';
 
-/** Tolerance for clients whose clocks are slow. */
+/** How far a new entry is backdated, for clients whose clocks are slow. */
 const BACKDATED_MS = HOUR_MS;
 
 /** A fleet from its transcript, with its published evidence. */
@@ -38,9 +38,15 @@ export function withUrls<T extends Pick<FleetInput, 'nodes'>>(
   return { ...fleet, nodes: fleet.nodes.map((node) => ({ ...node, url: moved.get(node.name) ?? node.url })) };
 }
 
-/** Clients of older releases may ignore weights. They then register with the first active fleet, which is harmless. */
+/**
+ * The entry's field for weights, which clients of older releases may ignore. They then register with the
+ * first active fleet, which is harmless.
+ */
 const WEIGHT = 'fleets.weight';
-/** Clients of older releases may ignore successions. They then take a replaced node for absent. */
+/**
+ * The entry's field for successions, which clients of older releases may ignore. They then treat a replaced
+ * node as absent.
+ */
 const SUCCESSIONS = 'fleets.successions';
 
 /**
@@ -156,7 +162,8 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
         : [],
     ),
     ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
-    // A client that ignores these trusts the fleet no more than it would without them.
+    // Mark these fields as ignorable. A client that ignores them trusts the fleet no more than it would
+    // without them.
     ...(['custody', 'waiting', 'proposed', 'policy', 'restored'] as const).flatMap((name) =>
       all.some((item) => item[name]) ? `fleets.${name}` : [],
     ),

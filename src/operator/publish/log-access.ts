@@ -1,4 +1,7 @@
-/** Reads from the operator's files what a proof of a wait needs. It opens no token. */
+/**
+ * Reads from the operator's files what is needed to prove that a change has waited in the log. It opens no
+ * token.
+ */
 
 import { readConfiguredFile } from '#platform/system';
 import { newestOf, readRoots } from '#transparency/witness';

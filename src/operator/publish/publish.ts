@@ -1,7 +1,8 @@
 /**
- * `holdfast operator publish`, `refresh` and `retire`: put an entry into the log, and a bundle to the nodes.
+ * `holdfast operator publish`, `refresh` and `retire`: put an entry into the log, and deliver a bundle to the
+ * nodes.
  *
- *   check log -> draft -> sign -> nodes -> submit -> check log -> countersign -> bundle -> deliver
+ * check log -> draft -> sign -> nodes -> submit -> check log -> countersign -> bundle -> deliver
  *
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
@@ -48,7 +49,7 @@ export interface PublishResult extends DeliveryResult {
   /** When the entry and the newest root end. */
   readonly validUntil: string;
   readonly rootExpires: string;
-  /** What somebody must do soon. */
+  /** Warnings about what somebody must do soon. */
   readonly warnings: readonly string[];
 }
 
@@ -62,7 +63,7 @@ export interface PublishOptions {
   readonly readmit?: readonly Id[] | undefined;
   readonly endReadmission?: DraftOptions['endReadmission'];
   readonly restore?: DraftOptions['restore'];
-  /** Permits only the releases of the configuration, whatever a silent node runs. */
+  /** Permits only the releases of the configuration, whatever an unreachable node runs. */
   readonly dropReleases?: boolean | undefined;
 }
 
@@ -97,7 +98,8 @@ export async function publish(context: OperatorContext, given: PublishOptions = 
   const published = await distribute(context, now, true);
   state.dropCandidate();
   if (candidate.entry.digest !== last?.digest) return published;
-  // An entry that an earlier command left, perhaps months ago, may not have what this command asks for.
+  // Publish again if needed: an entry that an earlier command left unfinished, perhaps months ago, may lack
+  // what this command asks for.
   return asksForMore({ ...context, fleets }, last, options) || needsRenewal(candidate, options, clock())
     ? publish(context, options)
     : published;
@@ -117,7 +119,10 @@ function repeatsReadmission(
   return isSame && readCandidate(state)?.entry.digest === last.digest;
 }
 
-/** Whether an entry that was left is too old for this command. Repeating a renewal within a day makes no second one. */
+/**
+ * Whether an unfinished entry of an earlier command is too old for this command. Repeating a renewal within a
+ * day makes no second one.
+ */
 function needsRenewal({ entry, draftedMs }: Candidate, { renew }: PublishOptions, nowMs: number): boolean {
   return validityLeft(entry, nowMs) <= RENEW_BELOW || (renew === true && nowMs - draftedMs > DAY_MS);
 }
@@ -303,7 +308,7 @@ async function distribute(
   };
 }
 
-// What expires in a published fleet, and how the operator renews it. Pure.
+// The things that expire in a published fleet, and that the operator must renew.
 
 type Renewed = 'entry' | 'root';
 

@@ -1,4 +1,6 @@
-/** Puts a log together from the entries that the operator has submitted, for a standby witness. Pure. */
+/**
+ * Rebuilds the log from the entries that the operator has submitted, for a standby witness. It does no I/O.
+ */
 import { equalBytes, fail, NO_ID } from '#protocol/base';
 import { leafHash, MemoryTree, type TreeHead, treeRoot } from '#protocol/tlog';
 import { parseSignedEntry, type SignedEntry } from '#protocol/trust';

@@ -57,7 +57,8 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
       alarm('the log does not contain a tree that this operator has countersigned', { size, oldSize });
   }
 
-  // A key that was replaced may be a thief's, so it vouches for no entry.
+  // Count only the trees countersigned under the newest root. A replaced key may be a thief's, so it proves
+  // no entry to be the operator's own.
   const ownSize = Math.max(0, ...treesUnder(roots.latest).map((tree) => tree.size));
   for (let index = 0; index < size; index += 1) {
     const bytes = await leafAt(index, head.size, (tile) => witness.tile(tile));
@@ -98,8 +99,9 @@ export async function adoptCountersigned(context: OperatorContext): Promise<void
 }
 
 /**
- * Takes over the newest bundle that the operator's other machine has delivered. Otherwise this machine would take a
- * repair that the nodes have already for a new one, and let the next entry pass without a majority of the cosigners.
+ * Takes over the newest bundle that the operator's other machine has delivered. Otherwise this machine would
+ * mistake a repair that the nodes already have for a new one, and let the next entry pass without a majority
+ * of the cosigners.
  * @param size of the log, which `checkLog` has verified
  */
 export async function adoptDelivered(context: OperatorContext, size: number): Promise<void> {

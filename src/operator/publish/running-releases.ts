@@ -10,7 +10,7 @@ import type { PlannedFleet } from './draft.ts';
 
 /**
  * Asks a node which release it runs.
- * @returns undefined if it is silent, or its token has not signed the answer
+ * @returns undefined if it is unreachable, or its token has not signed the answer
  */
 async function measurementOf(
   { nodes, verify }: OperatorContext,

@@ -38,7 +38,7 @@ export async function signEntry(context: OperatorContext, drafted: Candidate): P
   const results = await Promise.allSettled(
     missing.map(async ({ fleet, node }) => {
       const line = await requestNodeSignature(context, released, signedText, fleet, node);
-      // Uses the current candidate, because other signatures arrived meanwhile.
+      // Add to `candidate` and not to `released`, because other signatures may have arrived meanwhile.
       candidate = addSignatures(context.state, candidate, [line]);
       context.report({ step: 'nodes', message: `${node.name} signed the entry` });
     }),

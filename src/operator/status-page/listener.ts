@@ -19,7 +19,7 @@ import { fail, HoldfastError } from '#protocol/base';
 import type { Overview } from './overview.ts';
 
 export interface OverviewListenerOptions extends KnownClientsOptions {
-  /** HTML. */
+  /** The page's HTML. */
   readonly page: string;
   readonly overview: () => Overview | undefined;
   readonly logger: Diagnostics;

@@ -7,7 +7,7 @@ import { HOUR_MS } from '#protocol/base';
 import type { Sample } from './overview.ts';
 
 const SPAN_MS = 10 * 60_000;
-/** One day. Use Prometheus to keep more. */
+/** The most samples that are kept: one day's worth. Use Prometheus to keep more. */
 const SAMPLES_MAX = 24 * 6;
 
 /** Metrics by their name and labels, exactly as the node writes them. */
@@ -17,7 +17,7 @@ export function parseMetrics(text: string): Metrics {
   return new Map(
     text.split('\n').flatMap((line): [string, number][] => {
       const [, name, value] = /^([a-z_]+(?:{[^}]*})?) ([0-9.e+-]+)$/i.exec(line) ?? [];
-      // One value that is no number would spoil the sums of the whole fleet.
+      // Drop a value that is not a number, because it would spoil the sums of the whole fleet.
       return name === undefined || !Number.isFinite(Number(value)) ? [] : [[name, Number(value)]];
     }),
   );
@@ -62,11 +62,14 @@ export class MetricSamples {
     return this.#samples;
   }
 
-  /** @param nodes the nodes that answered, by name */
+  /**
+   * Adds the metrics of one poll to the samples.
+   * @param nodes the nodes that answered, by name
+   */
   add(atMs: number, nodes: ReadonlyMap<string, Metrics>): void {
     const increases = [...nodes].map(([name, numbers]) => {
       const now = eventCountsIn(numbers);
-      // What a node counted before the first look has no time, unless the node started lately.
+      // Events that a node counted before the first poll cannot be dated, unless the node started recently.
       const startMs = 1000 * (numbers.get('process_start_time_seconds') ?? 0);
       const isYoung = this.#samples.length === 0 && atMs - startMs < HOUR_MS;
       this.sinceMs = Math.min(this.sinceMs, isYoung ? startMs : atMs);
@@ -75,8 +78,8 @@ export class MetricSamples {
       return previous === undefined ? undefined : increaseBetween(previous, now);
     });
     const rises = increases.filter((increase) => increase !== undefined);
-    // Every node counts the same guess, and some count it late. But only the node that got a request refuses
-    // it.
+    // Take the maximum over the nodes, because every node counts the same guess, and some count it late.
+    // Refusals are summed, because only the node that got a request refuses it.
     const most = (key: keyof EventCounts) => Math.max(0, ...rises.map((rise) => rise[key]));
     const waiting = Math.max(
       0,
@@ -110,7 +113,10 @@ export class MetricSamples {
   }
 }
 
-/** If a counter fell, the node restarted, and its counter began at zero. */
+/**
+ * Returns how much each counter has risen. A counter that fell means that the node restarted, and began again
+ * at zero.
+ */
 function increaseBetween(previous: EventCounts, now: EventCounts): EventCounts {
   const increase = (key: keyof EventCounts) =>
     now[key] >= previous[key] ? now[key] - previous[key] : now[key];

@@ -57,7 +57,7 @@ export class FleetMonitor {
     this.#options = options;
   }
 
-  /** Undefined until all nodes were asked once. */
+  /** The latest overview. Undefined until all nodes were asked once. */
   get overview(): Overview | undefined {
     return this.#overview;
   }
@@ -117,7 +117,7 @@ export class FleetMonitor {
   async #fetchTroubles(name: string): Promise<readonly string[] | undefined> {
     const endpoint = this.#options.metrics.get(name);
     if (endpoint === undefined) return undefined;
-    // These are only details, so a proxy's error page must not hide the node's state.
+    // Ignore errors: the troubles are only details, so a proxy's error page must not hide the node's state.
     return this.#readPage(endpoint, '/ready', 503)
       .then((text) => parse(readiness, parseReadyJson(text)).troubles)
       .catch(() => undefined);
@@ -156,7 +156,11 @@ export class FleetMonitor {
   }
 }
 
-/** @param other another status that is accepted besides 200 @throws for every other status */
+/**
+ * Returns the body of an answer.
+ * @param other another status that is accepted besides 200
+ * @throws for every other status
+ */
 function textOf(url: string, { status, text }: Answer, other = 200): string {
   if (status !== 200 && status !== other) throw new Error(`${url} answers with status ${status}`);
   return text;
@@ -188,6 +192,7 @@ interface BundleExpiries {
 }
 
 /**
+ * Finds when the parts of a bundle expire.
  * @param bundle the bundle, as a node serves it
  * @param root the text of the root.json that clients pin
  */

@@ -14,7 +14,7 @@ export interface Overview {
   readonly endings: readonly Expiry[];
   /** Says in a sentence what is wrong with the bundle of the fleet's keys. */
   readonly keysFault?: string;
-  /** One for every ten minutes, oldest first. */
+  /** One sample for every ten minutes, oldest first. */
   readonly samples: readonly Sample[];
   /** The samples hold nothing from before this time. */
   readonly countedSinceMs?: number;

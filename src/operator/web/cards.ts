@@ -14,7 +14,7 @@ function alertsCard({ matters }: Assessment): readonly HTMLElement[] {
   if (matters.length === 0) return [];
   const items = matters.map(({ tone, message, next }) => {
     const item = disclosure(tone, message, next);
-    // An operator on call must see the next step without a click.
+    // Expand the details, so that an operator on call sees the next step without a click.
     item.querySelector('details')?.setAttribute('open', '');
     return item;
   });

@@ -8,7 +8,9 @@ import { stateProblem } from '#protocol/api';
 import { DAY_MS, EXPIRIES, REMEDIES, remedyFor, troubleName, warningMs } from '#protocol/base';
 import type { Expiry, NodeOverview, Overview } from '../status-page/overview.ts';
 
-/** Older numbers do not describe the present: the page, or the process behind it, lost its connection. */
+/**
+ * The age at which an overview is outdated. The page, or the process behind it, has then lost its connection.
+ */
 const OLD_MS = 60_000;
 
 export interface Alert {
@@ -72,7 +74,7 @@ const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
 export const isVoting = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
 
 const STOPS_SERVICE: readonly string[] = ['shares-lost', 'deaf', 'disk-full'];
-/** The page shows these with the other dates, from `endings`. */
+/** The troubles that are about expiry dates. The page shows them with the other dates, from `endings`. */
 const OF_DATES: readonly string[] = ['certificate-expired', 'certificate-ends', 'bundle-old'];
 
 function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {

@@ -40,6 +40,7 @@ const HOUR_SECONDS = 3600;
 const STEP_SECONDS = 600;
 
 /**
+ * Makes the plots.
  * @returns a card for each plot, and `draw`. Call `draw` when the cards are in the page, and again when size
  *   or colours change.
  */
@@ -77,13 +78,15 @@ function lastHour({ key, label }: Line, samples: readonly Sample[]): string {
     : `${numbers.reduce((sum, value) => sum + value, 0)} ${label}`;
 }
 
-/** As the operator's browser writes them. Minutes are shown only if the ticks need them. */
+/**
+ * Formats the ticks of the time axis in the browser's locale. Minutes are shown only if the ticks need them.
+ */
 function timesOf(ticks: readonly number[], stepSeconds: number): string[] {
   const format = { hour: 'numeric', minute: stepSeconds < HOUR_SECONDS ? '2-digit' : undefined } as const;
   return ticks.map((seconds) => new Date(seconds * 1000).toLocaleTimeString(undefined, format));
 }
 
-/** From the first sample to the last. A single one stands in the middle. */
+/** Returns the range of the time axis, from the first sample to the last. A single sample is centred. */
 function timeRange(samples: readonly Sample[]): [number, number] {
   const [first, last] = [samples[0], samples.at(-1)].map((sample) => (sample?.atMs ?? Date.now()) / 1000) as [
     number,
@@ -110,7 +113,7 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
       height: HEIGHT,
       cursor: { show: false },
       legend: { live: false },
-      // Room for the last time on the axis.
+      // Leave room for the last label of the time axis.
       padding: [8, 28, 0, 0],
       scales: {
         x: { range: timeRange(samples) },

@@ -32,7 +32,10 @@ const OWN_STYLE = `
 .u-legend th, .u-legend td { padding: 0 var(--space-3) 0 0; border: 0; }
 `;
 
-/** @param digest SHA-256 of the script in base64 */
+/**
+ * Builds the page's HTML.
+ * @param digest SHA-256 of the script in base64
+ */
 export function fleetPage(script: string, digest: string, style: string): string {
   const policy = `default-src 'none'; style-src 'unsafe-inline'; font-src data:; script-src 'sha256-${digest}'; connect-src 'self'; form-action 'none'; base-uri 'none'`;
   const body = markup`${BODY}\n<script>${new Markup(script)}</script>`;

@@ -1,8 +1,8 @@
 /**
- * The PINs of a ceremony's tokens. They are generated here, split among the custodians at once, and kept in
- * memory while the ceremony runs. If a new process continues an interrupted ceremony, it asks for the cards.
- * PINs are never shown or stored. A custodian's cards are in clear only in a file that exists while that
- * custodian copies it.
+ * Manages the PINs of a ceremony's tokens. They are generated here, split among the custodians at once, and
+ * kept in memory while the ceremony runs. If a new process continues an interrupted ceremony, it asks for the
+ * cards. PINs are never shown or stored. A custodian's cards are in clear only in a file that exists while
+ * that custodian copies it.
  */
 
 import { identityToRecipient } from 'age-encryption';
@@ -27,9 +27,11 @@ export const HANDOVER = 'custody/handover';
 const nameOf = ({ token, pin }: Pick<PinId, 'token' | 'pin'>): string => `${token} ${pin}`;
 
 interface CustodyParameters extends AttendedParameters {
-  /** For existing tokens whose cards name a ceremony of their own: that ceremony, by token. */
+  /** Maps an existing token to the earlier ceremony that its cards name, if they name one of their own. */
   readonly earlier: Readonly<Record<string, string>>;
-  /** Returns the facts of this ceremony's handover, once that is on record. */
+  /**
+   * Returns the recorded facts of the step that hands out the cards, or undefined if it is not recorded yet.
+   */
   readonly handover: () => Facts | undefined;
   /** Folders with the encrypted shares of existing tokens (share-files.ts). */
   readonly shares?: readonly string[] | undefined;
@@ -119,7 +121,8 @@ export class Custody {
   async restorePins(tokens: readonly string[]): Promise<string[]> {
     if (this.#params.attendance === 'remote') return this.#restoreRemotely(tokens);
     const brought: string[] = [];
-    // The cards of each role, and of each earlier token, may be in a file of their own.
+    // Ask for the cards group by group, because those of each role, and of each earlier token, may be in a
+    // separate file.
     const cardOfToken = (token: string) =>
       this.#roleOf(token) ?? (Object.hasOwn(this.#params.earlier, token) ? token : undefined);
     for (const group of Map.groupBy(tokens, cardOfToken).values())
@@ -163,7 +166,8 @@ export class Custody {
     const folders = [this.#folder.folder, ...(this.#params.shares ?? [])];
     const accept = async (text: string): Promise<void> => {
       const read = this.#read(await openShares(text, required, folders), tokens);
-      // While a role changes site by site, a custodian has two cards for it.
+      // Merge the shares with those that this custodian has already given. While a role's custody changes
+      // site by site, a custodian has two cards for that role.
       for (const [custodian, shares] of Map.groupBy(read, (share) => share.custodian)) {
         const others = collected
           .get(custodian)
@@ -189,7 +193,7 @@ export class Custody {
       const brought = await this.restorePins(
         this.#tokens.filter((other) => this.#ceremonyOf(other) === this.#ceremonyOf(token)),
       );
-      // Other custodians may have come than before the interruption.
+      // Record who gave cards again, because they may be other custodians than before the interruption.
       if (this.#params.attendance) this.#session.recordCardsGivenAgain(brought);
     }
     return (

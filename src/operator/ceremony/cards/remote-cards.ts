@@ -1,4 +1,7 @@
-/** Gets a token's PIN from custodians who log in to the ceremony's machine, as they do to unlock a node. */
+/**
+ * Collects the shares of a token's PIN from custodians who log in to the ceremony's machine, as they do to
+ * unlock a node.
+ */
 import { openUnlockSocket, type PinId, ShareCollector, type UnlockState } from '#hsm/config';
 import type { HoldfastError, Secret } from '#protocol/base';
 

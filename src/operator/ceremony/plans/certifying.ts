@@ -1,4 +1,4 @@
-/** The frame of the ceremonies in which a running node's token certifies a spare. */
+/** Provides the common structure of the ceremonies in which a running node's token certifies a spare. */
 import type { FleetEntry } from '#protocol/fleet';
 import type { AttendedParameters } from '../participants.ts';
 import type { Step } from '../plan.ts';

@@ -34,12 +34,15 @@ import { existingLocation, participantsTemplate, placeholder, type TemplateOptio
 
 const shape = v.strictObject({
   ...attendedParameters,
-  /** Those who bring their old cards, with the threshold on them. */
+  /** The former custodians, who bring their old cards, and the threshold of those cards. */
   former: attendedParameters.custody,
   tokens: v.list(
     v.strictObject({
       ...existingToken.entries,
-      /** It has no default, because some HSMs erase themselves after a few wrong PINs of theirs. */
+      /**
+       * Whether the cards have the security officer's PIN. There is no default, because some HSMs erase
+       * themselves after a few wrong tries at that PIN.
+       */
       securityOfficer: v.picklist(['cards', 'elsewhere']),
       /** The age recipient of a machine that gets the PIN, as in release-signing. */
       machine: v.optional(ageRecipient),
@@ -116,7 +119,7 @@ function changeCustody(value: unknown): Plan<CeremonyWorkspace> {
     ...tokens.flatMap(({ name, machine }) => (machine === undefined ? [] : machineSteps(name, machine))),
   ];
   const closing = closingStep(changes.map(({ id }) => id));
-  // Custodians are not asked, because one who leaves may be absent.
+  // The observers confirm this instead of the custodians, because a custodian who leaves may be absent.
   const keepOldCards = {
     topic: 'keep the old cards',
     by: 'observer',

@@ -1,8 +1,8 @@
 /**
- * The one sitting of a new deployment. It joins three ceremonies, with one handover of cards: the key that
- * signs the release (release-signing.ts), the fleet (first-fleet.ts) and the spares (prepare-spare.ts).
- * With `root` it joins a fourth, the operator's keys and the first root (operator-keys.ts).
- * `holdfast deploy ceremony` takes its parameters from the deployment file.
+ * The single ceremony of a new deployment. It joins three ceremonies, with one handover of cards: the key
+ * that signs the release (release-signing.ts), the fleet (first-fleet.ts) and the spares (prepare-spare.ts).
+ * With `root` it joins a fourth, the operator's keys and the first root (operator-keys.ts). `holdfast deploy
+ * ceremony` takes its parameters from the deployment file.
  */
 
 import * as v from '#protocol/schema';
@@ -137,7 +137,8 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     openingStep(params, tokensIn(params)),
     ...enrolling,
     handoverStep(params, names),
-    // A wrong slot is then found while no token is touched.
+    // Inspect all slots before initialising any, so that a wrong slot is found while every token is
+    // untouched.
     ...inspect,
     ...initialise,
     custodyProofStep(params, names),
@@ -145,7 +146,8 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     closingStep(idsOf(making)),
   ];
   const checklists: Checklist[] = [
-    // The handover keeps its own question, because after an interruption it takes place on another day.
+    // No checklist includes the confirmation of the card handover, because after an interruption the handover
+    // takes place on another day.
     {
       id: 'checklist/room',
       title: 'look at the room and the machine',
@@ -172,7 +174,8 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     title: `A release key, ${root ? 'a root, ' : ''}${nodes.length} nodes and ${spares.length} spares: ${params.ceremony}`,
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
-    // Without a root the plan is that of earlier releases, whose transcripts and scripted answers must still fit.
+    // Use checklists only with a root. Without one, the plan must stay that of earlier releases, so that
+    // their transcripts and scripted answers still match.
     steps: root ? checklists.reduce(withChecklist, steps) : steps,
   };
 }

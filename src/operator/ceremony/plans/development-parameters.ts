@@ -1,4 +1,4 @@
-/** The choices for a development fleet, as they appear in the first line of its transcript. */
+/** Defines the parameters of a development fleet, as they appear in the first line of its transcript. */
 import * as v from '#protocol/schema';
 import { hostParameters } from '../steps/enrol-host.ts';
 

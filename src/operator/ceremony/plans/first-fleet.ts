@@ -143,7 +143,10 @@ const withDependency = <Workspace>(step: Step<Workspace>, prerequisite: string):
   dependsOn: [prerequisite, ...step.dependsOn],
 });
 
-/** Regions and operators are in the transcript for good, so say now what `publish` would refuse. */
+/**
+ * Warns if one region or operator has a quorum of the nodes, which `publish` would refuse. The warning comes
+ * now, because the transcript fixes regions and operators permanently.
+ */
 export function spreadWarnings(
   { nodes, quorum }: { nodes: readonly Site[]; quorum: number },
   spread: Spread,

@@ -41,11 +41,17 @@ interface AttendedKind {
   readonly parse: (parameters: unknown) => AttendedParameters;
   /** Returns the locations of the ceremony's tokens, by label. */
   readonly locations: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
-  /** For existing tokens whose cards name a ceremony of their own: that ceremony, by label. */
+  /**
+   * Maps the label of an existing token to the earlier ceremony that its cards name, if they name one of
+   * their own.
+   */
   readonly cards?: (parameters: unknown) => Readonly<Record<string, string>>;
-  /** Returns warnings about what the parameters rule out for later. */
+  /** Returns warnings about later options that these parameters rule out. */
   readonly warnings?: (parameters: unknown) => string[];
-  /** If it replaces PINs: who has the old cards, and which ceremony those name, by label. */
+  /**
+   * Only for a ceremony that replaces PINs: returns who has the old cards, and by token label the ceremony
+   * that those cards name.
+   */
   readonly former?: (
     parameters: unknown,
   ) => AttendedParameters & { readonly earlier: Readonly<Record<string, string>> };

@@ -83,7 +83,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
     ...(plan.standby && { holdfast_standby: plan.standby }),
   };
   const root = parseRoot(canonicalize({ signatures: [], signed }));
-  // Refuses a standby witness that could never take over.
+  // Draft the takeover only as a check: it throws for a standby witness that could never take over.
   if (plan.standby) draftTakeover(root);
   return root.signedBytes;
 }
@@ -98,7 +98,7 @@ export const thresholdWarnings = (cosigners: readonly unknown[], cosignerMajorit
 
 export interface RootSignature {
   readonly publicKey: Uint8Array;
-  /** Ed25519, 64 bytes. */
+  /** The Ed25519 signature, 64 bytes. */
   readonly signature: Uint8Array;
 }
 

@@ -48,10 +48,10 @@ const rootText = v.pipe(
   }, 'expected the text of a root.json'),
 );
 
-/** 32 bytes in base64url, as the transcript of `root-keys` has them. */
+/** A public root key: 32 bytes in base64url, as in the transcript of `root-keys`. */
 const rootKey = v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/));
 
-/** Omitted fields keep their values. */
+/** The changes for the next root. Omitted fields keep their values. */
 const changes = v.strictObject({
   expires: v.isoTime(),
   threshold: v.optional(v.int(2, 16)),

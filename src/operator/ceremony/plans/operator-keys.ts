@@ -1,7 +1,8 @@
 /**
- * The operator's one sitting for a logged deployment. It makes the keys that sign entries, countersign the
- * log and sign roots, and signs the first root. The witness is not in the room: it adds its signature later
- * (src/transparency/witness/join.ts). `holdfast deploy root` takes the parameters from the deployment file.
+ * The operator's single ceremony for a logged deployment. It makes the keys that sign entries, countersign
+ * the log and sign roots, and signs the first root. The witness is not in the room: it adds its signature
+ * later (src/transparency/witness/join.ts). `holdfast deploy root` takes the parameters from the deployment
+ * file.
  */
 
 import { fromBase64url } from '#protocol/base';

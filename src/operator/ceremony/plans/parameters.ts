@@ -5,7 +5,7 @@ import { VKEY_LENGTH_MAX } from '#protocol/notes';
 import * as v from '#protocol/schema';
 import type { Facts } from '../plan.ts';
 
-/** The text that marks the values to fill in in the templates of `holdfast ceremony plan`. */
+/** The placeholder that marks the values to fill in, in the templates of `holdfast ceremony plan`. */
 export const FILL_IN = 'FILL IN';
 
 export const shortText = v.nonEmptyText(255);

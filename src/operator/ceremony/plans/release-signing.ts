@@ -103,7 +103,8 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
   const keyed = keyedTokens(params);
   const signers = releaseSigners(params);
   const last = [...namesIn(keyed).map(signingKeyStepId), ...signers.map(signatureStepId)];
-  // The opening is not signed, because in so short a ceremony the signatures at its end are enough.
+  // Remove the signatures from the opening step, because in so short a ceremony the signatures at its end are
+  // enough.
   const { sign: _, ...unsigned } = openingStep(params, params.tokens);
   return {
     steps: [

@@ -1,6 +1,7 @@
 /**
- * Signs a release while nobody meets. Observers have signed that they built it, and custodians give their cards over
- * SSH. So the operator alone signs the transcript, and only the observers' signatures in it do not rest on their word.
+ * Signs a release while nobody meets. Observers have signed that they built it, and custodians give their
+ * cards over SSH. So the operator alone signs the transcript, and everything in it except the observers'
+ * signatures rests on the operator's word.
  */
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -27,7 +28,7 @@ const parseOuter = parametersParser(
 
 /**
  * Parses the parameters, and checks the observers' attestations. That happens here and not in a step, so that
- * nobody is asked for a card before.
+ * nobody is asked for a card before this check.
  */
 function parse(value: unknown) {
   const { signing: given, attestations } = parseOuter(value);

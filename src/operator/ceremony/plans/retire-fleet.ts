@@ -1,8 +1,8 @@
 /**
- * The end of a fleet. It destroys every key of every node and the counters, checks that they are gone, and
- * makes the next fleet entry, in which the fleet is retired. Afterwards no share for this fleet opens
- * anywhere, not even from old copies. The fleet must have been published as retiring before, so that clients
- * had time to move.
+ * The ceremony that retires a fleet. It destroys every key of every node and the counters, checks that they
+ * are gone, and makes the next fleet entry, in which the fleet is retired. Afterwards no share for this fleet
+ * opens anywhere, not even from old copies. The fleet must have been published as retiring before, so that
+ * clients had time to move.
  */
 
 import { fail, type Id, isId } from '#protocol/base';

@@ -1,6 +1,6 @@
 /**
- * The end of a deployment's fleet. Unlike `retire-fleet`, it records how many keys were left, does without lost
- * tokens, and makes no entry: `holdfast deploy` derives those.
+ * The ceremony that retires a deployment's fleet. Unlike `retire-fleet`, it records how many keys were left,
+ * skips lost tokens, and makes no entry: `holdfast deploy` derives those.
  */
 import { fail } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
@@ -27,14 +27,19 @@ export const lastCount = v.strictObject({
   left: v.union([v.int(0), v.literal('unknown')]),
   /** When the last node stopped answering. */
   stopped: v.isoTime(),
-  /** The sites that were not seen stopped then, if they are a quorum. */
+  /**
+   * The sites that were not confirmed to be stopped at that time, if there are enough of them for a quorum.
+   */
   unreachable: v.exactOptional(v.array(v.string())),
 });
 export type LastCount = v.Output<typeof lastCount>;
 
 const token = v.strictObject({
   ...existingToken.entries,
-  /** The succession file of its site, if that ever had a spare, and its place there. */
+  /**
+   * The succession file of the token's site, if the site ever had a spare. `incarnation` is the token's
+   * position in it.
+   */
   succession: v.optional(v.string()),
   incarnation: v.int(0),
 });

@@ -62,7 +62,8 @@ export async function correctCeremony(sitting: Sitting): Promise<void> {
   checkCorrection(before, plan, recorded, correction);
   if (replaced.length > 0)
     prompter.print(`These must be unused, or reset with their vendor's tool: ${replaced.join(', ')}.`);
-  // A replaced token that passes is untouched, so it cannot have the PINs that are about to be given up.
+  // Check that the replacement tokens are untouched. A token that passes cannot have the PINs that are about
+  // to be discarded.
   await requireTokens(kind, plan.parameters, workspace.folder, {
     only: replaced,
     report: (finding) => prompter.print(describeFinding(finding)),
@@ -75,7 +76,10 @@ export async function correctCeremony(sitting: Sitting): Promise<void> {
   });
 }
 
-/** Makes new PINs for each token that is replaced, and for each that has yet to get PINs whose form has changed. */
+/**
+ * Generates new PINs for each replaced token, and for each token that has no PINs yet and whose PIN format
+ * has changed.
+ */
 async function makePins(
   { plan, params, workspace, session }: Sitting,
   changes: readonly Change[],
@@ -99,7 +103,8 @@ async function makePins(
   for (const token of tokens) {
     const format = kept.has(token) ? undefined : await workspace.pinFormat(token);
     const generate = (): Secret<string> => new Secret(generatePin(systemRandom, format));
-    // A token that awaits a PIN has accepted the security officer's, and then refused the user's.
+    // Keep the security officer's PIN of a token that awaits a PIN: it has accepted that PIN, and then
+    // refused the user's.
     const hasOfficer = !adopted.includes(token) && inspected[token]?.['awaitsPin'] === true;
     const officer = hasOfficer ? await workspace.custody.pin(token, 'security officer') : generate();
     pins.set(token, { user: kept.get(token) ?? generate(), 'security officer': officer });

@@ -1,4 +1,7 @@
-/** What the check before a ceremony has found. One problem never hides another. */
+/**
+ * Collects the findings of the check before a ceremony. It goes on after an error, so that one problem never
+ * hides another.
+ */
 import { fail, HoldfastError } from '#protocol/base';
 import { describe } from '../../report.ts';
 

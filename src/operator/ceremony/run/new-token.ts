@@ -31,7 +31,7 @@ export async function checkNewToken(subject: NewToken): Promise<void> {
       'incomplete',
       'it is blank, so its keys and its space cannot be tried. With "adopt" they can',
     );
-  // A PIN is tried only on the token that it is meant for.
+  // Stop unless the expected token was found, so that a PIN is never tried on another token.
   if (!isFound) return;
   const pinFile = resolve(folder, adopt.pinFile);
   checkPinFile(subject, pinFile);
@@ -76,7 +76,8 @@ function checkNewPins({ configured: { adopt, pins }, slot, findings }: NewToken)
     fitPinFormat(pins, slot['pinLengths'] as [number, number]);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    // The ceremony finds that out before it makes cards.
+    // An adopted token may be unable to change PINs, so this is no error yet. The ceremony finds out before
+    // it makes cards.
     if (adopt && pins === undefined)
       findings.add('incomplete', `${error.message}. This does not matter if it cannot change PINs`);
     else findings.refuse(error.message);
@@ -97,7 +98,7 @@ function checkPinFile({ configured, findings }: NewToken, file: string): void {
 
 async function checkWithLogin(subject: NewToken, impossible: readonly Step<never>[]): Promise<void> {
   const { token, findings, triesWrongPin } = subject;
-  // A refused PIN ends the check here, so that it costs one try.
+  // This is the first login. If the PIN is refused, the check ends here, and so uses only one try.
   const vendorKeys = await token.clear();
   if (vendorKeys.length > 0)
     findings.add(

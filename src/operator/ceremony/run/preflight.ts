@@ -17,10 +17,13 @@ import { type Finding, Findings, type Subject } from './findings.ts';
 import { checkNewToken, checkWithoutLogin } from './new-token.ts';
 
 interface FoundToken {
-  /** Unknown for an HSM behind an appliance. */
+  /** Whether the token is simulated. Undefined for an HSM behind an appliance. */
   readonly isSimulated: boolean | undefined;
   readonly host?: Enrolment;
-  /** What no two tokens of a ceremony may share, by its name in an error. */
+  /**
+   * The values that must differ between any two tokens of a ceremony, keyed by the name that an error gives
+   * them.
+   */
   readonly unique?: Readonly<Record<string, string | undefined>>;
 }
 
@@ -63,7 +66,8 @@ export async function requireTokens(
   const previewed = await preview(plan, findings);
   for (const certifies of plan.steps.flatMap((step) => step.certifies ?? [])) {
     if (!found.has(certifies.spare)) continue;
-    // A software TPM makes a new node count as simulated, so only a node without a host is known here.
+    // A new node is known to be hardware only if no appliance host is involved, because a software TPM would
+    // make it count as simulated.
     const isNewHardware = previewed.size === 0 && found.get(certifies.node)?.isSimulated === false;
     const isHardware = isListedAsHardware(plan, certifies.node) ?? isNewHardware;
     await findings

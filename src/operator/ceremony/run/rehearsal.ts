@@ -24,7 +24,7 @@ export class RehearsalPrompter implements Prompter {
   readonly #kept: { readonly name: string; readonly cards: string }[] = [];
 
   print(): void {
-    // Nobody reads a rehearsal's output.
+    // Print nothing, because nobody reads a rehearsal's output.
   }
 
   async confirm(): Promise<Reply> {
@@ -70,7 +70,7 @@ export class RehearsalPrompter implements Prompter {
       try {
         return await accept(cards);
       } catch {
-        // This card is for another role.
+        // This card is for another role, so try the next one.
       }
     }
     const others = [...this.cardsOf].filter(([one]) => !collected.includes(one));

@@ -87,7 +87,8 @@ export async function runCeremony({
     takeCustody();
     if (corrects) {
       await correctCeremony({ plan, params, workspace, transcript, session });
-      // The PINs in memory may be outdated now, and so may the objects that a module remembers.
+      // Close the tokens and reload the custody: after a correction, the PINs in memory and the objects that
+      // a module has cached may be outdated.
       workspace.close();
       takeCustody();
     }

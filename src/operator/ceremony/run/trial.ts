@@ -1,6 +1,6 @@
 /**
- * Tries on a token whose PIN is known what a plan will do there. It runs the plan's own steps and conditions, on
- * temporary objects, so the check cannot ask for less than the ceremony.
+ * Tries a plan's steps in advance on a token whose PIN is known. It runs the plan's own steps and conditions,
+ * on temporary objects, so the check cannot ask for less than the ceremony.
  */
 import { NODE_KEYS, type TokenLocation } from '#hsm/config';
 import type { RemoteToken } from '#hsm/provisioning';
@@ -24,7 +24,7 @@ export interface Trial {
   readonly findings: Subject;
 }
 
-/** The size of a spare's mark: two compressed points. */
+/** The size of the spare mark, by which a token records its spare: two compressed public keys. */
 const SPARE_MARK_BYTES = 66;
 
 export const stepsOn = ({ plan, name }: Trial): Step<TokenWorkspace>[] =>
@@ -63,7 +63,7 @@ export async function runTrial(trial: Trial, skipped: readonly Step<never>[]): P
   const isFit = await tryProbe(trial, recorded);
   for (const step of steps) {
     const lacksEarlier = steps.some(({ id }) => step.dependsOn.includes(id) && !recorded.has(id));
-    // A step that makes nothing uses what the probe has just missed.
+    // If the probe has failed, also skip the steps that make nothing: they use what the probe found missing.
     if (skipped.includes(step) || lacksEarlier || (!isFit && step.execute === undefined)) continue;
     await findings.attempt(async () => {
       await step.execute?.(workspace, recorded);
@@ -74,7 +74,7 @@ export async function runTrial(trial: Trial, skipped: readonly Step<never>[]): P
       recorded.set(step.id, facts);
     });
   }
-  // Try the mark on spares too, which write one on the day when they take over.
+  // Try writing a spare mark, also on a spare: it writes one when it takes over.
   if (steps.some(({ id }) => id === copiesStepId(name))) await findings.attempt(() => trySpareMark(token));
   await token.clear();
 }

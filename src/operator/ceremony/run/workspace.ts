@@ -78,7 +78,8 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
 
   async finishInitialisation(token: string): Promise<void> {
     const remote = this.token(token);
-    // An appliance makes its own PINs.
+    // Only a directly attached token can be finished with these PINs. An appliance generates its own, so
+    // initialise it again.
     if (remote instanceof RemoteToken) await remote.finishInitialisation(...(await this.#pinsOf(token)));
     else await this.initialise(token);
   }
@@ -108,7 +109,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     for (const [token, configured] of Object.entries(this.#locations)) {
       if (!tokens.includes(token) || !('module' in configured) || configured.adopt === undefined) continue;
       const pin = new Secret(readSecret(this.#pinFile(token), 'the PIN file'));
-      // This also tries the PIN, before cards are made of it.
+      // Ask whether the token can change its PIN. This also tests the PIN before it is split into cards.
       const changes = await this.token(token).changesPins({ pin: pin.reveal() });
       if (!changes || configured.adopt.keepPin) unchangeable.set(token, pin);
     }
@@ -126,7 +127,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   }
 
   isAdopted(token: string): boolean {
-    // A link that leads nowhere was not removed by an adoption.
+    // Adoption removes the PIN file. Use `lstat`, so that a dangling link does not count as removed.
     return lstatSync(this.#pinFile(token), { throwIfNoEntry: false }) === undefined;
   }
 

@@ -1,6 +1,6 @@
 /**
- * A script as one HTML file that loads nothing. A browser prints each page on a sheet of its own, A4 or
- * Letter.
+ * Renders a ceremony's printed script as one self-contained HTML file. A browser prints each page on a sheet
+ * of its own, A4 or Letter.
  */
 import { type Block, COMMAND, type Page } from './markdown.ts';
 

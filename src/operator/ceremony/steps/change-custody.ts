@@ -106,7 +106,8 @@ export function newCardsSteps(params: AttendedParameters, tokens: readonly Token
       ...proof,
       title: `prove that the new cards give the new PINs: any ${params.custody.threshold} custodians of each token bring theirs`,
       dependsOn: [HANDOVER],
-      // The card for a role only decrypts the shares.
+      // Have the share files copied: the card for a role only decrypts the shares, and is useless without
+      // them.
       ...(params.custody.roles && {
         confirm: [
           {
@@ -123,7 +124,8 @@ export function newCardsSteps(params: AttendedParameters, tokens: readonly Token
 
 export function changePinsStep(token: TokenInCustody, dependsOn: readonly string[]): CustodyStep {
   const { name } = token;
-  // Only a wrong try would show that the token has its old PINs, so each run that finds no record changes them.
+  // Track the change in memory, because only a wrong PIN try could show whether the token still has its old
+  // PINs. So every run that finds this step unrecorded changes the PINs.
   let isChanged = false;
   return {
     id: changedStepId(name),

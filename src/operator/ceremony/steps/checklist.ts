@@ -8,7 +8,7 @@ export const TOKENS_CHECKLIST = 'checklist/tokens';
 export interface Checklist {
   readonly id: string;
   readonly title: string;
-  /** The ids of the steps whose confirmations it takes. */
+  /** The ids of the steps whose confirmations the checklist gathers. */
   readonly of: readonly string[];
   /** The id of the step that the checklist precedes. */
   readonly before: string;

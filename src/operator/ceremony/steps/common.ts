@@ -163,7 +163,8 @@ function hasSplittings({ splittings }: Facts, token: string): boolean {
 }
 
 function receivedCards(taken: Facts | undefined, recipient: string | undefined): boolean {
-  // Only cards for roles. Whoever has those from an earlier ceremony takes none.
+  // Handle a custodian who got only cards for roles. One who already has them from an earlier ceremony takes
+  // none.
   if (taken?.['roles'] !== undefined && taken['digest'] === undefined)
     return Object.values(taken['roles'] as Record<string, Facts>).every((handout) =>
       receivedCards(handout, recipient),
@@ -212,8 +213,8 @@ export function initialiseTokenSteps(token: string, forNode: boolean, isSoftHsm:
       dependsOn: [inspectStepId(token)],
       creates: [token],
       execute: async (workspace, recorded) => {
-        // Slots may have another order by now. No other token gets the label, or the security officer's PIN, of
-        // which too many wrong ones would erase it.
+        // Check again that the slot has the inspected HSM, because the slots may have been reordered. Another
+        // token must not get the label or the security officer's PIN: too many wrong tries would erase it.
         const slot = await workspace.token(token).readSlot();
         if (!sameHsm(token).holds(slot, recorded))
           fail(

@@ -45,7 +45,8 @@ const attributesOf = (facts: Facts) => v.parse(attributes, facts['attributes']);
  * who knew the PIN before the ceremony plants their own key.)
  */
 const GENERATED_IN_TOKEN: readonly Condition[] = [
-  // Reading a key back fails without it, unless the token sets it on no key at all.
+  // This condition can be excused for a token that sets CKA_LOCAL on no key at all. On other tokens, reading
+  // a key back fails without it.
   {
     must: 'CKA_LOCAL is true: the key was made in this token',
     holds: (facts) => attributesOf(facts).LOCAL,

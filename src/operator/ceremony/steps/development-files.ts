@@ -61,7 +61,10 @@ export function entryStep(params: DevelopmentParameters): Step<DevelopmentFolder
   };
 }
 
-/** Writes the authority's file last. If that is missing, the whole step runs again. */
+/**
+ * Builds the step that issues the nodes' TLS certificates. It writes the CA's file last, and runs again
+ * completely if that file is missing.
+ */
 export function tlsStep(params: DevelopmentParameters): Step<DevelopmentFolder> {
   const names = params.nodes.map(({ name }) => name);
   return {

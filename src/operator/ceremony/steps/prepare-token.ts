@@ -86,8 +86,8 @@ function adoptTokenSteps(token: string, expectedLabel: string, forNode: boolean)
         return forNode ? workspace.token(token).probe() : workspace.token(token).describe();
       },
       postconditions: [
-        // `adopt` has refused everything but keys with our labels. Later steps read those back as they do new
-        // ones.
+        // A non-empty token can be excused: `adopt` has refused everything but keys with our labels, and
+        // later steps read those back like new keys.
         { ...isEmpty, excusable: true },
         {
           must: 'the PIN was replaced: whoever set it has lost access',

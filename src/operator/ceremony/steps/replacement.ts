@@ -46,7 +46,10 @@ export function successorSteps({
   ];
 }
 
-/** Comes early, so that a failure leaves everything as it was, and the old token can serve again. */
+/**
+ * Builds the steps that test that the successor can open its copy of every share. They come early, so that a
+ * failure changes nothing, and the old token can serve again.
+ */
 export function drillSteps({ node, succession, certifier }: SparePlan, old: string): Step<TokenFolder>[] {
   return [
     identifyNodeStep(old, predecessorIn(succession)),
@@ -73,7 +76,8 @@ export function drillSteps({ node, succession, certifier }: SparePlan, old: stri
           must: 'every copy opens to the share that its registration names',
           holds: ({ failed }) => failed === 0,
         },
-        // The old token may never have had a share that was deposited while it was down.
+        // This condition can be excused, because the old token may never have had a share that was deposited
+        // while it was down.
         { must: 'no share lacks its copy', holds: ({ lacking }) => lacking === 0, excusable: true },
       ],
     },

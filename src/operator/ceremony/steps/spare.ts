@@ -1,6 +1,6 @@
 /**
  * The steps in which a node's token gets its spare (docs/operate/replace.md). They only read and sign with
- * the certifying token, and add one mark to it, so its node may keep running.
+ * the certifying token, and add one object to it (the spare mark), so its node may keep running.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { NODE_KEYS } from '#hsm/config';
@@ -40,7 +40,10 @@ const unmarkedStepId = (token: string): string => `${token}/no-spare`;
 
 export const lastOf = ({ incarnations }: Succession): Incarnation => incarnations.at(-1) as Incarnation;
 
-/** Comes before the spare is made, so that nobody makes one in vain. */
+/**
+ * Builds the steps that check the certifying token: its keys, and that it has no spare yet. They come before
+ * the spare is made, so that nobody makes one in vain.
+ */
 export function certifierSteps({ succession, certifier }: Omit<SparePlan, 'room'>): Step<TokenFolder>[] {
   return [
     identifyNodeStep(certifier, lastOf(succession)),
@@ -202,7 +205,8 @@ function markStep(
     },
     readBack: async (workspace, recorded) => {
       const mark = await requireToken(workspace, certifier).readSpareMark();
-      // The conditions then say why there is no mark.
+      // If the spare was refused as too weak, return an empty mark, so that the step's conditions report the
+      // reason.
       if (mark === undefined) return isWeaker(recorded) ? { keys: '' } : undefined;
       return { keys: toBase64url(mark) };
     },

@@ -60,7 +60,10 @@ async function markOf(workspace: TokenFolder, token: string): Promise<string> {
   return toBase64url((await requireToken(workspace, token).readSpareMark()) ?? new Uint8Array());
 }
 
-/** What a ceremony's parameters say of a withdrawal. `authority` is as in `Voters`. */
+/**
+ * The ceremony parameters for withdrawing a spare: the spare's name, and in `authority` the CA certificates
+ * of the nodes that vote.
+ */
 export const withdrawalParameters = v.strictObject({
   withdrawn: v.nonEmptyText(32),
   authority: v.optional(v.string()),
@@ -217,7 +220,7 @@ function markStep({ succession, certifier, spare, keys }: WithdrawalPlan): Step<
     },
     readBack: async (workspace) => {
       const mark = await markOf(workspace, certifier);
-      // An interruption may have left no mark.
+      // The step is not done while the token has the old spare's mark, or none, as after an interruption.
       return ['', toBase64url(keysOf(lastOf(succession)))].includes(mark) ? undefined : { keys: mark };
     },
     postconditions: [

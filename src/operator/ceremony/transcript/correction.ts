@@ -81,7 +81,7 @@ export const replacedBy = (changes: readonly Change[]): string[] =>
   tokensIn(changes.filter(({ setting }) => !ACCESS.includes(setting)));
 
 export const isAnotherHsm = (token: string, slot: Facts, recorded: RecordedFacts): boolean => {
-  // A blank token may get its serial number only when it is initialised.
+  // Prefer the facts from the initialisation, because a blank token may get its serial number only then.
   const known = recorded.get(tokenStepId(token)) ?? recorded.get(inspectStepId(token));
   return known !== undefined && !sameHsm(token).holds(slot, new Map([[inspectStepId(token), known]]));
 };

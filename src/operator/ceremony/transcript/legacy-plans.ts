@@ -22,7 +22,7 @@ const ENTRY = 'fleet/entry';
 
 /**
  * Adapts a plan to the release that recorded the transcript.
- * @param plan today's, from the parameters of the transcript
+ * @param plan the current release's plan, built from the parameters of the transcript
  */
 export function planAsRecorded(plan: Plan<never>, lines: readonly Line[]): Plan<never> {
   const { participants } = plan;
@@ -95,7 +95,10 @@ function keysSummary(node: string): Step<never> {
 
 const MISUSE_REFUSED = 'the token refused every attempt, except those known to succeed on this HSM';
 
-/** An exception names its condition in words. These are earlier texts, each with today's. */
+/**
+ * Maps earlier wordings of conditions to the current ones. A recorded exception names its condition by its
+ * wording.
+ */
 const REWORDED: ReadonlyMap<string, string> = new Map([
   ['all of it was refused, but for what is known to be open on this device', MISUSE_REFUSED],
   ['the token refused every attempt, except those known to succeed on this device', MISUSE_REFUSED],

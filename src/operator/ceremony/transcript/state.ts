@@ -10,7 +10,7 @@ import { BEGIN, CORRECTION, END, EXCEPTION, facts, type Line, SIGNATURE } from '
 
 const texts = v.dictionary(v.string(), v.string());
 const correction = v.strictObject({
-  /** These two take the place of those in the first line. */
+  /** The plan's new digest and parameters, which replace those in the transcript's first line. */
   digest: v.string(),
   parameters: facts,
   /** The tokens whose preparation begins again. */

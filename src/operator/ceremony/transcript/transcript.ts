@@ -195,7 +195,7 @@ function parseLine(text: string, number: number): Line {
     return fail('malformed', `a line of the transcript: ${v.describeIssue(parsed.issues[0])}`, {
       line: number,
     });
-  // Accepts only one encoding, because the digest of a line must cover its meaning.
+  // Accept only the canonical encoding, because the digest of a line must cover its meaning.
   return JSON.stringify(value) === text
     ? parsed.output
     : fail('malformed', 'a line of the transcript is not in canonical form', { line: number });

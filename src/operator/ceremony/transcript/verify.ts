@@ -154,7 +154,7 @@ class TranscriptVerifier {
   #recorded = new Map<string, Facts>();
   readonly #signers: (Person & { readonly key: string })[];
   readonly #signed = new Map<string, number>();
-  /** Those who must sign before anything else happens. */
+  /** The people who must sign before any other line may follow. */
   #pendingSigners = new Set<string>();
   #ended = false;
 
@@ -227,7 +227,8 @@ class TranscriptVerifier {
     const absent = expected.find((name) => !who.includes(name));
     if (absent !== undefined)
       fail('malformed', `${absent} did not confirm a step`, { line: sequence, step: id });
-    // Another version of the plan may have required more confirmations.
+    // If the plan's wording differs, allow any participant: another version of the plan may have required
+    // more confirmations.
     const allowed =
       this.#sameWords || participants === undefined
         ? expected

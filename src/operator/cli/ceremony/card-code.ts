@@ -7,7 +7,7 @@ import { say } from '#platform/output';
 import { HoldfastError, Secret } from '#protocol/base';
 import type { LineReader } from './line-reader.ts';
 
-/** More rows than any card has. */
+/** The most rows that can be typed for one code. No card has that many. */
 const ROWS_MAX = 5;
 
 /**
@@ -27,7 +27,7 @@ export async function readCardCode(reader: Pick<LineReader, 'ask'>, first?: stri
   for (let row = 1; ; ) {
     const typed = given.pop() ?? (await reader.ask(`  Row ${row}> `, hidden));
     if (typed === 'show') hidden = false;
-    // A scanner types the whole code.
+    // Accept a complete code at once, because a scanner enters all rows together.
     else if (isCode(typed)) return new Secret(typed);
     else {
       const letters = lettersOf(typed, row);

@@ -135,8 +135,8 @@ export class TerminalPrompter implements Prompter {
         if (identityOn(code.reveal()) !== undefined) return code.reveal();
         return cardOf({ ...readCode(code.reveal(), entrusted), custodian }).reveal();
       };
-      // A wrong first card suggests that all are wrong, so another custodian can step in. Later cards get
-      // three tries.
+      // Allow one try for the first card, and three for later ones. A wrong first card suggests that all are
+      // wrong, and another custodian can then step in.
       const typed = await retryOnInputError(card, cards.length === 0 ? 1 : 3);
       if (identityOn(typed) !== undefined) return typed;
       cards.push(typed);

@@ -43,8 +43,8 @@ async function drill(node: string, path: string, { file }: { readonly file: stri
 }
 
 /**
- * Returns the site's spare, after checking the snapshot against it. A wrong or damaged file must not look like a
- * damaged spare, and must not call the custodians.
+ * Returns the site's spare, after checking the snapshot against it. A wrong or damaged file must not look
+ * like a damaged spare, and must be found before the custodians are asked.
  */
 async function spareFor({ ceremonies }: Folder, { name }: Site, path: string): Promise<string> {
   const { fleetId } = ceremonies;

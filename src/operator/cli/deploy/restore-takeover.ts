@@ -49,7 +49,8 @@ export async function startSpares(
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
   if (options.script || options.check) return void (await preview(run, batches));
 
-  // A repeated command may find the spares restored already.
+  // If this restore is being resumed, require only the sites that are still due to be down. The other spares
+  // may be restored already.
   const begun = unfinishedRestore(deployment);
   const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
@@ -90,8 +91,8 @@ async function preview(
   batches: readonly string[][],
 ): Promise<void> {
   if (batches.length === 0) say('No ceremony is due.');
-  // Take only the first ceremony for a script, which is one document, or if a ceremony is unfinished, which must end
-  // first.
+  // Preview only the first ceremony in two cases: a printed script is one document, and an unfinished
+  // ceremony must end before another begins.
   const shown = options.script || context.ceremonies.unfinished ? batches.slice(0, 1) : batches;
   for (const names of shown) await hold(context, TAKE_OVER, takeOverParameters(context, names), options);
 }

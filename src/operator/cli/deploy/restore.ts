@@ -65,7 +65,8 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
 
 async function restore(run: RestoreRun): Promise<void> {
   const { path, snapshot, options } = run.request;
-  // Another command may have held a ceremony while this one read the snapshot.
+  // Read the ceremonies again, because another command may have held one while this command read the
+  // snapshot.
   run.rereadCeremonies();
   if (options.abandon) return abandon(run);
   const nodes = options.dead ? await startSpares(run, options.dead) : reachNodes(run.context, options);
@@ -128,7 +129,8 @@ async function getApproval(
     publishRestore(context, {
       restore: { fleet: plan.fleet, ...plan.restore },
       without: plan.absent.map(({ id }) => id),
-      // Count all restored nodes in, because an earlier approval may have left one of them out.
+      // List all restored nodes as signing again, because an earlier approval may have listed one of them as
+      // absent.
       counting: plan.restore.tokens.map(({ node }) => node),
     }),
   );

@@ -107,7 +107,8 @@ export async function retire(options: RetireOptions): Promise<void> {
     count = now(await countUntilStopped(fleet, left, options.abandon));
     // Check the successor again. Otherwise a machine that has lost its network would take the old nodes for stopped.
     await requireWorkingSuccessor(lineage);
-    // Asking the hosts can take a minute. An interruption keeps the count, with no node seen stopped.
+    // Save the count first, with no node confirmed as stopped. Asking the hosts can take a minute, and an
+    // interruption must not lose the count.
     saveLastCount(deployment, { ...count, unreachable: namesOf(context) });
     const unreachable = await possibleQuorum(context);
     if (unreachable !== undefined) count = { ...count, unreachable };

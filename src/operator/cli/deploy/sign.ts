@@ -71,7 +71,8 @@ async function signAndPublish(
   const config = publisherOf(loaded.deployment).at(OPERATOR_CONFIG);
   const done = new AbortController();
   try {
-    // Both sockets wait at once, so that each custodian logs in only once.
+    // Open the socket for the publishing cards before the signing ceremony, so that each custodian logs in
+    // only once for both.
     const given =
       options.remote && waitForPublishingCards(loaded.deployment, config, done.signal, signing !== undefined);
     if (signing) await perform(loaded, signing.kind, signing.parameters, options);

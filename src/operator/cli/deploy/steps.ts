@@ -112,7 +112,8 @@ export async function hold(
     );
   if (options.check) return showChecked(await requireReady(loaded, kind, wanted, options), options);
   await perform(loaded, kind, wanted, options);
-  // Name `deploy generate`, because repeating this command would begin another ceremony.
+  // Advise `deploy generate` in case of a failure, because repeating this command would begin another
+  // ceremony.
   say('\nIf the files cannot be written now, mend the cause and run "holdfast deploy generate".');
   await generateAll(loaded);
 }

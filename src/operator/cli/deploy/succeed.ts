@@ -90,7 +90,7 @@ async function requireAllReady(own: Member): Promise<void> {
 
 function link({ deployment }: Folder, own: Folder, isKnown: boolean): Promise<void> {
   return withLineageLock(deployment, async () => {
-    // Reading the lineage throws if another fleet has become the successor meanwhile.
+    // Read the lineage again only as a check: it throws if another fleet has become the successor meanwhile.
     readFleetLineage(own);
     if (!readSuccessor(deployment)?.isKnown)
       saveSuccessor(deployment, { file: own.deployment.file, fleet: own.ceremonies.fleetId, isKnown });
@@ -98,8 +98,8 @@ function link({ deployment }: Folder, own: Folder, isKnown: boolean): Promise<vo
 }
 
 /**
- * Returns what to do until the old nodes know the new fleet. Before that, one account could be opened in both, with
- * two keys.
+ * Returns the operator's next step while some nodes do not know both fleets, or undefined once all do. Until
+ * then, one account could be created in both fleets, with two different keys.
  */
 async function obstacleTo(
   running: readonly Member[],

@@ -16,7 +16,7 @@ import { type AskCards, partnersObstacle, publishWithCards } from './publishing.
 import { load, writeFiles } from './steps.ts';
 import { type Wait, withWaiting } from './waiting.ts';
 
-/** What the steps need of people. A script can take their place. */
+/** The inputs that the steps need from people. A script can supply them instead. */
 export interface Attendance {
   readonly signer: Signer;
   readonly askCards: AskCards;

@@ -109,9 +109,11 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
 
   if (noteOf(release, ceremonies) === undefined) {
     say(toObserve(out));
-    // With --wait, the command waits at the ceremony's first question instead.
+    // Without --wait, stop here until the people have met. With --wait, the command waits at the ceremony's
+    // first question instead.
     if (isNew && !options.wait) await wait(async () => 'Meet the observers and the custodians.');
-    // Skip this once the ceremony has begun, because this machine may then be off that network.
+    // Check that the image's sources are served. Skip the check once the ceremony has begun, because this
+    // machine may then be offline.
     if (ceremonies.unfinished === undefined) await wait(() => servingObstacle(imagesUrl, out));
     const context = { ...(await load({ file })), release };
     const keys = new Map([[deployment.people.operator.name, key]]);

@@ -63,8 +63,8 @@ export function counterRoom(
 ): CounterRoom {
   if (pages !== undefined) return { pages };
   if (accounts !== undefined) return { accounts };
-  // A fleet that began with a number of pages keeps its counters in the tokens, because a standby host may rely on
-  // that.
+  // If the fleet began with a number of pages, keep using pages. Its counters then stay in the tokens, which
+  // a standby host may rely on.
   if (ceremonies?.all[0]?.parameters['pages'] !== undefined) return { pages: PAGES_DEFAULT };
   const hasHsm = sites.some(({ token, spare = token }) => 'module' in token.token || 'module' in spare.token);
   const isInReach = sites.every(({ custody }) => custody === 'cards');

@@ -61,7 +61,8 @@ export async function advancePolicy(
   const newest = next ?? policy;
   const wanted = wantedPolicy(deployment, ceremonies, newest, root);
   const behind = hosts.filter((host) => host.policy !== policyDigest(newest));
-  // Propose a new version also if a host was skipped earlier, because that host needs a change that waits anew.
+  // Propose a new version also if a host was skipped earlier, because that host needs a new change, with a
+  // new waiting time.
   if (policyDigest(wanted) !== policyDigest(newest) || (next === undefined && behind.length > 0)) {
     records.saveNextPolicy({ ...wanted, version: newest.version + 1 });
     return 'proposed';

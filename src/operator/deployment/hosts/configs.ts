@@ -68,7 +68,8 @@ export function nodeConfig(
 ): unknown {
   const site = sites.find(({ name }) => name === self) ?? fail('alarm', `the deployment has no site ${self}`);
   const ports = innerPorts(runtime, site);
-  // ID tokens name the app in `aud`, and Apple's name it nowhere else. So `audience` then replaces the list of clients.
+  // With ID tokens, `audience` replaces the list of clients. ID tokens name the app in `aud`, and Apple's
+  // tokens name it nowhere else.
   const listsApps = login.node['boundByNonce'] === true && 'audience' in login.node;
   const accountService = {
     issuer: login.issuer,

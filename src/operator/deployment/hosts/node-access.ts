@@ -86,7 +86,8 @@ async function tryTls(
     const whyNoTls = await whyUnusable(endpoint);
     return whyNoTls === undefined ? { endpoint } : { whyNoTls };
   } catch (error) {
-    // This user may not be allowed to read the secret. The caller can still use a metrics listener, which needs none.
+    // Return the error instead of throwing it, because this user may not be allowed to read the secret. The
+    // caller can still use a metrics listener, which needs none.
     return { whyNoTls: describe(error) };
   }
 }

@@ -54,7 +54,8 @@ export function kustomization(image: string, keys: object, additions: readonly A
       apiVersion: 'kustomize.config.k8s.io/v1beta1',
       kind: 'Kustomization',
       resources: Object.keys(resources),
-      // Names with a hash would restart the pod at every change, and leave old secrets behind.
+      // Disable hash suffixes in names. They would restart the pod at every change, and leave old secrets
+      // behind.
       generatorOptions: { disableNameSuffixHash: true },
       ...keys,
       images: [{ name: 'holdfast', newName, newTag, digest }],

@@ -23,7 +23,7 @@ export function prometheusOperator({ kubernetes }: Site): Addition {
   });
   const monitor = object('ServiceMonitor', {
     selector: { matchLabels: { app: 'holdfast' } },
-    // The alerts expect the job "holdfast".
+    // Take the job's name from the label `app`, because the alerts expect the job "holdfast".
     jobLabel: 'app',
     endpoints: [{ port: 'metrics' }],
   });

@@ -218,7 +218,8 @@ export function operatorConfig(
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
     nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
     ...(hasPublisher(members) && { sharedLog: true }),
-    // Appliances do not need this, because their upgrade lists the old image by itself.
+    // Keep the running releases permitted, except for appliances: their upgrade lists the old image by
+    // itself.
     ...(members.every((member) => member.deployment.runtime !== 'appliance') && {
       keepRunningReleases: true,
     }),

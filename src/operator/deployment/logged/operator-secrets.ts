@@ -59,7 +59,8 @@ export async function writeOperatorSecrets(
     )
     .findLast((file) => existsSync(file));
   if (pinFile === undefined) return;
-  // The operator may have deleted the age identity after sealing the PIN with systemd-creds.
+  // Decrypt the PIN only if the age identity exists. The operator may have deleted it after sealing the PIN
+  // with systemd-creds.
   if (existsSync(identityFile(deployment))) {
     const pin = await openCards(readFileSync(pinFile), new Secret(identityOf(deployment)));
     writeAtomically(path(`credentials/${CREDENTIAL}`), `${pin}\n`);

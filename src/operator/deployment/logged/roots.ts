@@ -54,7 +54,7 @@ export async function fetchSignedRoots(deployment: Deployment, ceremonies: Cerem
     pending;
     pending = pendingRoot(deployment, ceremonies)
   ) {
-    // This root was made for an outside witness that never joined. "holdfast deploy root" replaces it.
+    // Skip a root that was made for an outside witness that never joined. "holdfast deploy root" replaces it.
     if (own && !pending.operatorRunsLog) return;
     const before = signedRoots(deployment).at(-1);
     const name = `${(before?.version ?? 0) + 1}.root.json`;

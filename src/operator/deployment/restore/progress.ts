@@ -8,8 +8,8 @@ import { CEREMONIES } from '../layout.ts';
 import { approvalState, revertApprovals } from '../snapshots/snapshots.ts';
 
 /**
- * The progress has a file of its own, because release 0.5 reads restores.json strictly, and only pinned fleets have
- * that.
+ * The file with the progress. It is not part of restores.json, because release 0.5 refuses unknown keys
+ * there, and only pinned fleets have that file.
  */
 const PROGRESS_FILE = `${CEREMONIES}/restore-progress.json`;
 

@@ -80,7 +80,7 @@ function isRepeated(
   { above = 0, ...plan }: ReadmissionPlan,
 ): boolean {
   const { above: _, ...last } = { ...plans.at(-1) };
-  // `above` may have risen, because by now the nodes may report the number of that same plan.
+  // Accept a higher `above` up to that plan's own number, because the nodes may report that number by now.
   return inForce === undefined && isDeepStrictEqual(last, plan) && above <= numberOf(first, plans);
 }
 

@@ -35,7 +35,8 @@ export function isRecentSuccessor(
  */
 export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
   const { ceremonies } = context;
-  // An unfinished ceremony passed this check when it began, and no other can begin before its end.
+  // Skip the check for an unfinished ceremony. It passed when the ceremony began, and no other can begin
+  // before its end.
   if (ceremonies.unfinished !== undefined || ceremonies.tokensOf(node).spare === undefined) return;
   const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
   if (why !== undefined)
@@ -69,7 +70,8 @@ async function whySharesNeedIt(
   const { active } = ceremonies.tokensOf(node);
   const succession = ceremonies.successionOf(node);
   const isInARow = ceremonies.lastTakeoverOf(node) === ceremonies.all.at(-1)?.verified;
-  // A spare in TPM custody has already waited in the log for a week, under an entry that the successor has signed.
+  // A recent takeover in TPM custody needs no further evidence. The site's spare has already waited in the
+  // log for a week, under an entry that the successor has signed.
   const hasWaited = ceremonies.policy !== undefined && ceremonies.tpmCustodyOf(active) !== undefined;
   const needsEvidence = isInARow || (!hasWaited && isRecentSuccessor(context, node));
   if (succession === undefined || !needsEvidence) return undefined;

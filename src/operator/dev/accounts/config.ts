@@ -14,7 +14,7 @@ const config = v.strictObject({
   issuer: word,
   /** `aud` of the access tokens. */
   audience: word,
-  /** Relative to this file. */
+  /** The service's data folder, relative to this file. */
   dataDir: v.string(),
   /** The fleet entry that verifies the nodes' notices. Relative to this file. */
   entryFile: v.optional(v.string(), '../fleet-entry.json'),
@@ -24,7 +24,10 @@ const config = v.strictObject({
   vaultPage: v.exactOptional(v.strictObject({ port, profileFile: v.string() })),
 });
 
-/** @throws `configuration` naming the file and the wrong key */
+/**
+ * Reads the account service's configuration.
+ * @throws `configuration` naming the file and the wrong key
+ */
 export function readAccountsConfig(
   file: string,
 ): AccountsConfig & { readonly vaultPage?: Omit<VaultPageOptions, 'host'> } {

@@ -15,23 +15,30 @@ import { fail, HoldfastError } from '#protocol/base';
 
 const BUCKET = '/bucket/';
 const BATCH_BYTES_MAX = 100_000;
-/** More than a pack or a manifest. */
+/** The largest object that the bucket accepts. It is more than any pack or manifest. */
 const OBJECT_BYTES_MAX = 256 << 20;
-/** A user's folder, a kind of object, and its name. No part begins with a dot, so no key leaves the folder. */
+/**
+ * Matches a valid object key: a user's folder, a kind of object, and its name. No part begins with a dot, so
+ * no key leaves the folder.
+ */
 const KEY = /^[\w~@-][\w.~@-]*\/[a-z]+\/([\w-][\w.-]*)?$/;
 const NOT_IMPLEMENTED = 501;
 
 export const isForHistories = (pathname: string): boolean =>
   pathname === '/history' || pathname.startsWith(BUCKET);
 
-/** @param url that of the request, with the origin at which the device has reached this service */
+/**
+ * Answers a request to the history handler or to its bucket.
+ * @param url that of the request, with the origin at which the device has reached this service
+ */
 export async function serveHistories(request: IncomingMessage, url: URL, folder: string): Promise<Response> {
   if (url.pathname !== '/history') return serveBucket(request, url, folder);
   const bucket = {
     url: url.origin + BUCKET,
     accessKeyId: 'development',
     secretAccessKey: 'development',
-    // Without a quota, the handler asks the bucket only whether it keeps versions.
+    // Answer every bucket request with 501. Without a quota, the handler asks the bucket only whether it
+    // keeps versions.
     fetch: async () => new Response('', { status: NOT_IMPLEMENTED }),
   };
   const batch = new Request(url, { method: 'POST', body: await readBody(request, BATCH_BYTES_MAX) });

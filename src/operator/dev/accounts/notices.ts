@@ -53,10 +53,13 @@ export class Notices {
     this.#users.add(subject);
   }
 
-  /** @throws `not-signed` unless a node of the fleet signed it */
+  /**
+   * Verifies and records the notices in one request.
+   * @throws `not-signed` unless a node of the fleet signed it
+   */
   receive({ headers, body }: SignedHttpMessage): void {
     const entry = parseEntry(readFileSync(this.#entryFile, 'utf8'));
-    // It shows the events of every tenant that posts here.
+    // Accept whichever tenant the body names, so that the events of every tenant are shown.
     const tenant = String(propertiesOf(v.parseJson(body, 'the body'))['tenant']);
     const notices = verifyNotices({ tenant, entry }, headers, body);
     const nodes = entry.fleets.flatMap(({ nodes }) => nodes);

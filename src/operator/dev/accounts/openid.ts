@@ -19,7 +19,10 @@ export interface OpenIdOptions {
   readonly origins: readonly string[];
   /** Signs a token under the service's key. */
   readonly sign: (claims: JWTPayload, lifetime: string) => Promise<string>;
-  /** @throws for a token that this service did not sign for that audience */
+  /**
+   * Verifies a token, and returns its claims.
+   * @throws for a token that this service did not sign for that audience
+   */
   readonly verify: (token: string, audience: string) => Promise<JWTPayload>;
   /** `aud` of the access tokens. */
   readonly audience: string;
@@ -104,7 +107,8 @@ export class OpenId {
     if (!parsed.success)
       return { status: 400, html: signInPage({ problem: v.describeIssue(parsed.issues[0]) }) };
     const { redirect_uri: redirectUri, state, user } = parsed.output;
-    // (Attack: a crafted link sends a signed-in person's code to another site.)
+    // Redirect only to an allowed origin. (Attack: a crafted link sends a signed-in person's code to another
+    // site.)
     if (!this.#options.origins.includes(new URL(redirectUri).origin)) {
       return {
         status: 400,
@@ -129,7 +133,8 @@ export class OpenId {
       return { status: 400, html: signInPage({ problem: v.describeIssue(parsed.issues[0]) }) };
     const { client_id, id_token_hint, post_logout_redirect_uri: redirectUri } = parsed.output;
     const claims = await this.#options.verify(id_token_hint, client_id).catch(() => undefined);
-    // (Attack: a link to this service that sends people on to another site.)
+    // Require a valid ID token and an allowed origin. (Attack: a link to this service that sends people on to
+    // another site.)
     if (claims === undefined || !this.#options.origins.includes(new URL(redirectUri).origin)) {
       return {
         status: 400,
@@ -184,7 +189,7 @@ export class OpenId {
     return `${this.#options.issuer}/token`;
   }
 
-  /** A code can be redeemed once, and only with the PKCE verifier of its challenge. */
+  /** Redeems an authorization code. That works once, and only with the PKCE verifier of its challenge. */
   #redeem(form: URLSearchParams): AuthorizationRequest | undefined {
     const code = form.get('code') ?? '';
     const given = this.#codes.get(code);
@@ -227,7 +232,10 @@ const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '
 const escaped = (text: string): string =>
   text.replace(/[&<>"]/g, (character) => ESCAPES[character] ?? character);
 
-/** @param input the query that the form sends back, or what is wrong with it */
+/**
+ * Renders the sign-in page.
+ * @param input the query that the form sends back, or what is wrong with it
+ */
 function signInPage(input: { readonly query: URLSearchParams } | { readonly problem: string }): string {
   const body =
     'problem' in input

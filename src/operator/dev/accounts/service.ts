@@ -53,7 +53,7 @@ export interface AccountsConfig {
   readonly dataDir: string;
   /** The fleet entry that verifies the nodes' notices. */
   readonly entryFile: string;
-  /** Web origins whose pages may log in. Browsers hide passes from other origins. */
+  /** Web origins whose pages may log in. Browsers hide access tokens from other origins. */
   readonly origins: readonly string[];
 }
 
@@ -65,7 +65,7 @@ export interface RunningAccounts {
 const ACCESS_TOKEN_LIFETIME = '15 minutes';
 const BODY_BYTES_MAX = 4096;
 const NOTICES_BYTES_MAX = 131_072;
-/** Enough for a phone to upload a pack. */
+/** The request timeout. It is long enough for a phone to upload a pack. */
 const REQUEST_TIMEOUT_MS = 120_000;
 const KEY_FILE = 'signing-key.json';
 
@@ -83,15 +83,18 @@ const login = v.strictObject({
 });
 
 /**
- * Returns the public keys with which nodes verify passes, as a JWK set. Makes the signing key if there is
- * none.
+ * Returns the public keys with which nodes verify access tokens, as a JWK set. Makes the signing key if there
+ * is none.
  */
 export async function publicKeys(dataDir: string): Promise<{ keys: JWK[] }> {
   const { kty, crv, x, y, kid, alg } = await signingKey(dataDir);
   return { keys: [{ kty, crv, x, y, kid, alg, use: 'sig' } as JWK] };
 }
 
-/** @throws `configuration` in production */
+/**
+ * Starts the account service.
+ * @throws `configuration` in production
+ */
 export async function startAccounts(config: AccountsConfig): Promise<RunningAccounts> {
   if (process.env['NODE_ENV'] === 'production') {
     fail(
@@ -195,7 +198,7 @@ async function logIn(given: unknown, { audience }: AccountsConfig, { sign }: Tok
 
 type Tokens = Pick<OpenIdOptions, 'sign' | 'verify'>;
 
-/** Signs and verifies this service's JWTs, including passes. */
+/** Signs and verifies this service's JWTs, including access tokens. */
 function tokensOf({ issuer }: AccountsConfig, key: JWK, notices: Notices): Tokens {
   const { d: _, ...publicKey } = key;
   return {

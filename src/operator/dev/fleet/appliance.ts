@@ -58,9 +58,9 @@ import { logTail, pidOf, start, stop } from './processes.ts';
 import { OUTSIDE, requireQemu, type VmFile } from './vm.ts';
 
 export interface ApplianceOptions {
-  /** How many nodes of a new fleet, from the first on. */
+  /** How many nodes of a new fleet are appliances, counted from the first node. */
   readonly count: number;
-  /** By default it builds one from the last commit. */
+  /** The appliance image. By default one is built from the last commit. */
   readonly image?: string | undefined;
 }
 
@@ -68,7 +68,7 @@ type Say = (line: string) => void;
 
 const CEREMONY = 'development';
 const CUSTODIANS = ['carl', 'dora', 'eve'];
-/** Without KVM, on a busy machine. */
+/** The time limit for a boot. It allows for emulation without KVM on a busy machine. */
 export const BOOT_MS = 20 * 60_000;
 
 const own = (folder: string, ...path: readonly string[]): string => join(folder, 'appliance', ...path);

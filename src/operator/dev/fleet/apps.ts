@@ -12,12 +12,12 @@ const APP_PROFILE = 'app-profile.json';
 
 const readJson = (file: string) => propertiesOf(parseJsonFile(readFileSync(file, 'utf8'), file));
 
-/** Where a phone reaches the account service: at the address of the nodes. */
+/** Returns the URL at which a phone reaches the account service. It has the same host as the nodes. */
 function appServerOf({ accounts, nodes: [node] }: FleetLayout): string {
   return `http://${new URL(node?.url ?? accounts.url).hostname}:${new URL(accounts.url).port}`;
 }
 
-/** Call it again when the entry or the authorities have changed. */
+/** Writes the profile for apps. Call it again when the fleet entry or the CA certificates have changed. */
 export function writeAppProfile(layout: FleetLayout): void {
   const { folder } = layout;
   const { entryFile: __, rootFile, caFile: _, ...members } = readJson(join(folder, FLEET_FILES.profile));
@@ -27,7 +27,10 @@ export function writeAppProfile(layout: FleetLayout): void {
   writeAtomically(join(folder, APP_PROFILE), jsonText(profile));
 }
 
-/** @returns how a phone reaches the fleet */
+/**
+ * Describes how to connect a phone.
+ * @returns how a phone reaches the fleet
+ */
 export function adviceForPhones(layout: FleetLayout): string {
   const server = new URL(appServerOf(layout));
   const ports = [...layout.nodes.map(({ url }) => new URL(url).port), server.port];
@@ -80,13 +83,17 @@ export async function applySettings(
     const text = jsonText({ ...config, tenants: [changed, ...others] });
     if (text === readFileSync(node.config, 'utf8')) continue;
     requireValid(node, text);
-    // First, so that a call that is interrupted leaves no node running with the old configuration.
+    // Stop the node before writing its configuration, so that an interrupted call leaves no node running with
+    // the old one.
     await stop(node);
     writeAtomically(node.config, text);
   }
 }
 
-/** Its paths are relative to its own file, and those of a node's configuration to another. */
+/**
+ * Reads an account service's file, and makes its paths absolute. They are relative to that file, but go into
+ * a node's configuration in another folder.
+ */
 function readService(file: string): Record<string, unknown> {
   let service: Record<string, unknown>;
   try {

@@ -49,7 +49,11 @@ export function createFleet(
   });
 }
 
-/** @throws errors of the tokens, and of a witness's setup */
+/**
+ * Sets up the operator, the witness and the cosigner, if the fleet's keys come over the air and that is not
+ * done yet.
+ * @throws errors of the tokens, and of a witness's setup
+ */
 async function setUpTransparency(
   workspace: DevelopmentWorkspace,
   params: DevelopmentParameters,

@@ -13,7 +13,10 @@ import { inheritedEnvironment, MAIN, type Member, PROJECT } from '../../local/la
 const POLL_MS = 50;
 /** Time that a node has to finish its running requests after SIGTERM. Then it is killed. */
 const STOP_MS = 30_000;
-/** Longer than a core in TPM custody may take to record its clean stop. */
+/**
+ * The time that a simulated host gets to stop. It is longer than a core in TPM custody may take to record its
+ * clean stop.
+ */
 const HOST_STOP_MS = 150_000;
 
 const pidFile = ({ folder }: Member): string => join(folder, 'pid');
@@ -32,8 +35,8 @@ function isRunning(pid: number, { config }: Member): boolean {
     const state = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.[0];
     if (state === 'Z') return false;
     const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-    // For a moment, a program that was just started has no arguments yet. The kernel's own threads have no
-    // `exe`.
+    // Match the process by its arguments, or by `exe` if it has none. For a moment, a program that was just
+    // started has no arguments yet. The kernel's own threads have no `exe`.
     return command === '' ? existsSync(`/proc/${pid}/exe`) : command.split('\0').includes(config);
   } catch {
     return false;
@@ -47,7 +50,7 @@ function isRunning(pid: number, { config }: Member): boolean {
  */
 export function start(member: Member, ...more: readonly string[]): boolean {
   if (pidOf(member) !== undefined) return false;
-  // SoftHSM and the store create their files with the umask of the process.
+  // Set a private umask, because SoftHSM and the store create their files with the umask of the process.
   const umask = process.umask(0o077);
   const logFd = openSync(logFile(member), 'a', 0o600);
   try {
@@ -71,7 +74,10 @@ export function start(member: Member, ...more: readonly string[]): boolean {
 
 export type Stopped = 'stopped' | 'killed' | 'was down';
 
-/** @param kill true to kill the process at once, as a power cut would */
+/**
+ * Stops a member's process.
+ * @param kill true to kill the process at once, as a power cut would
+ */
 export async function stop(member: Member, kill = false): Promise<Stopped> {
   const pid = pidOf(member);
   if (pid === undefined) return 'was down';
@@ -87,7 +93,8 @@ export async function stop(member: Member, kill = false): Promise<Stopped> {
 
 function signal(pid: number, name: NodeJS.Signals): void {
   try {
-    // A node's server is in the group of its core. SIGTERM goes to the core alone, which stops its server.
+    // Send SIGKILL to the whole process group, which includes a node's server. SIGTERM goes only to the core,
+    // which then stops its server.
     process.kill(name === 'SIGKILL' ? -pid : pid, name);
   } catch (error) {
     // The process ended by itself in the meantime.

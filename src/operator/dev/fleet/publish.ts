@@ -19,6 +19,7 @@ import {
 const REFRESH_AFTER_MS = 7 * 24 * 3_600_000;
 
 /**
+ * Publishes the fleet, or refreshes its bundle if that is old.
  * @param say called for each line that the command prints
  * @throws `configuration` with the last line if the command fails
  */
@@ -29,7 +30,10 @@ export async function publishOrRefresh({ folder }: FleetLayout, say: (line: stri
   await runOperator(folder, bundle === undefined ? 'publish' : 'refresh', say);
 }
 
-/** @throws as `publishOrRefresh` */
+/**
+ * Runs `holdfast operator publish` or `refresh` for this fleet.
+ * @throws as `publishOrRefresh`
+ */
 export async function runOperator(
   folder: string,
   command: 'publish' | 'refresh',
@@ -66,7 +70,7 @@ export async function runHoldfast(
     env: { ...inheritedEnvironment(), ...tokenEnvironment(folder) },
     signal,
   });
-  // A command that ends without reading says why by its exit code.
+  // Ignore write errors: if the command ends without reading its input, its exit code says why.
   child.stdin.on('error', () => undefined).end(input);
   let error = '';
   createInterface(child.stderr).on('line', (line) => {

@@ -42,7 +42,7 @@ interface Output {
   readonly say: (line: string) => void;
 }
 
-/** Leaves a node that has a spare as it is. @throws `missing`, `timeout`; errors of the ceremony */
+/** Makes a spare for each named node that has none. @throws `missing`, `timeout`; errors of the ceremony */
 export function prepareSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
@@ -61,7 +61,7 @@ export interface ReplaceOptions {
   readonly loseShares?: true;
 }
 
-/** After an interruption, it finishes the same replacement. */
+/** Replaces a node's token by its spare. After an interruption, it finishes the same replacement. */
 export function replaceNode(
   folder: string,
   name: string,
@@ -74,7 +74,8 @@ export function replaceNode(
     const member = memberOf(layout, name);
     if (site.spares === 0)
       fail('not-allowed', `${name} has no spare. While its token works: holdfast dev spare ${name}`);
-    // Has the number of the spare that takes over, until that votes and its own spare is current.
+    // This file holds the number of the spare that takes over. It exists until that spare votes and its own
+    // spare is current.
     const begun = join(folder, `${name}.replacing`);
     const successor = existsSync(begun) ? Number(readFileSync(begun, 'utf8')) : site.spares;
     if (successor === site.spares) await changeToken(layout, site, member, { ...options, begun }, output);
@@ -90,7 +91,10 @@ export function replaceNode(
   });
 }
 
-/** As after the loss of most tokens: the spares start without waiting for voters, ready for a restore. */
+/**
+ * Lets the spares take over, as after the loss of most tokens. They start without waiting for voters, ready
+ * for a restore.
+ */
 export function startSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
@@ -122,14 +126,16 @@ async function changeToken(
   const needed = layout.nodes.length - requireParameters(layout.folder).quorum + 1;
   if (others.length < needed)
     fail('no-quorum', `a successor gets its counters from ${needed} other nodes: start them first`);
-  // A successor that does not vote yet vouches for nobody, so one replacement too many would end the fleet.
+  // Wait until enough other nodes vote. A successor that does not vote yet cannot vouch for others, so one
+  // replacement too many would end the fleet.
   await waitFor(
     `${needed} other nodes vote`,
     undefined,
     output,
     async () => (await votersAmong(layout, others)).length >= needed,
   );
-  // The old token may be half destroyed, so only the same ceremony can go on.
+  // Check that the spare has all shares, unless the ceremony has begun. The old token may then be half
+  // destroyed, so the only way on is to finish that ceremony.
   if (!loseShares && !existsSync(join(site.folder, FLEET_FILES.transcript))) {
     if (pidOf(member) !== undefined) await spareIsCurrent(layout, name, site.spares, output);
     else if (!(await isCurrent(layout, name, site.spares)))
@@ -145,7 +151,10 @@ async function changeToken(
   rmSync(join(site.folder, COPIES_FILE), { force: true });
 }
 
-/** Reads no metrics, because that makes a node count all shares. */
+/**
+ * Returns the states of the nodes that vote. It reads no metrics, because that would make a node count all
+ * shares.
+ */
 async function votersAmong(layout: FleetLayout, nodes: readonly Member[]): Promise<{ ready: boolean }[]> {
   const client = probeClient(layout.authority);
   const states = await Promise.all(
@@ -167,7 +176,10 @@ function requireRunning(member: Member): void {
     fail('unreachable', `${member.name} must run to copy its shares: holdfast dev start ${member.name}`);
 }
 
-/** Names the transcript to the operator first, so that an interruption cannot lose it. */
+/**
+ * Holds the ceremony. It first adds the transcript's path to the operator's configuration, so that an
+ * interruption cannot lose it.
+ */
 async function holdCeremony(layout: FleetLayout, site: Site, destroysOld: boolean, { report }: Output) {
   if (layout.witnesses.length > 0) {
     const operator = join(layout.folder, TRANSPARENCY_FILES.operator);
@@ -193,7 +205,8 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
 }
 
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
-  // A count reads every record of every node, and would slow those that make or learn the copies.
+  // Delay the count while nodes make or fetch the copies. A count reads every record of every node, and would
+  // slow them down.
   let countFromMs = 0;
   let behindBefore = 0;
   const holds = async (isAtWork: boolean): Promise<boolean> => {
@@ -207,7 +220,10 @@ function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output
   return waitFor(`the spare of ${name} lacks no share`, memberOf(layout, name), output, holds);
 }
 
-/** Another node is asked, because the copies must outlive this one. */
+/**
+ * Returns the metrics URL of another running node. The copies are counted there, because they must outlive
+ * this node.
+ */
 function otherMetrics(layout: FleetLayout, name: string): string {
   const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);
   return other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies');
@@ -225,7 +241,10 @@ async function isCurrent(layout: FleetLayout, name: string, spare: number): Prom
   );
 }
 
-/** @param repairing the node whose progress to show */
+/**
+ * Polls until a condition holds.
+ * @param repairing the node whose progress to show
+ */
 async function waitFor(
   what: string,
   repairing: Member | undefined,

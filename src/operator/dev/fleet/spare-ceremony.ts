@@ -54,7 +54,9 @@ export class Site {
     this.folder = this.#fleet.path(tokenName(node.name, this.spares + 1));
   }
 
-  /** Holds the ceremony, or finishes it. With a spare, that takes over. */
+  /**
+   * Holds or finishes the ceremony that makes a spare. If the node already has a spare, that one takes over.
+   */
   async holdCeremony(destroysOld: boolean, report: (progress: Progress) => void): Promise<void> {
     const { name, module } = this.#node;
     const parameters: DevelopmentSpareParameters = {
@@ -106,7 +108,8 @@ export class Site {
     const { module: _, ...location } = developmentModule(module).location(fleet.path(name), successor);
     const token = { ...config.token, ...location };
     fleet.write([name, FLEET_FILES.node], jsonText({ ...config, token }));
-    // The key of the first authority is gone, so clients get one more.
+    // Make a new CA for the successor's certificate, and add it to the clients' CA file. The first CA's key
+    // is gone.
     const { authority, servers } = await makeTlsCertificates(
       [{ name, tlsKey: publicKeyOf(recorded, successor, 'tls') }],
       Date.parse(this.#params.validFrom),

@@ -94,7 +94,10 @@ export async function startMember(
   return ready(layout, [member], NO_QUORUM_MS);
 }
 
-/** @param noQuorumMs how long to wait for a node that cannot rejoin, because too few others run */
+/**
+ * Waits until these members are ready, or are nodes that cannot become ready.
+ * @param noQuorumMs how long to wait for a node that cannot rejoin, because too few others run
+ */
 export async function ready(
   layout: FleetLayout,
   awaited: readonly Member[],
@@ -108,7 +111,8 @@ export async function ready(
   for (;;) {
     requireRunning(awaited);
     const spentMs = systemClock() - beganMs;
-    // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
+    // Wait for open ports before fetching the status. A status costs each node a TLS handshake and a scrape,
+    // which slows the start of the others.
     if (
       spentMs <= limitMs &&
       (await Promise.all(awaited.map((member) => listens(member.ready)))).includes(false)
@@ -118,7 +122,7 @@ export async function ready(
     }
     const status = await fleetStatus(layout);
     const isSettled = (member: MemberStatus) =>
-      // A quarantined node answers but never votes.
+      // Do not wait for a quarantined or replaced node: it answers, but never votes.
       member.ready ||
       member.membership === 'quarantined' ||
       member.membership === 'replaced' ||
@@ -136,7 +140,10 @@ export async function ready(
   }
 }
 
-/** @throws `configuration` with the last output of a member that has ended */
+/**
+ * Checks that all these members still run.
+ * @throws `configuration` with the last output of a member that has ended
+ */
 export function requireRunning(members: readonly Member[]): void {
   const ended = members.find((member) => pidOf(member) === undefined);
   if (ended !== undefined)

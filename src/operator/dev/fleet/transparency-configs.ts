@@ -22,6 +22,7 @@ const NAMES = {
 export type OverTheAir = NonNullable<DevelopmentParameters['overTheAir']>;
 
 /**
+ * Builds the configurations of the witness and the cosigner.
  * @param operatorTls the public key of the operator's TLS certificate, 33 bytes: the log's operator listener
  * accepts it
  */
@@ -49,7 +50,7 @@ function witnessConfig(name: string, folder: string, port: number): ConfigFile {
     name,
     dataDir: 'data',
     token: { module: SOFTHSM_MODULE, label: folder, pinFile: 'pin' },
-    // All clients have the same address here, so a limit for each address would stop them.
+    // Raise the rate limit for each address, because all clients have the same address here.
     public: {
       host: LOOPBACK,
       port,
@@ -77,7 +78,10 @@ function cosignerConfig({ text }: Vkey, { thirdPartyPort }: OverTheAir) {
   };
 }
 
-/** @param image the measurement of the fleet's appliances, if it has any */
+/**
+ * Builds the operator's configuration.
+ * @param image the measurement of the fleet's appliances, if it has any
+ */
 export function operatorConfig(
   { witnessPort, operatorPort }: OverTheAir,
   image?: string,

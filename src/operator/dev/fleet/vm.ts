@@ -27,7 +27,10 @@ const vmFile = v.strictObject({
 });
 export type VmFile = v.Output<typeof vmFile>;
 
-/** @throws `configuration` */
+/**
+ * Checks that the tools for running a virtual machine are installed.
+ * @throws `configuration`
+ */
 export function requireQemu(): void {
   if (
     ![`${OVMF}/OVMF_CODE_4M.fd`, '/usr/bin/swtpm_setup', '/usr/bin/socat'].every((file) => existsSync(file))
@@ -47,7 +50,10 @@ const firmware = (variables: string): string[] => [
   ...['-drive', `if=pflash,format=raw,${variables}`],
 ];
 const KVM = ['-accel', 'kvm', '-cpu', 'host'];
-/** Emulated instructions for vectors and AES are slower than none. */
+/**
+ * QEMU's arguments without KVM. The CPU model is a basic one, because emulated vector and AES instructions
+ * are slower than code without them.
+ */
 const EMULATION = ['-accel', 'tcg,tb-size=1024', '-cpu', 'qemu64'];
 
 /** Some nested hypervisors offer /dev/kvm, but cannot run firmware. So see whether it gets as far as its console. */
@@ -96,7 +102,11 @@ export async function runVm(file: string): Promise<void> {
   for (let isOn = true; isOn && !power.signal.aborted; ) isOn = await bootOnce(cwd, machine, power.signal);
 }
 
-/** @returns false if the guest has powered off @throws `system` if QEMU fails */
+/**
+ * Boots the virtual machine, and waits until it ends.
+ * @returns false if the guest has powered off
+ * @throws `system` if QEMU fails
+ */
 async function bootOnce(cwd: string, machine: readonly string[], power: AbortSignal): Promise<boolean> {
   const run = (program: string, args: readonly string[]) => {
     const child = spawn(program, args, { cwd, stdio: ['ignore', 'inherit', 'inherit', 'pipe'] });

@@ -15,7 +15,10 @@ const LOOPBACK = '127.0.0.1';
 export const offerOf = (partner: string): string => `${partner}/offer.json`;
 const keepsLog = ({ name }: Member): boolean => name === TRANSPARENCY_FILES.witness;
 
-/** It can be run again, and replaces no key. @param authority certifies them */
+/**
+ * Makes the offers of the witness and the cosigner. It can be run again, and replaces no key.
+ * @param authority certifies them
+ */
 export async function makeOffers(
   { folder, witnesses }: FleetLayout,
   operatorPort: number,
@@ -23,7 +26,7 @@ export async function makeOffers(
 ): Promise<void> {
   const ca = join(folder, TRANSPARENCY_FILES.authority);
   writeAtomically(ca, authority.certificate);
-  // All clients have the same address here, so a limit for each address would stop them.
+  // Raise the rate limit for each address, because all clients have the same address here.
   const listener = { public: { host: LOOPBACK, requestsPerMinute: 1_000_000 } };
   const log = { operator: { host: LOOPBACK }, evidenceInternal: true };
   for (const partner of witnesses) {
@@ -41,7 +44,7 @@ export async function makeOffers(
   }
 }
 
-/** Leaves a partner as it is that has joined. */
+/** Has each partner join the log, unless it has joined already. */
 export async function joinPartners({ folder, witnesses }: FleetLayout): Promise<void> {
   for (const partner of witnesses) {
     const joined = join(partner.folder, REQUEST_FILE);

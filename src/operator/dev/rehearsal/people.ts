@@ -13,13 +13,18 @@ import type { Person } from '../../ceremony/participants.ts';
 import type { Exception, Prompter, Reply } from '../../ceremony/run/session.ts';
 import { type Signer, signerFromPem } from '../../signer.ts';
 
-/** As in the manual, so that its commands work in this folder. */
+/**
+ * The operator's name. It is the same as in the manual, so that the manual's commands work in this folder.
+ */
 export const OPERATOR = 'Ada';
 const OBSERVER = 'Bea';
 const CUSTODIANS = ['Carl', 'Dora', 'Eve'];
 const THRESHOLD = 2;
 
-/** It stays in the transcript, so that `holdfast verify` never takes the signatures for those of people. */
+/**
+ * The exception that marks the ceremony as unattended. It stays in the transcript, so that `holdfast verify`
+ * never mistakes the signatures for those of people.
+ */
 const UNATTENDED: Exception = {
   by: { role: 'operator', name: OPERATOR },
   text: 'Nobody attended: "holdfast dev up" gave all answers, and keeps all keys and cards in one folder.',
@@ -33,7 +38,7 @@ export class ScriptedPeople implements Prompter {
     this.#folder = folder;
   }
 
-  /** Their section of the deployment file. It makes the keys that are missing. */
+  /** Returns the people's section of the deployment file, and creates their missing keys. */
   describe(): object {
     const signer = (name: string) => ({ name, key: this.signerOf(name).key });
     return {
@@ -58,14 +63,16 @@ export class ScriptedPeople implements Prompter {
     return signerFromPem(readText(file));
   }
 
-  /** What enough custodians type, when a command asks for the cards of this role. */
+  /**
+   * Returns the card codes that enough custodians would type when a command asks for the cards of this role.
+   */
   typedCards(role: string): string {
     const files = CUSTODIANS.slice(0, THRESHOLD).flatMap((name) => this.#cardsOf(name, role));
     return files.map((file) => `${codeOn(readText(file))}\n`).join('');
   }
 
   print(): void {
-    // Nobody reads it.
+    // Print nothing, because nobody reads the output.
   }
 
   async confirm(): Promise<Reply> {
@@ -95,7 +102,7 @@ export class ScriptedPeople implements Prompter {
       try {
         return await accept(readText(file));
       } catch (error) {
-        // The card is for another role.
+        // Skip a card that is for another role.
         if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
       }
     fail('missing', `${join(this.#folder, 'cards')} has too few cards that open the token`);

@@ -25,7 +25,10 @@ const IMAGE_FOLDER = 'images/image-1';
 const VENDOR = 'tpm-vendor';
 const VENDORS_FILE = 'tpm-vendors.pem';
 
-/** Writes the deployment file last, and does nothing once that is there. */
+/**
+ * Prepares the rehearsal's folder. It writes the deployment file last, and does nothing once that file
+ * exists.
+ */
 export async function prepare(
   layout: FleetLayout,
   rehearsal: Rehearsal,
@@ -83,7 +86,7 @@ function deploymentFile(folder: Folder, rehearsal: Rehearsal, people: ScriptedPe
       ...{ custody: 'tpm', agent: agentOf(name), token },
       spare: { ...token, agent: agentOf(`${name}-spare-1`) },
     })),
-    // An appliance decides on its files and folders itself.
+    // Pass on only these settings, because an appliance chooses its own files and folders.
     node: { public: node['public'], tenants: node['tenants'], timing: node['timing'] },
     profile,
   };

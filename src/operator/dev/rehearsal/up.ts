@@ -43,10 +43,16 @@ const SITES_DEFAULT = 3;
 const WATCH_MS = 1_000;
 /** The files that a run can leave if it is interrupted before it has saved its choices. */
 const OWN_FILE = /^(lock(\.\d+|\.held)?|rehearsal\.json\.new)$/;
-/** The path of a Unix socket has 107 bytes, and those of a host are in its folder. */
+/**
+ * The longest path of the fleet's folder. A Unix socket's path has at most 107 bytes, and a host's sockets
+ * are in this folder.
+ */
 const FOLDER_BYTES_MAX = 107 - '/node-1-spare-1/quotes'.length;
 
-/** As `startFleet`. @param folder absolute path */
+/**
+ * Starts a development fleet in TPM custody, as `startFleet` does for others.
+ * @param folder absolute path
+ */
 export async function startRehearsal(folder: string, options: RehearsalOptions): Promise<FleetStatus> {
   requireSafeNode();
   if (Buffer.byteLength(folder) > FOLDER_BYTES_MAX)
@@ -73,7 +79,8 @@ export async function startRehearsal(folder: string, options: RehearsalOptions):
 }
 
 async function begin(folder: string, { size = SITES_DEFAULT, firstPort }: Choices): Promise<Rehearsal> {
-  // It would overwrite the keys of another fleet, or of a real deployment.
+  // Refuse a folder with other files, so as not to overwrite the keys of another fleet, or of a real
+  // deployment.
   if (readdirSync(folder).some((name) => !OWN_FILE.test(name)))
     fail('configuration', 'a fleet in TPM custody needs an empty folder: choose another with --dir', {
       folder,
@@ -120,7 +127,7 @@ async function bringUp(
     ];
     const input = people.typedCards('publishing');
     await whileRunning(hosts, (signal) => runHoldfast(up, at(OPERATOR_FOLDER), { say, input, signal }));
-    // Where every development fleet has them.
+    // Copy the clients' files to the top of the folder, where every development fleet has them.
     for (const name of [FLEET_FILES.entry, FLEET_FILES.root, FLEET_FILES.profile])
       writeAtomically(at(name), readText(at(`${CLIENTS}/${name}`)));
   }

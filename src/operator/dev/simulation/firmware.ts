@@ -14,12 +14,12 @@ const DIGEST_BYTES = new Map([
   [0xc, 48],
 ]);
 
-/** An unsigned number, little-endian. */
+/** Encodes an unsigned number as little-endian bytes. */
 export const le = (bytes: number, value: number): Buffer =>
   Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex').reverse();
 const all = (...parts: readonly Uint8Array[]): Buffer => Buffer.concat(parts);
 
-/** A node of a device path (UEFI, chapter 10). */
+/** Encodes a node of a device path (UEFI, chapter 10). */
 export const pathNode = (type: number, subtype: number, data: Buffer): Buffer =>
   all(Buffer.of(type, subtype), le(2, 4 + data.length), data);
 export const DISK_PATH = pathNode(4, 1, Buffer.alloc(38));
@@ -29,7 +29,7 @@ export function event(pcrIndex: number, eventType: number, data: Buffer): Logged
   return { pcrIndex, eventType, digest: createHash('sha256').update(data).digest(), event: data };
 }
 
-/** UEFI_IMAGE_LOAD_EVENT. */
+/** Encodes a UEFI_IMAGE_LOAD_EVENT. */
 export function imageLoad(...nodes: readonly Buffer[]): Buffer {
   const path = all(...nodes, pathNode(0x7f, 0xff, Buffer.of()));
   return all(Buffer.alloc(24), le(8, path.length), path);
@@ -40,13 +40,13 @@ export const program = (...path: readonly Buffer[]): LoggedEvent =>
 export const SEPARATOR = event(4, EVENT.separator, Buffer.alloc(4));
 export const CALLING = event(4, EVENT.action, Buffer.from('Calling EFI Application from Boot Option'));
 export const LOADER = program(DISK_PATH, filePath('\\EFI\\BOOT\\BOOTX64.EFI'));
-/** What the profile has a firmware measure before the image. */
+/** The events that the TCG profile requires a firmware to measure before the image. */
 export const PLAIN_FIRMWARE: readonly LoggedEvent[] = [CALLING, SEPARATOR];
 
 /** What firmware and stub measure when they start this kernel. */
 export function imageEvents(kernel: Buffer): LoggedEvent[] {
   const [started = [], ...others] = eventsOf(kernel);
-  // Before its last two digests, PCR 4 has the firmware's own.
+  // Keep only the last two digests of PCR 4. The earlier ones are the firmware's own.
   const digests = [started.slice(-2), ...others];
   return IMAGE_PCRS.flatMap(
     (pcrIndex, i) => digests[i]?.map((digest) => ({ ...LOADER, pcrIndex, digest })) ?? [],
@@ -59,7 +59,7 @@ export const extendCommand = (events: readonly LoggedEvent[]): string[] => [
   ...events.map(({ pcrIndex, digest }) => `${pcrIndex}:sha256=${digest.toString('hex')}`),
 ];
 
-/** Only the digests of SHA-256 are real. */
+/** Encodes these events as a TPM event log. Only the SHA-256 digests in it are real. */
 export function writeLog(
   events: readonly LoggedEvent[],
   { algorithms = [SHA1, SHA256], locality = 0 } = {},

@@ -24,7 +24,7 @@ import { HostTokens } from './tokens.ts';
 const hostFile = v.strictObject({
   /** The folder of its image, relative to this file. */
   image: v.string(),
-  /** PEM. */
+  /** The operator's public key, in PEM. */
   operatorKey: v.string(),
   ports: v.strictObject({ agent: port, clients: port, peer: port, metrics: port }),
 });
@@ -32,7 +32,7 @@ export type HostFile = v.Output<typeof hostFile>;
 
 type Ending = 'off' | 'restart' | 'failure';
 
-/** Lets the answer to a request leave. */
+/** The pause before a host ends, so that its answer to the current request can still be sent. */
 const ANSWER_MS = 500;
 const LINES_MAX = 5_000;
 
@@ -75,7 +75,8 @@ class Boot {
       await listener.close(0);
       return ending;
     } finally {
-      // A core that stops tells its anchor, so that the next start does not count as one after a crash.
+      // Stop the node cleanly: its core then records the stop in its anchor, so that the next start does not
+      // count as one after a crash.
       await this.#node.stop();
       this.#node.closeSockets();
       this.#tokens.closeTokens();
@@ -128,7 +129,7 @@ class Boot {
       operatorKey: this.#config.operatorKey,
       logs: () => this.#lines,
       doctor: async () => fail('not-allowed', 'a simulated host has no checks of its own'),
-      // In TPM custody, a host makes its token itself.
+      // Do nothing, because a host in TPM custody makes its own token.
       addTokens: () => undefined,
       restart: async (repair) => {
         await this.#node.stop();

@@ -21,9 +21,9 @@ export interface NodeProgram {
   /** The arguments of Node, up to the file of `holdfast`. */
   readonly command: readonly string[];
   readonly measurement: string;
-  /** Gives it a process group of its own, so that SIGKILL ends its server too. */
+  /** Gives the node its own process group, so that SIGKILL ends its server too. */
   readonly detached?: true;
-  /** Called if it ends unasked. */
+  /** Called if the node's process ends unexpectedly. */
   readonly onEnd?: () => void;
 }
 
@@ -50,7 +50,10 @@ export class NodeProcess {
     });
   }
 
-  /** @param isAnchored whether the TPM has the token's PIN */
+  /**
+   * Writes the node's configuration files.
+   * @param isAnchored whether the TPM has the token's PIN
+   */
   apply(settings: Settings, image: Image, isAnchored: boolean, ports: NodePorts): void {
     const config = confinedConfig(settings, image);
     const own = {
@@ -88,7 +91,10 @@ export class NodeProcess {
     void watchReadiness(this.#metricsPort, report, stop.signal);
   }
 
-  /** @param signal SIGKILL needs `detached` */
+  /**
+   * Stops the node, and waits until its process has ended.
+   * @param signal SIGKILL needs `detached`
+   */
   async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     const { child, stop } = this.#running ?? {};
     const isStopping = stop?.signal.aborted;

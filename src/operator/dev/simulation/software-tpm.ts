@@ -13,7 +13,11 @@ const SOCKETS = ['socket', 'socket.ctrl'];
 /** These commands leave no object in the TPM. */
 const LOADS_NOTHING = /^(nv|pcr|policy|flush|getcap)/;
 
-/** @param vendor as for `manufactureTpm` @returns PEM */
+/**
+ * Returns the certificates of a simulated TPM vendor.
+ * @param vendor as for `manufactureTpm`
+ * @returns PEM
+ */
 export const vendorCertificatesIn = (vendor: string): string =>
   VENDOR_FILES.map((name) => readText(join(vendor, name))).join('');
 
@@ -37,7 +41,7 @@ export async function manufactureTpm(folder: string, vendor: string): Promise<vo
 
 /** The TPM in the folder `tpm` of a host. */
 export class SoftwareTpm {
-  /** Has the TPM's sockets, and the files of its tools. Each boot empties it. */
+  /** The folder with the TPM's sockets, and the files of its tools. Each boot empties it. */
   readonly runFolder: string;
   #swtpm: ChildProcess | undefined;
 
@@ -56,7 +60,11 @@ export class SoftwareTpm {
     }
   };
 
-  /** @param more arguments of swtpm @throws `system` */
+  /**
+   * Starts swtpm.
+   * @param more further arguments of swtpm
+   * @throws `system`
+   */
   async powerOn(more: readonly string[] = []): Promise<void> {
     const cwd = this.runFolder;
     rmSync(cwd, { recursive: true, force: true });

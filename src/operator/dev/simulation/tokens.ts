@@ -18,14 +18,17 @@ export class HostTokens {
     this.#partition = join(hostFolder, 'disk/token');
   }
 
-  /** What an image has for a token. It makes the token's folder. */
+  /**
+   * Returns the PKCS#11 module and environment that an appliance image would provide for a token. It creates
+   * the token's folder.
+   */
   moduleOf(storage: Slot['storage'] | undefined): Image {
     const softhsm = storage === 'disk' ? this.#partition : this.hsm;
     const { location, environment } = resolveLocation('/', '', { softhsm });
     return { serial: 1, module: location.module, environment };
   }
 
-  /** Their part of the agent's machine. */
+  /** The token operations that the agent needs of its machine. */
   get forAgent(): Pick<Machine, 'tokens' | 'token' | 'openDisk'> {
     return {
       tokens: join(this.#partition, 'tokens'),

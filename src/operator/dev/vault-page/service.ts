@@ -49,7 +49,11 @@ const profileFields = v.looseObject({
   urls: v.optional(v.array(v.string())),
 });
 
-/** @returns a function that stops the server @throws `configuration` when the port is taken */
+/**
+ * Starts the server of the web client.
+ * @returns a function that stops the server
+ * @throws `configuration` when the port is taken
+ */
 export async function startVaultPage({
   host,
   port,
@@ -62,7 +66,7 @@ export async function startVaultPage({
     const { pathname, search } = new URL(request.url ?? '/', 'http://localhost');
     const [, address, node, path] = RELAY.exec(pathname) ?? [];
     if (address === nodesHost) {
-      // The profile may name another authority later.
+      // Read the CA file again each time, because the profile may name another authority later.
       const ca = readFileSync(profile().caFile, 'utf8');
       const client = clients.get(ca) ?? new HttpClient({ tls: { ca } });
       clients.set(ca, client);
@@ -72,8 +76,8 @@ export async function startVaultPage({
     else void sendFile(response, pathname === '/' ? '/index.html' : pathname);
   };
   const server = createServer((request, response) => {
-    // (Attack: any page that this browser visits asks for "//" or port 99999, and an exception here would end
-    // the process.)
+    // Catch errors of the handler. (Attack: any page that this browser visits asks for "//" or port 99999,
+    // and an exception here would end the process.)
     try {
       handle(request, response);
     } catch (error) {

@@ -12,8 +12,9 @@ export interface Pruned {
 }
 
 /**
- * Reads each exempt snapshot, and chooses again without those that fail. So a damaged one displaces no other.
- * @param verified has just been read
+ * Verifies the snapshots that are exempt from expiry, and chooses the exemptions again without those that
+ * fail. So a damaged snapshot never displaces an intact one.
+ * @param verified a snapshot that has just been read
  */
 export async function verifiedExemptions(
   store: SnapshotStore,
@@ -68,7 +69,7 @@ export async function prune(
 
 /**
  * Deletes what has expired, without a new snapshot. Otherwise a full store would stay full.
- * @param askNodesTime is costly
+ * @param askNodesTime asks the nodes for their time, which is costly
  * @returns the names of those that it has deleted
  */
 export async function makeRoom(

@@ -58,8 +58,8 @@ export const isExpired = (info: Times, newest: Times, keepDays: number): boolean
   agesInDays(info, newest).every((days) => days > keepDays);
 
 /**
- * Whether a person should look at a snapshot that is still stored. One clock is enough for that. It gets a day
- * more, because the two pass the limit at slightly different times.
+ * Whether a person should look at a snapshot that is still stored. One clock is enough for that. The limit is
+ * a day longer here, because the two clocks pass the limit at slightly different times.
  */
 export const isOverdue = (info: SnapshotInfo, newest: SnapshotInfo, keepDays: number): boolean =>
   isExpired(info, newest, keepDays) ||

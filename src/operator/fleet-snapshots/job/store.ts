@@ -9,7 +9,10 @@ import { tryVerify } from '#protocol/statements';
 import { scanSnapshotBytes } from '../file.ts';
 import { SNAPSHOT_NAME, type SnapshotInfo, snapshotInfo } from './info.ts';
 
-/** What this needs of backup/storage/target.ts, which has the contract. src/cli connects the two packages. */
+/**
+ * The storage operations that the snapshot store needs. backup/storage/target.ts defines their contract.
+ * src/cli connects the two packages.
+ */
 export interface Storage {
   write(name: string, bytes: AsyncIterable<Uint8Array>): Promise<void>;
   read(name: string, from?: number, uncached?: 'uncached'): AsyncIterable<Uint8Array>;
