@@ -36,7 +36,7 @@ test('a site with an HSM runs on the cards of its custodians', LONG, async () =>
 });
 
 test('the handover ceremony proves that the cards no longer open either token', LONG, async () => {
-  expect((await operator.try(handOver)).screen).toContain('give node-1 "custody: tpm"');
+  expect((await operator.try(handOver)).screen).toContain('set "custody: tpm" for node-1');
   Object.assign(site, { custody: 'tpm', spare: { module: 'second', agent: fleet.agent(3) } });
   save();
   await operator.type(handOver, room.person);
