@@ -279,6 +279,14 @@ export const CASES: readonly Case[] = [
     after: (got) => expect(got).toMatchObject({ isEmpty: false, requests: { length: 1 } }),
   },
   {
+    method: 'account.guessRun',
+    call: ({ account }) => account.guessRun(),
+    after: async (got, { other }) => {
+      expect(got).toEqual(expect.any(String));
+      expect(got).toBe((await other.account.read()).passcode?.guessRun);
+    },
+  },
+  {
     method: 'account.methods',
     call: ({ account }, _, options) => account.methods(options),
     after: (got) => expect(got).toMatchObject([{ method: PASSCODE }]),
