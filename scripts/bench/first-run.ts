@@ -7,10 +7,12 @@ import { fail } from '../../src/protocol/base/errors.ts';
 import { bundledCommand } from '../bundle/command.ts';
 import { cpuSecondsOf, createRunCgroup, removeCgroup } from '../test-runner/cgroups.ts';
 import { closing, temporaryFolder } from './cleanup.ts';
+import { sumOf } from './interleave.ts';
 import { lastCheckout } from './last-release.ts';
 import { logProgress, report, round } from './report.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
+const TURNS = 3;
 
 /** A fleet's programs are daemons, so only a cgroup knows them all. */
 const IN_CGROUP = 'mkdir "$CGROUP" && echo $$ > "$CGROUP/cgroup.procs" && exec "$@"';
@@ -33,12 +35,22 @@ async function measure(project: string, commandIn: (folder: string) => readonly 
   return seconds;
 }
 
+async function removeBundle(): Promise<void> {
+  const bundle = await bundledCommand();
+  if (bundle.endsWith('.js')) rmSync(join(bundle, '../../..'), { recursive: true });
+}
+
+/** The releases take turns, because single runs differ by a tenth. */
 export async function firstRun(): Promise<void> {
+  const checkout = lastCheckout();
   for (const [command, commandIn] of Object.entries(COMMANDS)) {
-    const bundle = await bundledCommand();
-    if (bundle.endsWith('.js')) rmSync(join(bundle, '../../..'), { recursive: true });
-    const cpuSeconds = await measure(PROJECT, commandIn);
-    const lastCpuSeconds = await measure(lastCheckout(), commandIn);
+    const turns: { today: number; last: number }[] = [];
+    for (let turn = 0; turn < TURNS; turn += 1) {
+      await removeBundle();
+      turns.push({ today: await measure(PROJECT, commandIn), last: await measure(checkout, commandIn) });
+    }
+    const cpuSeconds = round(sumOf(turns, ({ today }) => today) / TURNS);
+    const lastCpuSeconds = round(sumOf(turns, ({ last }) => last) / TURNS);
     report('first-run', { command, cpuSeconds, lastCpuSeconds, ofLast: round(cpuSeconds / lastCpuSeconds) });
   }
 }

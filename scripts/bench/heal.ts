@@ -4,6 +4,7 @@ import { Child } from './child.ts';
 import type { DevelopmentFleet } from './development-fleet.ts';
 import { fillFleet } from './fill-fleet.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
+import { sumOf } from './interleave.ts';
 import { type LoadResult, requireAllDone } from './load.ts';
 import {
   fleetWithSpare,
@@ -18,6 +19,8 @@ import { report, round } from './report.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const SLICE_MS = 5_000;
+/** Single runs of one program differ by a fifth. */
+const TURNS = 4;
 
 interface RepairLoad extends FleetLoad {
   readonly kinds: readonly RepairKind[];
@@ -55,15 +58,21 @@ export async function heal(
   await at.remove();
 }
 
-/** Heals the same store with the program of a release's checkout, and with today's. */
+/** Heals the same store with the program of a release's checkout, and with today's, in turns. */
 export async function healBesideRelease(checkout: string, deviceMs: number, slots: number): Promise<void> {
   const now = await programOf(PROJECT);
   const release = await programOf(checkout);
   const at = await fleetWithSpare(release, deviceMs);
   await fillFleet(at, 0, slots);
   const healWith = (program: Program) => whileRunning(at, program, () => repair(at, 'heal', program));
-  const before = await healWith(release);
-  const today = await healWith(now);
+  const turns: { before: Repaired; today: Repaired }[] = [];
+  for (let turn = 0; turn < TURNS; turn += 1)
+    turns.push({ before: await healWith(release), today: await healWith(now) });
+  const meanOf = (side: 'before' | 'today') => ({
+    seconds: sumOf(turns, (turn) => turn[side].seconds) / TURNS,
+    cpuSeconds: sumOf(turns, (turn) => turn[side].cpuSeconds) / TURNS,
+  });
+  const [before, today] = [meanOf('before'), meanOf('today')];
   report('last-release-heal', {
     slots,
     seconds: round(today.seconds),
