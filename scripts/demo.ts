@@ -111,7 +111,7 @@ function mustEqual(before: ReadonlyMap<string, string>, restored: string): void 
 interface Status {
   readonly guessesLeft: number;
   readonly locked: boolean;
-  readonly nodes: readonly { node: string; generation: number; tried: number; cleared: number }[];
+  readonly nodes: readonly { node: string }[];
 }
 const home = (device: string): string[] => ['--home', join(root, device)];
 const statusOf = async (device: string): Promise<Status> =>
@@ -153,9 +153,9 @@ async function demonstrate(): Promise<void> {
 
   chapter('Every node counts a wrong PIN');
   tell(await mustFail('wrong-passcode', restore('phone', 'never'), WRONG_PIN));
-  tell(await must(['status', ...home('phone')]));
-  if ((await statusOf('phone')).guessesLeft !== 9)
-    throw new DemoFailure('nine guesses were expected to be left');
+  const counted = await must(['status', ...home('phone')]);
+  tell(counted);
+  if (!counted.includes(' 9 guesses left')) throw new DemoFailure('nine guesses were expected to be left');
 
   chapter('A node is killed, and the restore still works. The right PIN gives all guesses back');
   await must(['dev', 'stop', 'node-2', '--kill', '--dir', fleet]);
@@ -167,12 +167,12 @@ async function demonstrate(): Promise<void> {
 
   chapter('The node starts again, and catches up from the others');
   await must(['dev', 'start', 'node-2', '--dir', fleet]);
+  let caughtUp = '';
   await until('node-2 to know of the success', async () => {
-    const { nodes } = await statusOf('phone');
-    const highest = Math.max(...nodes.map(({ cleared }) => cleared));
-    return nodes.find(({ node }) => node === 'node-2')?.cleared === highest;
+    caughtUp = await must(['status', ...home('phone')]);
+    return /^node-2 +0$/m.test(caughtUp);
   });
-  tell(await must(['status', ...home('phone')]));
+  tell(caughtUp);
 
   chapter('After ten wrong PINs the key is gone, even for the right PIN');
   for (let guess = 1; guess <= 10; guess += 1) {

@@ -17,15 +17,17 @@ const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedDa
 
 function save() {
   try {
-    const unfinished = `${cache}.${Math.random()}`;
+    // The nodes of a fleet end together, and only the first one pays for making the cache.
+    const unfinished = `${cache}.unfinished`;
+    writeFileSync(unfinished, '', { flag: 'wx' });
     writeFileSync(unfinished, script.createCachedData());
     // Nodes run with a strict umask, and some tests as other users.
     chmodSync(unfinished, 0o644);
     renameSync(unfinished, cache);
   } catch {
-    // Those users may not write here.
+    // Another process makes the cache, or this user may not write here.
   }
 }
 
-if (isFirstRun) process.once('exit', (code) => code === 0 && save());
+if (isFirstRun) process.once('exit', (code) => code === 0 && !existsSync(cache) && save());
 await script.runInThisContext()(import.meta);

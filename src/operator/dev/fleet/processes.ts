@@ -18,6 +18,8 @@ const STOP_MS = 30_000;
  * clean stop.
  */
 const HOST_STOP_MS = 150_000;
+/** Options of Node that members inherit from this process. A short-lived fleet saves CPU time with them. */
+const INHERITED_OPTIONS = ['--single-threaded-gc', '--no-memory-reducer'];
 
 const pidFile = ({ folder }: Member): string => join(folder, 'pid');
 export const logFile = ({ folder }: Member): string => join(folder, 'trace.log');
@@ -55,7 +57,11 @@ export function start(member: Member, ...more: readonly string[]): boolean {
   const logFd = openSync(logFile(member), 'a', 0o600);
   try {
     const [program, ...before] = [...(member.launcher ?? []), process.execPath];
-    const child = spawn(program, [...before, ...LOW_MEMORY_FLAGS, MAIN, ...member.command, ...more], {
+    const options = [
+      ...LOW_MEMORY_FLAGS,
+      ...process.execArgv.filter((one) => INHERITED_OPTIONS.includes(one)),
+    ];
+    const child = spawn(program, [...before, ...options, MAIN, ...member.command, ...more], {
       cwd: PROJECT,
       env: { ...inheritedEnvironment(), ...LOW_MEMORY_ENVIRONMENT, ...member.environment },
       stdio: ['ignore', logFd, logFd],
