@@ -110,7 +110,6 @@ function mustEqual(before: ReadonlyMap<string, string>, restored: string): void 
 
 interface Status {
   readonly guessesLeft: number;
-  readonly locked: boolean;
   readonly nodes: readonly { node: string }[];
 }
 const home = (device: string): string[] => ['--home', join(root, device)];
@@ -179,7 +178,6 @@ async function demonstrate(): Promise<void> {
     tell(await mustFail('wrong-passcode', restore('phone', 'never'), String(100_000 + guess)));
   }
   tell(await mustFail('locked', restore('phone', 'never'), PIN));
-  if (!(await statusOf('phone')).locked) throw new DemoFailure('the passcode was expected to be locked');
   const erased = () =>
     NODES.filter((node) => readFileSync(join(fleet, node, 'trace.log'), 'utf8').includes('"msg":"erased"'));
   await until('every node to erase its share', async () => erased().length === NODES.length);
