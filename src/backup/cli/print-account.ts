@@ -1,7 +1,8 @@
 /** Prints what the nodes say of an account, for `holdfast status`. */
 
 import { plainLine, print, printTable } from '#platform/output';
-import { systemClock } from '#protocol/base';
+import { systemClock, withOldMethodName } from '#protocol/base';
+import { renameMembers } from '#protocol/schema';
 import { describeAlert, newPasscodeCommand } from '../device/account/alerts.ts';
 import { type AccountEvent, readableEvents } from '../device/account/events.ts';
 import type { DeviceStatus } from '../device/account/status.ts';
@@ -81,4 +82,13 @@ function describe(event: AccountEvent): string {
   return plainLine(
     `${timeMs === 0 ? TIME_UNKNOWN.padEnd(16) : formatDate(timeMs)}  ${describeEvent(event)}${certain ? '' : ` Reported only by ${nodes.join(', ')}.`}`,
   );
+}
+
+/** The account as `--json` prints it, with the names that earlier releases had. */
+export function accountJson(account: DeviceStatus): object {
+  return {
+    ...renameMembers({ unreachable: 'silent' }, account),
+    history: account.history.map(withOldMethodName),
+    waiting: account.waiting.map((change) => withOldMethodName({ ...change, method: change.method.kind })),
+  };
 }

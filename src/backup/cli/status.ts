@@ -2,8 +2,7 @@
 
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
-import { systemClock, withOldMethodName } from '#protocol/base';
-import { renameMembers } from '#protocol/schema';
+import { systemClock } from '#protocol/base';
 import { type BackupLogEntry, loadBackupLog } from '../device/backups/backup-log.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
@@ -33,18 +32,10 @@ export function status(): Command {
     const { checkKeyStatus } = await import('../device/backups/key-check.ts');
     const isReplaced =
       profile.backup !== undefined && (await checkKeyStatus(home, () => undefined)) === 'other';
+    const { accountJson, printAccount } = await import('./print-account.ts');
     if (common.json)
-      printJson({
-        ...renameMembers({ unreachable: 'silent' }, account),
-        ...(isReplaced && { keyReplaced: true }),
-        backups,
-        ...key64,
-        history: account.history.map(withOldMethodName),
-        waiting: account.waiting.map((change) =>
-          withOldMethodName({ ...change, method: change.method.kind }),
-        ),
-      });
-    else (await import('./print-account.ts')).printAccount(account, profile);
+      printJson({ ...accountJson(account), ...(isReplaced && { keyReplaced: true }), backups, ...key64 });
+    else printAccount(account, profile);
   });
 }
 

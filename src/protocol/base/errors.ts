@@ -314,3 +314,7 @@ export function assert(condition: unknown, what: string): asserts condition {
 export function alarm(what: string, evidence?: Evidence): never {
   return fail('alarm', what, evidence);
 }
+
+/** Whether fleet keys were refused only because they are out of date (`isLapse`). */
+export const isOutOfDate = (error: unknown): boolean =>
+  error instanceof HoldfastError && error.code === 'untrusted-bundle' && error.evidence['outOfDate'] === true;

@@ -2,7 +2,7 @@
  * Distinguishes fleet keys that are merely out of date from keys that could be an attack. Both are refused,
  * but with different messages.
  */
-import { type Evidence, HoldfastError } from './errors.ts';
+import type { Evidence } from './errors.ts';
 
 /** Whether a failed check means only that something has expired, or that some cosigners have yet to sign. */
 export function isLapse({ name, evidence }: { readonly name: string; readonly evidence: Evidence }): boolean {
@@ -13,7 +13,3 @@ export function isLapse({ name, evidence }: { readonly name: string; readonly ev
     (name === 'roots' && 'expires' in evidence)
   );
 }
-
-/** Whether fleet keys were refused only because they are out of date (`isLapse`). */
-export const isOutOfDate = (error: unknown): boolean =>
-  error instanceof HoldfastError && error.code === 'untrusted-bundle' && error.evidence['outOfDate'] === true;

@@ -30,10 +30,11 @@ export {
   type Evidence,
   fail,
   HoldfastError,
+  isOutOfDate,
 } from '../base/errors.ts';
 export { loadScript, readAtMost, whyFetchFailed } from '../base/fetch.ts';
 export { requireGlobal } from '../base/globals.ts';
-export { isLapse, isOutOfDate } from '../base/lapse.ts';
+export { isLapse } from '../base/lapse.ts';
 export { LruCache } from '../base/lru-cache.ts';
 export { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 export {
