@@ -378,7 +378,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   [
     'a thief who wins without votes',
     [DEPOSIT, wins(2, 'a')],
-    /in force without votes/,
+    /is active without votes/,
     {
       ...ROBBED,
       without: ({ line, digest }) => line === 'voted' && digest === 'a',
