@@ -303,6 +303,15 @@ function withReadmission(
         nodes.includes(id) &&
         !successions?.some((succession) => succession.node === id && succession.readmitted),
     );
+  const lost = fleet.nodes.find(
+    ({ id }) => named.includes(id as Id) && fleet.absent?.some(({ node }) => node === id),
+  );
+  if (lost !== undefined)
+    fail(
+      'configuration',
+      'a lost node cannot be readmitted: pass only the other nodes to --readmit, or pass --end-readmission',
+      { node: lost.name },
+    );
   return {
     ...fleet,
     ...(successions && { successions }),

@@ -33,6 +33,7 @@ import { cosignersNeeded, isRepair } from './cosigners-needed.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
+import { stillToReadmit } from './readmission.ts';
 import { adoptCountersigned, adoptDelivered } from './recover-state.ts';
 import { withRunningReleases } from './running-releases.ts';
 import { signEntry } from './sign-entry.ts';
@@ -71,13 +72,23 @@ export interface PublishOptions {
  * Publishes a new entry if needed, and delivers a bundle.
  * @throws errors of keys, nodes and witness; run it again to continue
  */
-export async function publish(context: OperatorContext, given: PublishOptions = {}): Promise<PublishResult> {
+export async function publish(
+  context: OperatorContext,
+  options: PublishOptions = {},
+): Promise<PublishResult> {
+  const published = await publishEntries(context, options);
+  context.state.dropReadmittingFrom();
+  return published;
+}
+
+async function publishEntries(context: OperatorContext, given: PublishOptions): Promise<PublishResult> {
   const { state, report, witness, roots, clock } = context;
   // Check the root before the custodians come, because no node would accept a bundle under an expired one.
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
-  const options = repeatsReadmission(context, last, given) ? { ...given, readmit: [] } : given;
+  const options =
+    last && given.readmit ? { ...given, readmit: stillToReadmit(context, last, given.readmit) } : given;
   const keepsRunning = context.keepRunningReleases && !options.dropReleases;
   const fleets = keepsRunning ? await withRunningReleases(context, last) : context.fleets;
   const candidate = draft({ ...context, fleets }, previous, options);
@@ -101,22 +112,8 @@ export async function publish(context: OperatorContext, given: PublishOptions = 
   // Publish again if needed: an entry that an earlier command left unfinished, perhaps months ago, may lack
   // what this command asks for.
   return asksForMore({ ...context, fleets }, last, options) || needsRenewal(candidate, options, clock())
-    ? publish(context, options)
+    ? publishEntries(context, options)
     : published;
-}
-
-/** Whether an earlier command has left `last`, and that entry begins the readmission of exactly these nodes. */
-function repeatsReadmission(
-  { state }: OperatorContext,
-  last: FleetEntry | undefined,
-  { readmit }: PublishOptions,
-): boolean {
-  if (readmit === undefined || last === undefined) return false;
-  const begun = last.fleets.flatMap(({ readmitted }) =>
-    readmitted?.entry === last.sequence ? readmitted.nodes : [],
-  );
-  const isSame = readmit.every((id) => begun.includes(id)) && begun.every((id) => readmit.includes(id));
-  return isSame && readCandidate(state)?.entry.digest === last.digest;
 }
 
 /**

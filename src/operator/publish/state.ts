@@ -6,6 +6,7 @@
  *   submitted/<leaf hash>.note     every entry that was handed to the log; only these are the operator's own
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
+ *   readmitting-from.txt           while a readmission is unfinished: the first entry that may be part of it
  *   bundle.json                    the last bundle
  *   waiting/*.checkpoint           the first cosignatures of each entry with a waiting change
  *   waiting/<sequence>.json        for hosts of release 0.4: the first and the last bundle of such an entry
@@ -18,6 +19,8 @@ import { toHex, utf8 } from '#protocol/base';
 import { parseNote, type Vkey } from '#protocol/notes';
 import { hash } from '#protocol/statements';
 import { leafHash } from '#protocol/tlog';
+
+const READMITTING_FROM = 'readmitting-from.txt';
 
 export class OperatorState {
   readonly folder: string;
@@ -58,6 +61,19 @@ export class OperatorState {
 
   dropCandidate(): void {
     rmSync(join(this.folder, 'candidate.json'), { force: true });
+  }
+
+  get readmittingFrom(): number | undefined {
+    const text = this.#read(READMITTING_FROM);
+    return text === undefined ? undefined : Number(text);
+  }
+
+  saveReadmittingFrom(sequence: number): void {
+    this.#write(READMITTING_FROM, `${sequence}\n`);
+  }
+
+  dropReadmittingFrom(): void {
+    rmSync(join(this.folder, READMITTING_FROM), { force: true });
   }
 
   get bundle(): string | undefined {

@@ -113,6 +113,8 @@ export function publishCommands(): readonly Command[] {
         ) => {
           if (options.fleet !== undefined && !options.endReadmission)
             fail('configuration', '--fleet needs --end-readmission');
+          if (options.readmit !== undefined && options.endReadmission)
+            say('warning: --end-readmission overrides --readmit, so no node is readmitted');
           const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
           const work = (context: OperatorContext) =>
             publish(context, {
