@@ -298,7 +298,7 @@ test('a readmission begins once, however often and wherever its command is inter
       const { at, first, setCosigners, readmit } = await withMajority();
       const withoutCards = { ...first, release: () => Promise.reject(new Error('no cards')) };
       for (const { where, daysLater } of interruptions) {
-        if (where === 'at a node') at.unreachable.add(planned().nodes[0].url);
+        if (where === 'at a node') at.unreachable.add(planned().nodes[0]!.url);
         setCosigners(where === 'at the cosigners' ? 0 : 2);
         const context = where === 'before the cards' ? withoutCards : first;
         const finished = await publish(context, { readmit, renew: true }).catch(() => undefined);
@@ -309,7 +309,7 @@ test('a readmission begins once, however often and wherever its command is inter
         await at.signCheckpoint();
       }
       if (first.state.readmittingFrom) await publish(first, { readmit: readmit.toReversed(), renew: true });
-      expect(at.world.leaves.at(-1).entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
+      expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
     }),
     {
       seed: 1,
@@ -326,10 +326,10 @@ test('repeating a readmission says so, and still applies the other options of th
   await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
   setCosigners(2);
   const said: string[] = [];
-  const report = ({ message }) => void said.push(message);
+  const report = ({ message }: { message: string }) => void said.push(message);
   await publish({ ...first, report }, { readmit, without: all.slice(2) });
   expect(said.join()).toContain('continuing the readmission of entry 2');
-  expect(at.world.leaves.at(-1).entry.fleets[0]).toMatchObject({
+  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({
     readmitted: { entry: 2 },
     absent: [{ node: all[2] }],
   });
@@ -338,11 +338,11 @@ test('repeating a readmission says so, and still applies the other options of th
 test('a draft that never reached the log does not make a new readmission look like a repeated one', async () => {
   const { at, first, readmit } = await withMajority();
   await publish(first, { readmit });
-  at.unreachable.add(planned().nodes[0].url);
+  at.unreachable.add(planned().nodes[0]!.url);
   await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
   at.unreachable.clear();
   await publish(first, { readmit });
-  expect(at.world.leaves.at(-1).entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
+  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
 });
 
 test('each fleet continues its own readmission, whatever the repeated command asks of another fleet', async () => {
@@ -350,13 +350,13 @@ test('each fleet continues its own readmission, whatever the repeated command as
   onTestFinished(() => at.remove());
   at.fleets = [planned(), planned(3, 11)];
   await publish(at.context);
-  const [ofFirst, ofSecond] = at.fleets.map(({ nodes }) => nodes.map(({ id }) => id));
+  const [ofFirst, ofSecond] = at.fleets.map(({ nodes }) => nodes.map(({ id }) => id as Id));
   const { cosigners } = at;
   at.cosigners = [at.world.witness];
   await expect(publish(at.context, { readmit: ofFirst })).rejects.toMatchObject({ code: 'unreachable' });
   at.cosigners = cosigners;
-  await publish(at.context, { readmit: [...ofFirst, ...ofSecond] });
-  expect(at.world.leaves.at(-1).entry.fleets.map(({ readmitted }) => readmitted.entry)).toEqual([2, 3]);
+  await publish(at.context, { readmit: [...ofFirst!, ...ofSecond!] });
+  expect(at.world.leaves.at(-1)!.entry.fleets.map(({ readmitted }) => readmitted?.entry)).toEqual([2, 3]);
 });
 
 test('listing a readmitted node as lost names the node and the next step', async () => {
@@ -364,6 +364,6 @@ test('listing a readmitted node as lost names the node and the next step', async
   await publish(first, { readmit });
   await expect(publish(first, { without: readmit.slice(2) })).rejects.toMatchObject({
     message: expect.stringContaining('pass only the other nodes to --readmit'),
-    evidence: { node: planned().nodes[2].name },
+    evidence: { node: planned().nodes[2]!.name },
   });
 });
