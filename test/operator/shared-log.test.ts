@@ -90,6 +90,8 @@ async function withMajority() {
 
 test("after the other machine's readmission, an ordinary entry still needs a majority of cosigners", async () => {
   const { at, first, second, setCosigners, readmit } = await withMajority();
+  // Within one second, both machines would draft the very same entry.
+  at.nowMs += 1000;
   await publish(second, { readmit });
   setCosigners(1);
   const before = [...at.served.values()];
@@ -297,18 +299,19 @@ test('a readmission begins once, however often and wherever its command is inter
     fc.asyncProperty(fc.array(interruption, { minLength: 1, maxLength: 4 }), async (interruptions) => {
       const { at, first, setCosigners, readmit } = await withMajority();
       const withoutCards = { ...first, release: () => Promise.reject(new Error('no cards')) };
+      let finished: unknown;
       for (const { where, daysLater } of interruptions) {
         if (where === 'at a node') at.unreachable.add(planned().nodes[0]!.url);
         setCosigners(where === 'at the cosigners' ? 0 : 2);
         const context = where === 'before the cards' ? withoutCards : first;
-        const finished = await publish(context, { readmit, renew: true }).catch(() => undefined);
+        finished = await publish(context, { readmit, renew: true }).catch(() => undefined);
         at.unreachable.clear();
         setCosigners(2);
         if (finished) break;
         at.nowMs += daysLater * DAY_MS;
         await at.signCheckpoint();
       }
-      if (first.state.readmittingFrom) await publish(first, { readmit: readmit.toReversed(), renew: true });
+      if (!finished) await publish(first, { readmit: readmit.toReversed(), renew: true });
       expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
     }),
     {
@@ -363,7 +366,43 @@ test('listing a readmitted node as lost names the node and the next step', async
   const { first, readmit } = await withMajority();
   await publish(first, { readmit });
   await expect(publish(first, { without: readmit.slice(2) })).rejects.toMatchObject({
-    message: expect.stringContaining('pass only the other nodes to --readmit'),
+    message: expect.stringContaining('with --readmit for the other nodes'),
     evidence: { node: planned().nodes[2]!.name },
   });
+});
+
+test('without a majority of cosigners, a readmission can be continued, and then begun anew', async () => {
+  const { at, first, setCosigners, readmit } = await withMajority();
+  setCosigners(0);
+  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+  setCosigners(1);
+  await refresh(first);
+  at.nowMs += 10 * DAY_MS;
+  await at.signCheckpoint();
+  for (const entry of [2, 4]) {
+    await publish(first, { readmit, renew: true });
+    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry } });
+  }
+});
+
+test("a readmission that never reached the log does not continue another machine's", async () => {
+  const { at, first, second, readmit } = await withMajority();
+  const withoutCards = { ...first, release: () => Promise.reject(new Error('no cards')) };
+  await expect(publish(withoutCards, { readmit })).rejects.toThrow('no cards');
+  // Within one second, both machines would draft the very same entry.
+  at.nowMs += 1000;
+  await publish(second, { readmit });
+  await publish(first, { readmit });
+  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
+});
+
+test('readmitting more nodes than an interrupted command begins anew', async () => {
+  const { at, first, setCosigners, readmit } = await withMajority();
+  setCosigners(0);
+  await expect(publish(first, { readmit: readmit.slice(0, 2) })).rejects.toMatchObject({
+    code: 'unreachable',
+  });
+  setCosigners(2);
+  await publish(first, { readmit });
+  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes: readmit } });
 });

@@ -309,7 +309,7 @@ function withReadmission(
   if (lost !== undefined)
     fail(
       'configuration',
-      'a lost node cannot be readmitted: pass only the other nodes to --readmit, or pass --end-readmission',
+      'a lost node cannot be readmitted: run "holdfast operator publish" with --readmit for the other nodes, or with --end-readmission',
       { node: lost.name },
     );
   return {

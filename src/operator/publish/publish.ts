@@ -106,13 +106,16 @@ async function publishEntries(context: OperatorContext, given: PublishOptions): 
     return fail('alarm', 'the witness admitted an entry that is not the last of its log', {
       entry: candidate.entry.digest,
     });
-  const published = await distribute(context, now, true);
+  // A continued readmission is a repair like a new one. If it waited for a majority, no new one could begin.
+  const isContinued = options.readmit?.length !== given.readmit?.length;
+  const delivering = isContinued ? { ...context, isRepairing: true } : context;
+  const published = await distribute(delivering, now, true);
   state.dropCandidate();
   if (candidate.entry.digest !== last?.digest) return published;
   // Publish again if needed: an entry that an earlier command left unfinished, perhaps months ago, may lack
   // what this command asks for.
   return asksForMore({ ...context, fleets }, last, options) || needsRenewal(candidate, options, clock())
-    ? publishEntries(context, options)
+    ? publishEntries(delivering, options)
     : published;
 }
 

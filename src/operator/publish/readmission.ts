@@ -8,7 +8,7 @@ import { readCandidate } from './candidate.ts';
 import type { OperatorContext } from './context.ts';
 
 /**
- * Saves that a readmission is wanted, until `publish` succeeds.
+ * Saves which readmission is being continued, because the command's next entry replaces the candidate that shows it.
  * @returns `readmit`, without the fleets for which an unfinished command has logged a readmission of the same nodes
  */
 export function stillToReadmit(
@@ -17,13 +17,14 @@ export function stillToReadmit(
   readmit: readonly Id[],
 ): readonly Id[] {
   const isUnfinished = readCandidate(state)?.entry.digest === last.digest;
-  const first = state.readmittingFrom ?? (isUnfinished ? last.sequence : last.sequence + 1);
-  state.saveReadmittingFrom(first);
+  const first = state.readmittingFrom ?? (isUnfinished ? last.sequence : undefined);
+  if (first === undefined) return readmit;
   const begun = last.fleets.flatMap(({ nodes, readmitted }: EntryFleet) => {
     if (readmitted === undefined || readmitted.entry < first) return [];
     const isSame = nodes.every(({ id }) => readmit.includes(id) === readmitted.nodes.includes(id));
     return isSame ? [readmitted] : [];
   });
+  if (begun.length > 0) state.saveReadmittingFrom(first);
   for (const { entry } of begun)
     report({
       step: 'draft',

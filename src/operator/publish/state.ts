@@ -6,7 +6,7 @@
  *   submitted/<leaf hash>.note     every entry that was handed to the log; only these are the operator's own
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
- *   readmitting-from.txt           while a readmission is unfinished: the first entry that may be part of it
+ *   readmitting-from.txt           the entry whose readmission a repeated command continues, until it succeeds
  *   bundle.json                    the last bundle
  *   waiting/*.checkpoint           the first cosignatures of each entry with a waiting change
  *   waiting/<sequence>.json        for hosts of release 0.4: the first and the last bundle of such an entry
