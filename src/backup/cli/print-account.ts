@@ -84,8 +84,8 @@ function describe(event: AccountEvent): string {
   );
 }
 
-/** The account as `--json` prints it, with the names that earlier releases had. */
-export function accountJson(account: DeviceStatus): object {
+/** The account as `--json` prints it. The type is inferred, so that the tests of compatibility see each field. */
+export function accountJson(account: DeviceStatus) {
   return {
     ...renameMembers({ unreachable: 'silent' }, account),
     history: account.history.map(withOldMethodName),
