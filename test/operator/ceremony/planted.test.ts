@@ -96,16 +96,23 @@ it(
   WAIT_MS,
 );
 
-it(
-  "the ceremony detects a key that is imported at any step under the name of a node's key, and creates no fleet",
-  async () => {
-    const where = join(folder, 'during');
-    mkdirSync(where, { mode: 0o700 });
+// The key is imported while the token's own process is idle. SoftHSM overlooks an object that another process
+// creates during one of its own writes, so an import at a random moment may go unseen until the node starts.
+it.each([
+  [
+    'before the ceremony looks for that key',
+    /C_GenerateKeyPair.*"holdfast-identity"/,
+    'CKA_ALWAYS_SENSITIVE',
+  ],
+  ['before the ceremony makes that key', /C_FindObjectsInit.*"holdfast-sealing"/, 'already has an object'],
+  ['before the ceremony reads that key back', /C_GenerateKeyPair.*"holdfast-sealing"/, 'have the same label'],
+])(
+  "the ceremony detects a key that is imported under the name of a node's key %s, and creates no fleet",
+  async (_, lastCall, reason) => {
+    const where = mkdtempSync(join(folder, 'during-'));
     let planted = false;
-    // After the token was seen to be empty, and before this key is made. (The probe also makes a key pair,
-    // for its session only.)
     const workspace = new DevelopmentWorkspace(where, systemRandom, (action) => {
-      if (planted || !action.includes('C_GenerateKeyPair') || !action.includes('"holdfast-identity"')) return;
+      if (planted || !lastCall.test(action)) return;
       planted = true;
       plant(join(where, 'node-1'), join(where, 'node-1', 'pin'));
     });
@@ -129,13 +136,11 @@ it(
     });
     const transcript = join(where, 'transcript.jsonl');
     try {
-      await expect(executePlan(plan, workspace, new Transcript(transcript, Date.now))).rejects.toMatchObject({
-        // The token belongs to another process, so the moment is a matter of chance: before the key is made,
-        // or when it is read back. That decides which sign of an imported key is noticed first.
-        message: expect.stringMatching(
-          /there is nothing in it|already has an object of this label|CKA_LOCAL|CKA_ALWAYS_SENSITIVE|CKA_NEVER_EXTRACTABLE/,
-        ),
+      // The calls do not name their token. With one step at a time, the first that matches is node-1's.
+      const ceremony = executePlan(plan, workspace, new Transcript(transcript, Date.now), {
+        sequential: true,
       });
+      await expect(ceremony).rejects.toThrow(reason);
     } finally {
       workspace.close();
     }
