@@ -51,6 +51,8 @@ const KEEP_ALIVE_MS = 90_000;
  */
 const IDLE_MS = 2 * MINUTE_MS;
 const PIPELINED_MAX = 8;
+/** How much of a request's body is read and discarded after the answer, to keep the connection usable. */
+const DISCARDED_BYTES_MAX = 1024 * 1024;
 /** If only the number of proxies is known, every connection may be from one. */
 const ANY_ADDRESS = ['0.0.0.0/0', '::/0'];
 
@@ -126,7 +128,7 @@ function continueOnRead(server: Server): void {
   server.on('checkContinue', (request: IncomingMessage, response: ServerResponse) => {
     response.shouldKeepAlive = false;
     const onListener = (event: string | symbol): void => {
-      if (event !== 'data') return;
+      if (event !== 'data' || response.headersSent) return;
       request.off('newListener', onListener);
       response.writeContinue();
     };
@@ -147,6 +149,27 @@ function limitPipelining(handle: RequestListener): RequestListener {
     if ((waiting.get(socket) ?? 0) >= PIPELINED_MAX) return void socket.destroy();
     count(1);
     response.once('finish', () => count(-1));
+    handle(request, response);
+  };
+}
+
+/**
+ * Ends a connection whose request goes on for long after its answer. Node would read and discard the body until
+ * the request's time limit. (Attack: refused bodies of a gigabyte keep the node decrypting, and fill its memory
+ * with garbage.)
+ */
+function limitDiscarding(handle: RequestListener): RequestListener {
+  return (request, response) => {
+    response.prependOnceListener('finish', () => {
+      if (request.complete) return;
+      let bytes = 0;
+      request.on('data', ({ length }: Buffer) => {
+        bytes += length;
+        if (bytes > DISCARDED_BYTES_MAX) request.socket.destroy();
+      });
+      // Node's own listener runs next. It discards a body without `data` events unless somebody has begun to read.
+      request.read(0);
+    });
     handle(request, response);
   };
 }
@@ -182,7 +205,7 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: Math.ceil(requestLimitMs / 4),
     },
-    limitPipelining(app),
+    limitPipelining(limitDiscarding(app)),
   );
   continueOnRead(server);
   return serveTls(server, {

@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { connect } from 'node:tls';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createApp, limitRate, serveHttps } from '../../../src/platform/http/https-server.ts';
 import type { Listener } from '../../../src/platform/http/listen.ts';
 import {
@@ -72,6 +72,38 @@ it.each([[101], [60, 41], [100, 1], [70_000]])(
     expect(String(answer)).toMatch(/^HTTP\/1.1 413/);
   },
 );
+
+describe.each([
+  ['too large', 413, 'POST /ask HTTP/1.1\r\nauthorization: a'],
+  ['sent without an access token', 401, 'POST /ask HTTP/1.1'],
+  ['sent to an unknown path', 404, 'GET /other HTTP/1.1'],
+])('after a body that is %s', (_, status, start) => {
+  /** Sends the body and then a second request. @returns the statuses that arrive until the connection closes */
+  async function statusesAfter(framing: string, bytes: number): Promise<number[]> {
+    const socket = connect({ port: await serve([]), host: '127.0.0.1', rejectUnauthorized: false });
+    let answers = '';
+    socket.on('error', () => undefined).on('data', (chunk) => (answers += chunk));
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    const head = `${start}\r\nhost: a\r\ncontent-type: application/json\r\n`;
+    const [before, after] =
+      framing === 'chunks'
+        ? [`transfer-encoding: chunked\r\n\r\n${bytes.toString(16)}\r\n`, '\r\n0\r\n\r\n']
+        : [`content-length: ${bytes}\r\n\r\n`, ''];
+    socket.write(`${head}${before}${' '.repeat(1000)}`);
+    await once(socket, 'data');
+    socket.write(`${' '.repeat(bytes - 1000)}${after}GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`);
+    await closed;
+    return [...answers.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, code]) => Number(code));
+  }
+
+  it.each(['a length', 'chunks'])('the connection serves the next request: 1 MB with %s', async (framing) => {
+    expect(await statusesAfter(framing, 1_000_000)).toEqual([status, 404]);
+  });
+
+  it.each(['a length', 'chunks'])('the listener closes the connection: 2 MB with %s', async (framing) => {
+    expect(await statusesAfter(framing, 2_000_000)).toEqual([status]);
+  });
+});
 
 it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bug', () => {
   const full = () => writeFileSync('/dev/full', 'x');
