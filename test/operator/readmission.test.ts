@@ -4,10 +4,12 @@
  * the remaining nodes.
  */
 import { execFile } from 'node:child_process';
+import { mkdirSync, renameSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { readOperatorConfig } from '../../src/operator/config.ts';
 import { inheritedEnvironment, tokenEnvironment } from '../../src/operator/local/layout.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { QUICK, TestFleet } from '../e2e/fleet.ts';
@@ -19,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => fleet?.down());
 
-function publish(...options: readonly string[]): Promise<{ stdout: string }> {
+function publish(...options: readonly string[]): Promise<{ stdout: string; stderr: string }> {
   const operator = join(fleet.folder, 'operator');
   const env = { ...inheritedEnvironment(), ...tokenEnvironment(operator) };
   return run(
@@ -63,4 +65,29 @@ it('a surviving node that restarts votes again after a published readmission, an
     guessesLeft: 9,
   });
   await publish('--end-readmission');
+});
+
+it('a readmission that fails after the log has admitted it is continued by the same command, and only once', async () => {
+  const readmit = ['--readmit', 'node-1', 'node-2'];
+  const { stateDir } = readOperatorConfig(join(fleet.folder, 'operator', 'operator.json'));
+  // A folder in the place of the last bundle makes the command fail when it builds the next one.
+  const bundle = join(stateDir, 'bundle.json');
+  renameSync(bundle, `${bundle}.aside`);
+  mkdirSync(bundle);
+  const { stderr } = await publish(...readmit).catch((error) => error);
+  const logged = Number(/the witness admitted entry (\d+)/.exec(stderr)?.[1]);
+  rmdirSync(bundle);
+  renameSync(`${bundle}.aside`, bundle);
+
+  const repeated = await publish(...readmit);
+  expect(repeated.stderr).toContain(`continuing the readmission of entry ${logged}`);
+  expect(JSON.parse(repeated.stdout)).toMatchObject({ sequence: logged });
+  const later = await publish(...readmit);
+  expect(later.stderr).not.toContain('continuing');
+  expect(JSON.parse(later.stdout)).toMatchObject({ sequence: logged + 1 });
+});
+
+it('publish warns that --end-readmission overrides --readmit', async () => {
+  const { stderr } = await publish('--readmit', 'node-1', '--end-readmission');
+  expect(stderr).toContain('no node is readmitted');
 });

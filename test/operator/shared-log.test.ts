@@ -2,13 +2,9 @@
  * Tests two machines that publish in one log, and that an entry permits an old release for as long as a node may
  * run it.
  */
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import type { OperatorContext } from '../../src/operator/publish/context.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
-import { OperatorState } from '../../src/operator/publish/state.ts';
 import { type Id, NO_ID, toId } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { nodeStatement } from '../../src/protocol/codec/bundle-api.ts';
@@ -17,17 +13,7 @@ import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import { makeBundle, parseBundle } from '../../src/protocol/trust/bundle.ts';
 import { signAsNode } from '../protocol/trust/world.ts';
 import { planned, TestOperator } from './in-process-context.ts';
-
-function twoMachines() {
-  const at = new TestOperator();
-  onTestFinished(() => at.remove());
-  const machine = (): OperatorContext => ({
-    ...at.context,
-    sharedLog: true,
-    state: new OperatorState(mkdtempSync(join(at.folder, 'machine-'))),
-  });
-  return { at, machines: [machine(), machine()] as const };
-}
+import { twoMachines, withMajority } from './two-machines.ts';
 
 test("two operator machines can publish and refresh in any order, and each warns of the other's entries", async () => {
   const steps = fc.array(fc.record({ machine: fc.constantFrom(0, 1), renews: fc.boolean() }), {
@@ -68,25 +54,6 @@ test("both operator machines refuse a rolled-back log, and an entry that the ope
   await at.signCheckpoint();
   for (const machine of machines) await expect(refresh(machine)).rejects.toThrow('did not submit');
 });
-
-/** Sets up two machines under a root with a threshold of cosigners. The first has published entry 1. */
-async function withMajority() {
-  const { at, machines } = twoMachines();
-  at.world.rotate({ cosignerMajority: true });
-  const [first, second] = machines.map((machine) => ({ ...machine, roots: at.context.roots }));
-  const setCosigners = (count: number) => {
-    at.cosigners = [at.world.witness, ...at.world.cosigners.slice(0, count)];
-  };
-  setCosigners(2);
-  await publish(first!);
-  return {
-    at,
-    first: first!,
-    second: second!,
-    setCosigners,
-    readmit: planned().nodes.map(({ id }) => id as Id),
-  };
-}
 
 test("after the other machine's readmission, an ordinary entry still needs a majority of cosigners", async () => {
   const { at, first, second, setCosigners, readmit } = await withMajority();
@@ -133,15 +100,6 @@ test.each(['release', 'readmission'])(
     );
   },
 );
-
-test('a readmission that the refresh timer has finished is not published again when its command is repeated', async () => {
-  const { first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  await refresh(first);
-  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 2 });
-});
 
 const [OLD, NEW] = [toId('0a'.repeat(32)), toId('0b'.repeat(32))];
 type Answer = 'old' | 'new' | 'silent' | 'forged' | 'replayed';
@@ -221,35 +179,6 @@ test.each([
   },
 );
 
-test('repeating the command of a readmission that the refresh timer finished long ago renews it, and starts no new one', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  await refresh(first);
-  at.nowMs += 10 * DAY_MS;
-  await at.signCheckpoint();
-  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 3 });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
-});
-
-test.each(['has ended', 'lacks a new release'])(
-  'repeating a readmission whose entry %s does not begin it again',
-  async (what) => {
-    const { at, first, setCosigners, readmit } = await withMajority();
-    setCosigners(0);
-    await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-    setCosigners(2);
-    await refresh(first);
-    if (what === 'has ended') at.nowMs += 181 * DAY_MS;
-    await at.signCheckpoint();
-    const measurements = [{ digest: NEW, rebuild: 'npm run release' }];
-    const fleets = what === 'has ended' ? first.fleets : [{ ...planned(), measurements }];
-    expect(await publish({ ...first, fleets }, { readmit })).toMatchObject({ sequence: 3 });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
-  },
-);
-
 test('a draft entry is not published if it has waited for a node so long that it is due for renewal', async () => {
   const { at, first } = await withMajority();
   at.unreachable.add(planned().nodes[0]!.url);
@@ -259,150 +188,4 @@ test('a draft entry is not published if it has waited for a node so long that it
   await at.signCheckpoint();
   const { validUntil } = await publish(first, { renew: true });
   expect(Date.parse(validUntil) - at.nowMs).toBeGreaterThan(179 * DAY_MS);
-});
-
-test.each([false, true])(
-  'a later readmission of the same nodes begins anew (an entry was left in between: %s)',
-  async (isLeft) => {
-    const { at, first, setCosigners, readmit } = await withMajority();
-    await publish(first, { readmit });
-    if (isLeft) {
-      setCosigners(1);
-      await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-      setCosigners(2);
-    }
-    await publish(first, { readmit });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: isLeft ? 4 : 3 } });
-  },
-);
-
-test.each([true, false])(
-  'readmitting fewer nodes than an interrupted command begins anew (the other node is lost: %s)',
-  async (isLost) => {
-    const { at, first, setCosigners, readmit } = await withMajority();
-    setCosigners(0);
-    await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-    setCosigners(2);
-    await refresh(first);
-    const nodes = readmit.slice(0, 2);
-    await publish(first, { without: isLost ? readmit.slice(2) : [], readmit: nodes, renew: true });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes } });
-  },
-);
-
-test('a readmission begins once, however often and wherever its command is interrupted', async () => {
-  const interruption = fc.record({
-    where: fc.constantFrom('before the cards', 'at a node', 'at the cosigners'),
-    daysLater: fc.constantFrom(0, 2),
-  });
-  await fc.assert(
-    fc.asyncProperty(fc.array(interruption, { minLength: 1, maxLength: 4 }), async (interruptions) => {
-      const { at, first, setCosigners, readmit } = await withMajority();
-      const withoutCards = { ...first, release: () => Promise.reject(new Error('no cards')) };
-      let finished: unknown;
-      for (const { where, daysLater } of interruptions) {
-        if (where === 'at a node') at.unreachable.add(planned().nodes[0]!.url);
-        setCosigners(where === 'at the cosigners' ? 0 : 2);
-        const context = where === 'before the cards' ? withoutCards : first;
-        finished = await publish(context, { readmit, renew: true }).catch(() => undefined);
-        at.unreachable.clear();
-        setCosigners(2);
-        if (finished) break;
-        at.nowMs += daysLater * DAY_MS;
-        await at.signCheckpoint();
-      }
-      if (!finished) await publish(first, { readmit: readmit.toReversed(), renew: true });
-      expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
-    }),
-    {
-      seed: 1,
-      numRuns: 8,
-      examples: [[['at the cosigners', 'before the cards'].map((where) => ({ where, daysLater: 2 }))]],
-    },
-  );
-});
-
-test('repeating a readmission says so, and still applies the other options of the command', async () => {
-  const { at, first, setCosigners, readmit: all } = await withMajority();
-  const readmit = all.slice(0, 2);
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  const said: string[] = [];
-  const report = ({ message }: { message: string }) => void said.push(message);
-  await publish({ ...first, report }, { readmit, without: all.slice(2) });
-  expect(said.join()).toContain('continuing the readmission of entry 2');
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({
-    readmitted: { entry: 2 },
-    absent: [{ node: all[2] }],
-  });
-});
-
-test('a draft that never reached the log does not make a new readmission look like a repeated one', async () => {
-  const { at, first, readmit } = await withMajority();
-  await publish(first, { readmit });
-  at.unreachable.add(planned().nodes[0]!.url);
-  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-  at.unreachable.clear();
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
-});
-
-test('each fleet continues its own readmission, whatever the repeated command asks of another fleet', async () => {
-  const at = new TestOperator();
-  onTestFinished(() => at.remove());
-  at.fleets = [planned(), planned(3, 11)];
-  await publish(at.context);
-  const [ofFirst, ofSecond] = at.fleets.map(({ nodes }) => nodes.map(({ id }) => id as Id));
-  const { cosigners } = at;
-  at.cosigners = [at.world.witness];
-  await expect(publish(at.context, { readmit: ofFirst })).rejects.toMatchObject({ code: 'unreachable' });
-  at.cosigners = cosigners;
-  await publish(at.context, { readmit: [...ofFirst!, ...ofSecond!] });
-  expect(at.world.leaves.at(-1)!.entry.fleets.map(({ readmitted }) => readmitted?.entry)).toEqual([2, 3]);
-});
-
-test('listing a readmitted node as lost names the node and the next step', async () => {
-  const { first, readmit } = await withMajority();
-  await publish(first, { readmit });
-  await expect(publish(first, { without: readmit.slice(2) })).rejects.toMatchObject({
-    message: expect.stringContaining('with --readmit for the other nodes'),
-    evidence: { node: planned().nodes[2]!.name },
-  });
-});
-
-test('without a majority of cosigners, a readmission can be continued, and then begun anew', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(1);
-  await refresh(first);
-  at.nowMs += 10 * DAY_MS;
-  await at.signCheckpoint();
-  for (const entry of [2, 4]) {
-    await publish(first, { readmit, renew: true });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry } });
-  }
-});
-
-test("a readmission that never reached the log does not continue another machine's", async () => {
-  const { at, first, second, readmit } = await withMajority();
-  const withoutCards = { ...first, release: () => Promise.reject(new Error('no cards')) };
-  await expect(publish(withoutCards, { readmit })).rejects.toThrow('no cards');
-  // Within one second, both machines would draft the very same entry.
-  at.nowMs += 1000;
-  await publish(second, { readmit });
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
-});
-
-test('readmitting more nodes than an interrupted command begins anew', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit: readmit.slice(0, 2) })).rejects.toMatchObject({
-    code: 'unreachable',
-  });
-  setCosigners(2);
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes: readmit } });
 });

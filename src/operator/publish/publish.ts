@@ -33,7 +33,7 @@ import { cosignersNeeded, isRepair } from './cosigners-needed.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
-import { stillToReadmit } from './readmission.ts';
+import { beginsReadmission, reportRetired, stillToReadmit } from './readmission.ts';
 import { adoptCountersigned, adoptDelivered } from './recover-state.ts';
 import { withRunningReleases } from './running-releases.ts';
 import { signEntry } from './sign-entry.ts';
@@ -77,7 +77,7 @@ export async function publish(
   options: PublishOptions = {},
 ): Promise<PublishResult> {
   const published = await publishEntries(context, options);
-  context.state.dropReadmittingFrom();
+  context.state.dropReadmitting();
   return published;
 }
 
@@ -87,6 +87,7 @@ async function publishEntries(context: OperatorContext, given: PublishOptions): 
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
+  if (last && given.readmit) reportRetired(context, last, given.readmit);
   const options =
     last && given.readmit ? { ...given, readmit: stillToReadmit(context, last, given.readmit) } : given;
   const keepsRunning = context.keepRunningReleases && !options.dropReleases;
@@ -98,6 +99,7 @@ async function publishEntries(context: OperatorContext, given: PublishOptions): 
     const { text } = await signEntry(context, candidate);
     // Save before submitting. If the log shows this entry later, the operator must recognise it as its own.
     state.saveSubmitted(text);
+    if (beginsReadmission(candidate.entry)) state.saveReadmitting(text);
     await witness.submit(text);
     report({ step: 'submit', message: `the witness admitted entry ${candidate.entry.sequence}` });
   }

@@ -6,7 +6,7 @@
  *   submitted/<leaf hash>.note     every entry that was handed to the log; only these are the operator's own
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
- *   readmitting-from.txt           the entry whose readmission a repeated command continues, until it succeeds
+ *   readmitting/<leaf hash>.note   submitted entries that begin a readmission, until a publication succeeds
  *   bundle.json                    the last bundle
  *   waiting/*.checkpoint           the first cosignatures of each entry with a waiting change
  *   waiting/<sequence>.json        for hosts of release 0.4: the first and the last bundle of such an entry
@@ -19,8 +19,6 @@ import { toHex, utf8 } from '#protocol/base';
 import { parseNote, type Vkey } from '#protocol/notes';
 import { hash } from '#protocol/statements';
 import { leafHash } from '#protocol/tlog';
-
-const READMITTING_FROM = 'readmitting-from.txt';
 
 export class OperatorState {
   readonly folder: string;
@@ -48,7 +46,7 @@ export class OperatorState {
   }
 
   get allSubmitted(): string[] {
-    return globSync('submitted/*.note', { cwd: this.folder }).flatMap((name) => this.#read(name) ?? []);
+    return this.#readAll('submitted/*.note');
   }
 
   get candidate(): string | undefined {
@@ -63,17 +61,16 @@ export class OperatorState {
     rmSync(join(this.folder, 'candidate.json'), { force: true });
   }
 
-  get readmittingFrom(): number | undefined {
-    const text = this.#read(READMITTING_FROM);
-    return text === undefined ? undefined : Number(text);
+  get readmitting(): string[] {
+    return this.#readAll('readmitting/*.note');
   }
 
-  saveReadmittingFrom(sequence: number): void {
-    this.#write(READMITTING_FROM, `${sequence}\n`);
+  saveReadmitting(note: string): void {
+    this.#write(join('readmitting', noteFile(leafHash(utf8(note)))), note);
   }
 
-  dropReadmittingFrom(): void {
-    rmSync(join(this.folder, READMITTING_FROM), { force: true });
+  dropReadmitting(): void {
+    rmSync(join(this.folder, 'readmitting'), { recursive: true, force: true });
   }
 
   get bundle(): string | undefined {
@@ -92,7 +89,7 @@ export class OperatorState {
   }
 
   get checkpoints(): string[] {
-    return globSync('waiting/*.checkpoint', { cwd: this.folder }).flatMap((name) => this.#read(name) ?? []);
+    return this.#readAll('waiting/*.checkpoint');
   }
 
   saveWaiting(sequence: number, last: string): void {
@@ -119,10 +116,15 @@ export class OperatorState {
     return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
   }
 
+  #readAll(pattern: string): string[] {
+    return globSync(pattern, { cwd: this.folder }).flatMap((name) => this.#read(name) ?? []);
+  }
+
   #write(name: string, content: string | Uint8Array): void {
     writeAtomically(join(this.folder, name), content);
   }
 }
 
 const seenFile = ({ keyId }: Vkey): string => `seen-${keyId}.checkpoint`;
-const submittedFile = (leaf: Uint8Array): string => join('submitted', `${toHex(leaf)}.note`);
+const noteFile = (leaf: Uint8Array): string => `${toHex(leaf)}.note`;
+const submittedFile = (leaf: Uint8Array): string => join('submitted', noteFile(leaf));
