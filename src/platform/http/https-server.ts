@@ -160,6 +160,7 @@ function limitPipelining(handle: RequestListener): RequestListener {
  */
 function limitDiscarding(handle: RequestListener): RequestListener {
   return (request, response) => {
+    // Run before Node's own listener, which would discard the body without `data` events.
     response.prependOnceListener('finish', () => {
       if (request.complete) return;
       let bytes = 0;
@@ -167,8 +168,7 @@ function limitDiscarding(handle: RequestListener): RequestListener {
         bytes += length;
         if (bytes > DISCARDED_BYTES_MAX) request.socket.destroy();
       });
-      // Node's own listener runs next. It discards a body without `data` events unless somebody has begun to read.
-      request.read(0);
+      request.resume();
     });
     handle(request, response);
   };
@@ -208,6 +208,8 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
     limitPipelining(limitDiscarding(app)),
   );
   continueOnRead(server);
+  // Node would refuse an unknown expectation too, but then read the whole body.
+  server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end());
   return serveTls(server, {
     address,
     credentials,

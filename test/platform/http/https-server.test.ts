@@ -53,6 +53,10 @@ async function serve(
     ...jsonBody(100),
     ({ body }, response) => void response.json(body),
   );
+  app.post('/paused', (request) => {
+    request.pause();
+    throw new HoldfastError('pass-refused', 'no access token');
+  });
   app.use(notFoundHandler);
   app.use(errorHandler(logger));
   const listener = await serveHttps(app, { ...options, address: { host, port: 0 }, credentials });
@@ -77,6 +81,7 @@ describe.each([
   ['too large', 413, 'POST /ask HTTP/1.1\r\nauthorization: a'],
   ['sent without an access token', 401, 'POST /ask HTTP/1.1'],
   ['sent to an unknown path', 404, 'GET /other HTTP/1.1'],
+  ['paused by its route', 401, 'POST /paused HTTP/1.1'],
 ])('after a body that is %s', (_, status, start) => {
   /** Sends the body and then a second request. @returns the statuses that arrive until the connection closes */
   async function statusesAfter(framing: string, bytes: number): Promise<number[]> {
@@ -103,6 +108,13 @@ describe.each([
   it.each(['a length', 'chunks'])('the listener closes the connection: 2 MB with %s', async (framing) => {
     expect(await statusesAfter(framing, 2_000_000)).toEqual([status]);
   });
+});
+
+it('a listener refuses an unknown expectation, and closes the connection without waiting for the body', async () => {
+  const socket = connect({ port: await serve([]), host: '127.0.0.1', rejectUnauthorized: false });
+  socket.write('POST /ask HTTP/1.1\r\nhost: a\r\nexpect: other\r\ncontent-length: 1000000000\r\n\r\n');
+  const answer = Buffer.concat(await socket.toArray());
+  expect(String(answer)).toMatch(/^HTTP\/1.1 417 .*connection: close/is);
 });
 
 it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bug', () => {
