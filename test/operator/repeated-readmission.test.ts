@@ -1,4 +1,6 @@
 /** Tests that `publish --readmit` continues the readmission of an unfinished command, and otherwise begins one. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { OperatorContext } from '../../src/operator/publish/context.ts';
@@ -351,18 +353,48 @@ test("a readmission that was submitted but missed the log does not continue anot
   expect(readmissionsIn(at)).toEqual([2, 3]);
 });
 
-test('readmitting a node of a retired fleet warns that it has no effect', async () => {
+test.each(['an earlier', 'the same'])(
+  'readmitting a node of a fleet that %s entry retires gives a warning',
+  async (which) => {
+    const at = new TestOperator();
+    onTestFinished(() => at.remove());
+    at.fleets = [planned(), planned(3, 11)];
+    await publish(at.context);
+    const fleet = planned().id as Id;
+    await publish(at.context, { change: { fleet, to: 'retiring' } });
+    at.nowMs += 100 * DAY_MS;
+    await at.signCheckpoint();
+    const change = { fleet, to: 'retired' } as const;
+    if (which === 'an earlier') await publish(at.context, { change });
+    await publish(at.context, { change, readmit: at.fleets.map(({ nodes }) => nodes[0]!.id as Id) });
+    expect(at.told.map(({ message }) => message).filter((message) => message.startsWith('warning'))).toEqual([
+      `warning: ${planned().nodes[0]!.name} is not readmitted, because its fleet is retired`,
+    ]);
+  },
+);
+
+test('a damaged old entry in the state folder does not prevent a new readmission', async () => {
+  const { at, first, readmit } = await withMajority();
+  writeFileSync(join(first.state.folder, 'submitted', 'old.note'), '');
+  await publish({ ...first, sharedLog: false }, { readmit });
+  expect(readmissionsIn(at)).toEqual([2]);
+});
+
+test('a node of a retiring fleet is readmitted without a warning', async () => {
   const at = new TestOperator();
   onTestFinished(() => at.remove());
   at.fleets = [planned(), planned(3, 11)];
   await publish(at.context);
-  const fleet = planned().id as Id;
-  await publish(at.context, { change: { fleet, to: 'retiring' } });
-  at.nowMs += 100 * DAY_MS;
-  await at.signCheckpoint();
-  await publish(at.context, { change: { fleet, to: 'retired' } });
-  await publish(at.context, { readmit: at.fleets.map(({ nodes }) => nodes[0]!.id as Id) });
-  expect(at.told.map(({ message }) => message).filter((message) => message.startsWith('warning'))).toEqual([
-    `warning: ${planned().nodes[0]!.name} is not readmitted, because its fleet is retired`,
-  ]);
+  await publish(at.context, { change: { fleet: planned().id as Id, to: 'retiring' } });
+  await publish(at.context, { readmit: [planned().nodes[0]!.id as Id] });
+  expect(readmissionsIn(at)).toEqual([3]);
+  expect(at.told.map(({ message }) => message).join()).not.toContain('not readmitted');
+});
+
+test('an unfinished entry that only repeats a readmission is not saved as beginning one', async () => {
+  const { first, setCosigners, readmit } = await withMajority();
+  await publish(first, { readmit });
+  setCosigners(0);
+  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+  expect(first.state.readmitting).toEqual([]);
 });

@@ -87,12 +87,13 @@ async function publishEntries(context: OperatorContext, given: PublishOptions): 
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
-  if (last && given.readmit) reportRetired(context, last, given.readmit);
   const options =
     last && given.readmit ? { ...given, readmit: stillToReadmit(context, last, given.readmit) } : given;
   const keepsRunning = context.keepRunningReleases && !options.dropReleases;
   const fleets = keepsRunning ? await withRunningReleases(context, last) : context.fleets;
   const candidate = draft({ ...context, fleets }, previous, options);
+  const wanted = candidate?.entry ?? last;
+  if (wanted && given.readmit) reportRetired(context, wanted, given.readmit);
   if (candidate === undefined)
     return distribute(context, previous ?? fail('missing', 'nothing was published yet'), false);
   if (candidate.entry.digest !== last?.digest) {

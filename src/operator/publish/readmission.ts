@@ -18,9 +18,11 @@ const entryOf = (note: string): FleetEntry => parseSignedEntry(note).entry;
 
 /** Returns the sequences of the logged entries with which unfinished commands of this machine began a readmission. */
 function unfinishedReadmissions(state: OperatorState, last: FleetEntry): readonly number[] {
+  const { readmitting } = state;
+  if (readmitting.length === 0) return [];
   // A submitted entry may have missed the log. The entry that it follows is always there.
   const logged = new Set([last.digest, ...state.allSubmitted.map((note) => entryOf(note).previous)]);
-  return state.readmitting
+  return readmitting
     .map(entryOf)
     .filter(({ digest }) => logged.has(digest))
     .map(({ sequence }) => sequence);
@@ -47,8 +49,8 @@ export function stillToReadmit(
 }
 
 /** Reports the nodes of `readmit` whose fleet is retired, because no entry readmits them. */
-export function reportRetired({ report }: OperatorContext, last: FleetEntry, readmit: readonly Id[]): void {
-  const retired = last.fleets.flatMap(({ state, nodes }) => (state === 'retired' ? nodes : []));
+export function reportRetired({ report }: OperatorContext, entry: FleetEntry, readmit: readonly Id[]): void {
+  const retired = entry.fleets.flatMap(({ state, nodes }) => (state === 'retired' ? nodes : []));
   for (const { name } of retired.filter(({ id }) => readmit.includes(id)))
     report({ step: 'draft', message: `warning: ${name} is not readmitted, because its fleet is retired` });
 }
