@@ -101,7 +101,12 @@ export async function startCluster(
       const shim = new Shim(join(folder, name));
       shims.set(node, shim);
       return {
-        ...withTenant(config, { eventsUrl: events.url, guessDelaysMs: [...DELAYS_MS] }),
+        ...withTenant(config, {
+          eventsUrl: events.url,
+          guessDelaysMs: [...DELAYS_MS],
+          // Nodes go back to release 0.7, which refuses the development fleet's `coolingOff.expirySeconds`.
+          ...(!allInFolders && { coolingOff: undefined }),
+        }),
         token: { ...(config['token'] as object), module: shim.module },
         peers: network.through(name, config['peers'] as Record<string, string>),
         ...(node === onDatabase && { database: place }),
