@@ -268,4 +268,4 @@ groups:
           severity: ticket
         annotations:
           summary: 'The spare of {{ $labels.node }} may be dead, or have missed an upgrade. See "A drill is due".'
-          description: 'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".'
+          description: 'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".'

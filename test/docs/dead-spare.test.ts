@@ -138,7 +138,7 @@ test("a user stores a key, and devices of two releases learn the fleet's spares"
 
 async function drill() {
   await snapshot();
-  return operator.try(pageCommand('holdfast deploy drill'), room.inTurn(['Carl', 'Eve'], 'nodes'));
+  return operator.try(pageCommand('holdfast deploy drill node-1'), room.inTurn(['Carl', 'Eve'], 'nodes'));
 }
 
 test('a spare dies, and a ceremony that is interrupted and repeated replaces it once', LONG, async () => {

@@ -339,7 +339,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.allVote();
 
     const snapshot = restoreCommand('holdfast deploy snapshot');
-    const drill = restoreCommand('holdfast deploy drill').replace('node-1', 'node-2');
+    const drill = restoreCommand('holdfast deploy drill node-1').replace('node-1', 'node-2');
     const drillNewSnapshot = async (): Promise<string> => {
       expect(await operator.type(`rm -f monday.snapshot; ${snapshot}`)).not.toContain('warning');
       return operator.type(drill, room.inTurn(['Eve', 'Eve', 'Carl'], 'nodes'));

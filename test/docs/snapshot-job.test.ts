@@ -91,10 +91,14 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     for (const command of ['holdfast snapshots list', 'holdfast snapshots get'])
       await typeShown(host, PAGE, command);
     await fetchSnapshot();
-    const drill = indentedCommand(PAGE, 'holdfast deploy drill');
-    expect(commandsOf('Drill the spares')).toEqual(['holdfast snapshots get monday.snapshot', drill]);
-    const screen = await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes'));
-    for (const page of [PAGE, GUIDE]) expectShown(page, 'This token', screen);
+    const withFile = indentedCommand(PAGE, 'holdfast deploy drill node-1');
+    expectShown(
+      PAGE,
+      'This token',
+      await operator.type(withFile, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')),
+    );
+    const [drill = ''] = commandsOf('Drill the spares');
+    expectShown(GUIDE, 'This token', await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')));
   });
 
   test("the manual's pages show what the commands print", async () => {

@@ -148,13 +148,12 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     for (const line of commandsOf('4.')) await type('vault', line, user());
   });
 
-  test('step 5 takes snapshots, and drills a spare', async () => {
-    const [, job = '', snapshot = '', drill = ''] = commandsOf('5.');
+  test('step 5 takes snapshots, and drills the spares', async () => {
+    const [, job = '', drill = ''] = commandsOf('5.');
     // The nodes copy shares for the spares in the background, and the installer wants a whole snapshot.
     await vi.waitFor(() => type('vault', job), PATIENT);
-    await type('vault', snapshot);
     const screen = await type('vault', drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
-    expect(screen).toContain('The drill is recorded.');
+    expect(screen.match(/The drill is recorded/g)).toHaveLength(SMALL.length);
   });
 
   test('step 7 moves the user to HSMs, where a rotation gives her a new key', async () => {

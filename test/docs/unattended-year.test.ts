@@ -162,7 +162,7 @@ describe('a year without an operator', { timeout: 3_600_000 }, () => {
     cpSync(join(archive.home, 'monday.snapshot'), fleet.vault('monday.snapshot'));
     await skipTo(calendar.day + 1);
     for (const node of NODES) {
-      const drill = indentedCommand('docs/operate/restore.md', 'holdfast deploy drill').replace(
+      const drill = indentedCommand('docs/operate/restore.md', 'holdfast deploy drill node-1').replace(
         'node-1',
         node,
       );

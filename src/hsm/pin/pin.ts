@@ -1,6 +1,6 @@
 /**
  * Gets a token's PIN from the source that the configuration names (token-config.ts): a file descriptor, a
- * systemd credential, or m of n custodians who connect to a socket. For development it may be a file. The PIN
+ * systemd credential, or m of n custodians who connect to a socket. It may also be a file. The PIN
  * stays only in this process's memory. If the token comes back after a failure, the program opens it again
  * with that PIN.
  */
@@ -51,7 +51,7 @@ function fromSource(
 ): Promise<Secret<string>> | Secret<string> {
   const { label, pinFile, pin } = location;
   if (pinFile !== undefined)
-    logger.warn({ pinFile }, 'DEVELOPMENT: the PIN of the token is in a file, in clear');
+    logger.warn({ pinFile }, 'the PIN of the token is in a file, so a copy of this disk gives it');
   if (pin?.custodians !== undefined)
     return fromCustodians(pin.custodians.token ?? label, pin.custodians, { logger, stop, storesPin });
   return readPinAtOnce(location, key);

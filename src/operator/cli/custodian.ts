@@ -7,19 +7,25 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { readPinStoreStatus, ShareCollector, type UnlockState } from '#hsm/config';
+import { readPinStoreStatus, type UnlockState } from '#hsm/config';
 import { HttpClient } from '#platform/http';
 import { print, printJson, say } from '#platform/output';
 import { readJson, readText } from '#platform/system';
-import { fail, HoldfastError, propertiesOf, Secret } from '#protocol/base';
-import { cardAmong } from '../ceremony/cards/print.ts';
-import { openShares } from '../ceremony/cards/share-files.ts';
+import { fail, propertiesOf, type Secret } from '#protocol/base';
 import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
 import { STORAGE_NOTICES } from '../deployment/hosts/pin-store.ts';
 import { HOSTS } from '../deployment/layout.ts';
-import { readCardCode } from './ceremony/card-code.ts';
-import { LineReader } from './ceremony/line-reader.ts';
-import { loadCards, storeCards } from './ceremony/smart-card.ts';
+import {
+  readCardText,
+  reportWrongCard,
+  SHARE_FOLDERS,
+  shareOn,
+  type WantedPin,
+  withReader,
+} from './card-prompt.ts';
+import type { LineReader } from './ceremony/line-reader.ts';
+import { storeCards } from './ceremony/smart-card.ts';
+import { checkCardCommand } from './check-card.ts';
 
 interface Options {
   readonly socket: string;
@@ -33,9 +39,6 @@ interface Options {
 interface Sockets {
   readonly socket?: readonly string[];
 }
-
-/** Where share files are looked for: on a node's host, and beside a deployment file. */
-const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
 const NODE_SOCKET = '/run/holdfast/custodians';
 const START_SECONDS = 120;
@@ -135,48 +138,18 @@ async function giveRemotely(
 }
 
 async function readShare(
-  wanted: Pick<UnlockState, 'ceremony' | 'token'>,
+  wanted: WantedPin,
   { cardFd, shares }: Pick<Options, 'cardFd' | 'shares'>,
   folders: readonly string[],
   reader: LineReader,
 ): Promise<Secret<string>> {
-  const text =
-    cardFd === undefined ? (await readCardCode(reader)).reveal() : await loadCards(readText(cardFd), reader);
-  const cards = await openShares(text, [wanted], shares ? [shares] : folders);
-  const isTypedShare = cardFd === undefined && cards === text;
-  return isTypedShare ? new Secret(text) : cardAmong(cards, { ...wanted, pin: 'user' });
-}
-
-/** Reports a wrong card and continues, so that the custodians who wait their turn can still give theirs. */
-function goOn(error: unknown): true {
-  if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
-  say(`  ${error.message}`);
-  return true;
-}
-
-/** Rebuilds a PIN from cards that custodians type in turn, for a command that opens a token itself. */
-export function pinFromCards(
-  wanted: Pick<UnlockState, 'ceremony' | 'token'>,
-  folders: readonly string[] = SHARE_FOLDERS,
-): Promise<Secret<string>> {
-  const collector = new ShareCollector({ ...wanted, pin: 'user' });
-  return withReader(async (reader) => {
-    for (;;) {
-      say(`The next custodian of ${wanted.token} (ceremony ${wanted.ceremony}), please.`);
-      try {
-        const pin = await collector.take((await readShare(wanted, {}, folders, reader)).reveal());
-        if (pin !== undefined) return pin;
-      } catch (error) {
-        goOn(error);
-      }
-    }
-  });
+  return shareOn(await readCardText(reader, cardFd), wanted, shares ? [shares] : folders);
 }
 
 async function giveAll(options: Options, reader: LineReader): Promise<void> {
   // Reads the state first, so that an error of the socket itself ends the loop.
   do await readUnlockState(options.socket);
-  while (await give(options, reader).catch(goOn));
+  while (await give(options, reader).catch(reportWrongCard));
 }
 
 export function custodianCommands(): Command {
@@ -234,6 +207,7 @@ export function custodianCommands(): Command {
       for (const socket of sockets) show(await readUnlockState(socket), json);
     },
   );
+  group.addCommand(checkCardCommand());
   group
     .command('keep')
     .description('store your cards on your smart card, protected by its PIN')
@@ -253,6 +227,7 @@ Run it as the user of the node, or as root. The program tries no PIN until enoug
 
 Examples:
   holdfast custodian status
+  holdfast custodian check
   holdfast custodian give                     type the code
   holdfast custodian give --card-fd 3 3<cards
   holdfast custodian give --node https://node-1.example.org:8445
@@ -260,15 +235,6 @@ Examples:
   holdfast custodian keep eve.json --card-fd 3 3<cards
   holdfast custodian give --card-fd 3 3<eve.json`,
   );
-}
-
-async function withReader<T>(ask: (reader: LineReader) => Promise<T>): Promise<T> {
-  const reader = new LineReader();
-  try {
-    return await ask(reader);
-  } finally {
-    reader.close();
-  }
 }
 
 function show({ token, ceremony, given, needed, storesPin }: UnlockState, json: true | undefined): void {

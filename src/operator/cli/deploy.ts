@@ -226,7 +226,7 @@ Examples:
   holdfast deploy ceremony
   holdfast deploy generate --dry-run
   holdfast deploy snapshot monday.snapshot
-  holdfast deploy drill node-1 monday.snapshot
+  holdfast deploy drill
   holdfast deploy replace node-2 --dead
   holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3`,
   );

@@ -21,12 +21,16 @@ export const receiptOption = (): Option =>
 export const hasPassed = ({ opened, failed, lacking }: Drilled): boolean =>
   opened > 0 && failed + lacking === 0;
 
+/** Whether the file had no share to try. The spare has then neither passed nor failed. */
+export const provesNothing = ({ opened, failed, lacking }: Drilled): boolean =>
+  opened + failed + lacking === 0;
+
 export function endDrill(result: Drilled, file: string, { receipt, json }: DrillOptions): void {
   if (json) printJson(result);
   else showDrill(result, file);
   if (!hasPassed(result)) process.exitCode = EXIT.failure;
   if (receipt === undefined) return;
-  const text = 'snapshot' in result ? result.receipt : undefined;
+  const text = 'snapshot' in result && !provesNothing(result) ? result.receipt : undefined;
   writeAtomically(
     receipt,
     text ?? fail('not-allowed', 'only a spare that opens the shares of a snapshot gives a receipt'),
@@ -39,7 +43,8 @@ function showDrill(result: Drilled, file: string): void {
   print(`This token opens ${opened} of ${all} shares of ${site}.`);
   if (failed > 0) print(`Copies that do not open: ${failed}. Do not rely on this spare.`);
   if (lacking > 0) print(`Shares without a copy for this token: ${lacking}.`);
-  if (all === 0) print('The file has no shares, so this proves nothing.');
+  if (all === 0)
+    print('This proves nothing, and is not recorded. Repeat the drill when the fleet keeps a key.');
   if ('snapshot' in result)
     return print(
       `It is the snapshot ${result.snapshot} of the fleet ${result.fleet}, taken at ${result.taken}.`,

@@ -24,7 +24,7 @@ import { askFor } from '#platform/prompts';
 import { type Cell, printTable } from '#platform/table';
 import { Secret } from '#protocol/base';
 import { CeremonyHistory } from '../deployment/ceremonies/history.ts';
-import { pinFromCards } from './custodian.ts';
+import { pinFromCards } from './card-prompt.ts';
 import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 
 interface Options {

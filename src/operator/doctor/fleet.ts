@@ -176,7 +176,7 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
       level: 'ok',
       what: `spare of ${site}: current`,
       otherwise: 'a damaged spare goes unnoticed',
-      command: `holdfast deploy drill ${site} SNAPSHOT`,
+      command: `holdfast deploy drill ${site}`,
     });
   else
     report.duties.push({

@@ -78,7 +78,7 @@ export const REMEDIES = {
   'snapshot-overdue':
     '"holdfast snapshots list" says why each snapshot is kept. Once you no longer need a snapshot, run "holdfast snapshots delete NAME".',
   'drill-old':
-    'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".',
+    'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".',
 } as const;
 
 export type Problem = keyof typeof REMEDIES;

@@ -87,6 +87,8 @@ export class CeremonyProcess {
     if (handed !== null) this.#take(handed[1] ?? '', handed[2] ?? '');
     if (/Enter> $/.test(question)) return '';
     if (/stop or exception> $/.test(question)) return 'stop';
+    const readsBack = /([^\n]+) now reads their own copy back/.exec(question)?.[1];
+    if (readsBack !== undefined) return this.cards.get(readsBack) ?? '';
     if (/give[s]? the path of their cards/.test(question)) {
       const here = /Here: ([^\n]*)\./.exec(question)?.[1]?.split(', ') ?? [];
       return [...this.cards].find(([name]) => !here.includes(name))?.[1] ?? '';

@@ -82,7 +82,7 @@ describe('the configuration is refused, naming the key:', () => {
     const obtaining = { logger: { info: told, warn: told }, stop: new AbortController().signal };
     site.write('pin', '123456\n');
     expect((await withPin(config.token, obtaining)).pin.reveal()).toBe('123456');
-    expect(traced).toEqual([expect.stringContaining('DEVELOPMENT')]);
+    expect(traced).toEqual(['the PIN of the token is in a file, so a copy of this disk gives it']);
     chmodSync(site.path('pin'), 0o640);
     await expect(withPin(config.token, obtaining)).rejects.toThrow(/token.pinFile: others may read/);
     site.write('pin', '\n');

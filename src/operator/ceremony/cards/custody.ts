@@ -15,6 +15,7 @@ import type { Folder } from '../run/folder.ts';
 import type { CeremonySession } from '../run/session.ts';
 import { sealCards } from './encryption.ts';
 import { cardOf, readCards, withoutQrCode } from './print.ts';
+import { type ReadBack, readBackOf } from './read-back.ts';
 import { collectRemotely } from './remote-cards.ts';
 import { identityOn, makeRoleCard } from './role-card.ts';
 import { openShares, type ShareFile, shareFileName } from './share-files.ts';
@@ -48,6 +49,7 @@ interface CardsFile {
   /** The file's name without its extension. */
   readonly base: string;
   readonly cards: Secret<string>;
+  readonly readBack: ReadBack;
 }
 
 export class Custody {
@@ -235,12 +237,22 @@ export class Custody {
       const held = made
         .flatMap(({ cards }) => cards)
         .filter((card) => card.custodian === name)
-        .map(({ role, card }) => ({ key: role, base: baseOf(`${name} ${role}`), cards: card }));
+        .map(({ role, card }) => {
+          const wanted = this.#pinsOf(this.#tokens.filter((token) => this.#roleOf(token) === role));
+          const readBack = readBackOf(name, card, wanted, role);
+          return { key: role, base: baseOf(`${name} ${role}`), cards: card, readBack };
+        });
       const byRole: Record<string, Facts> = {};
       for (const turn of inOneTurn ? [held] : held.map((card) => [card]))
         Object.assign(byRole, await this.#handOver(custodian, turn));
-      const rest =
-        roles.length > 0 && own.length === 0 ? [] : [{ key: 'single', base: baseOf(name), cards: single }];
+      const ownPins = own.map(({ ceremony, token, pin }) => ({ ceremony, token, pin }));
+      const file = {
+        key: 'single',
+        base: baseOf(name),
+        cards: single,
+        readBack: readBackOf(name, single, ownPins),
+      };
+      const rest = roles.length > 0 && own.length === 0 ? [] : [file];
       taken[name] = {
         ...(await this.#handOver(custodian, rest))['single'],
         ...(roles.length > 0 && { roles: byRole }),
@@ -250,7 +262,7 @@ export class Custody {
   }
 
   /**
-   * Hands one custodian their cards.
+   * Hands one custodian their cards, and has them read their copy back before the files are removed.
    * @returns what they took, by the key of each file
    */
   async #handOver(
@@ -271,8 +283,11 @@ export class Custody {
         taken[file.key] = { ...how, digest: hash(bytes) };
       }
       const paths = files.map((file) => this.#folder.path(...pathOf(file)));
-      if (paths.length > 0)
-        await this.#session.handOver({ role: 'custodian', name }, paths, isEncrypted, HANDOVER);
+      if (paths.length === 0) return taken;
+      const person = { role: 'custodian', name } as const;
+      await this.#session.handOver(person, paths, isEncrypted, HANDOVER);
+      for (const { readBack } of files)
+        await this.#session.prompter.readBack?.(person, readBack, isEncrypted ? [] : paths);
     } finally {
       if (!isEncrypted) for (const file of files) this.#folder.remove(...pathOf(file));
     }

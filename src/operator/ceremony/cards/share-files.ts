@@ -24,12 +24,15 @@ export type ShareFile = v.Output<typeof shareFile>;
 
 export const shareFileName = (token: string): string => `${token}.shares.json`;
 
-/** Reads the files in these folders and in those directly below. @throws `configuration` */
+/**
+ * Reads the files in these folders and in those directly below, in the order of the ceremonies' numbers.
+ * @throws `configuration`
+ */
 export function readShareFiles(folders: readonly string[]): ShareFile[] {
   return folders.flatMap((cwd) =>
-    globSync(`{,*/}${shareFileName('*')}`, { cwd }).map(
-      (file) => readConfiguration(join(cwd, file), shareFile).value,
-    ),
+    globSync(`{,*/}${shareFileName('*')}`, { cwd })
+      .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+      .map((file) => readConfiguration(join(cwd, file), shareFile).value),
   );
 }
 

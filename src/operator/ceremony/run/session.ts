@@ -7,6 +7,7 @@
 import type { PinId } from '#hsm/config';
 import { fail } from '#protocol/base';
 import { isSignedBy, type Signer } from '../../signer.ts';
+import type { ReadBack } from '../cards/read-back.ts';
 import { type Participants, type Person, type Role, signersOf, withRole } from '../participants.ts';
 import { digestConfirmation, type Facts, type SpokenDigest } from '../plan.ts';
 import { END, EXCEPTION, SIGNATURE, type Transcript, wordRows } from '../transcript/transcript.ts';
@@ -34,6 +35,12 @@ export interface Prompter {
   signer(person: Person, what?: string): Promise<Signer>;
   /** Gives the custodian files with cards. Unless they are encrypted, they are removed afterwards. */
   handOver(to: Person, files: readonly string[], encrypted: boolean): Promise<Reply>;
+  /**
+   * Asks the custodian for their copy of cards that they have just been given, until it is right. Simulated
+   * people need not, because they keep the files themselves.
+   * @param originals the files that are about to be removed, and so are no copy
+   */
+  readBack?(from: Person, cards: ReadBack, originals: readonly string[]): Promise<void>;
   /**
    * Asks for the cards of a custodian who has not brought any yet.
    * @param wanted the PINs for which cards are needed

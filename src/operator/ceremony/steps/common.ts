@@ -127,7 +127,7 @@ export function handoverStep(
     id: HANDOVER,
     role: 'custodian',
     title: `make ${2 * tokens.length} PINs, split each among the custodians of its token, and hand out the cards`,
-    instructions: `Each of ${tokens.join(', ')} has two PINs, one for the user and one for the security officer. Any ${threshold} custodians of a token can restore its PINs. Each custodian in turn gets the path of a file with their cards, prints or copies the file in a second terminal, checks that it is legible, and only then says yes. The program then removes the file, unless it is encrypted.`,
+    instructions: `Each of ${tokens.join(', ')} has two PINs, one for the user and one for the security officer. Any ${threshold} custodians of a token can restore its PINs. Each custodian in turn gets the path of a file with their cards, prints or copies the file in a second terminal, and says yes. They then read their copy back: they type or scan it, or give its path. Only then does the program remove the file, unless it is encrypted.`,
     dependsOn: [OPENING],
     creates: tokens.map((token) => `${token}: PINs`),
     confirm: [

@@ -4,7 +4,7 @@
  * question is asked again.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { type PinId, readCode } from '#hsm/config';
 import { say } from '#platform/output';
 import { readBytes } from '#platform/system';
@@ -12,6 +12,7 @@ import { fail, HoldfastError, Secret } from '#protocol/base';
 import { decodeText } from '#protocol/text';
 import { openCards } from '../../ceremony/cards/encryption.ts';
 import { cardOf } from '../../ceremony/cards/print.ts';
+import type { ReadBack } from '../../ceremony/cards/read-back.ts';
 import { identityOn } from '../../ceremony/cards/role-card.ts';
 import { allParticipants, type Participants, type Person, signersOf } from '../../ceremony/participants.ts';
 import type { Exception, Prompter, Reply } from '../../ceremony/run/session.ts';
@@ -86,8 +87,18 @@ export class TerminalPrompter implements Prompter {
     const each = files.length > 1 ? 'each file' : undefined;
     const what = encrypted
       ? `my cards are in ${file}, encrypted to me: I have a copy of ${each ?? 'that file'}`
-      : `my cards are in ${file}: I have printed or copied ${each ?? 'it'}, and it may be removed now`;
+      : `my cards are in ${file}: I have printed or copied ${each ?? 'it'}`;
     return this.confirm(to, what);
+  }
+
+  readBack(
+    { name }: Person,
+    { role, wanted, accept }: ReadBack,
+    originals: readonly string[],
+  ): Promise<void> {
+    say(`\n${name} now reads their own copy back. If it is faulty, they make it again.`);
+    if (role !== undefined) say(`Bring the cards for the role "${role}", of ${name}.`);
+    return this.#askForCards(wanted, accept, role !== undefined, originals);
   }
 
   async collectCards(
@@ -100,13 +111,25 @@ export class TerminalPrompter implements Prompter {
     say(
       `\nCards of ${needed} custodians are needed. ${brought.length === 0 ? 'None is here yet.' : `Here: ${brought.join(', ')}.`}`,
     );
-    await retryOnInputError(async () => {
+    await this.#askForCards(wanted, accept, isForRole);
+  }
+
+  /** @param originals files that must not be given */
+  #askForCards(
+    wanted: readonly PinId[],
+    accept: (text: string) => Promise<void>,
+    isForRole: boolean,
+    originals: readonly string[] = [],
+  ): Promise<void> {
+    return retryOnInputError(async () => {
       const path = await (isForRole
         ? this.#reader.ask(
             '  A custodian types their card, or the path of its file. The screen shows neither.\n  Row 1> ',
             true,
           )
         : this.#reader.ask('  A custodian gives the path of their cards, or "type" to type them> '));
+      if (existsSync(path) && originals.some((file) => realpathSync(file) === realpathSync(path)))
+        fail('malformed', 'this file is about to be removed: use your own copy');
       // No name is asked for a role's card, because the card identifies its custodian.
       if (isForRole && path !== 'type' && !existsSync(path))
         return accept((await readCardCode(this.#reader, path)).reveal());

@@ -77,6 +77,6 @@ function requireDrilledSpare({ ceremonies }: Folder, { name }: Site): void {
   if (!hasPassedDrill(ceremonies, spare))
     fail(
       'not-allowed',
-      `${spare} has passed no drill with today's cards. Run: holdfast deploy drill ${name} SNAPSHOT`,
+      `${spare} has passed no drill with today's cards. Run: holdfast deploy drill ${name}`,
     );
 }

@@ -1,8 +1,10 @@
-/** `holdfast deploy drill`: finds a site's spare, has it open a snapshot, and tells the nodes (docs/operate/restore.md). */
+/** `holdfast deploy drill`: has the sites' spares open a snapshot, and tells the nodes (docs/operate/restore.md). */
+import { existsSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { Command } from 'commander';
 import { resolveLocation, type TokenLocation } from '#hsm/config';
 import { RemoteToken, type SnapshotDrill } from '#hsm/provisioning';
-import { print, say } from '#platform/output';
+import { EXIT, print, say } from '#platform/output';
 import { writeAtomically } from '#platform/system';
 import { decodeText, signedStatement } from '#protocol/api';
 import { equalBytes, fail, HoldfastError } from '#protocol/base';
@@ -14,51 +16,127 @@ import type { Folder } from '../../deployment/fleet-lineage/lineage.ts';
 import { siteNodes } from '../../deployment/hosts/node-access.ts';
 import { saveDrill } from '../../deployment/spares/drills.ts';
 import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
-import { pinFromCards } from '../custodian.ts';
-import { endDrill, hasPassed } from '../drill-result.ts';
+import { withTemporaryFile } from '../../fleet-snapshots/job/temporary-file.ts';
+import { takeSnapshot } from '../../fleet-snapshots/take.ts';
+import { CardPrompt, withReader } from '../card-prompt.ts';
+import { endDrill, hasPassed, provesNothing } from '../drill-result.ts';
+import { selectFleet } from '../operator/select-fleet.ts';
 import { recordDrill } from '../operator/snapshot.ts';
+
+interface Spare {
+  readonly site: Site;
+  readonly name: string;
+}
 
 export function drillCommand(): Command {
   return new Command('drill')
     .description(
-      "prove that a site's spare opens a snapshot, and tell the nodes; it changes nothing in the token",
+      'prove that the spares open a snapshot, and tell the nodes; it changes nothing in the tokens',
     )
-    .argument('<node>', 'the site, such as node-1')
-    .argument('<snapshot>', 'the file')
+    .argument('[node]', 'the site, such as node-1 (default: all)')
+    .argument('[snapshot]', 'a file, which is kept (default: take a snapshot, and remove it)')
     .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
     .action(drill);
 }
 
-async function drill(node: string, path: string, { file }: { readonly file: string }): Promise<void> {
+async function drill(
+  first: string | undefined,
+  second: string | undefined,
+  { file }: { readonly file: string },
+): Promise<void> {
   const deployment = readDeployment(file);
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
-  const site = siteNamed(folder, node);
-  const spare = await spareFor(folder, site, path);
-  // Record a failure first, because a dead spare, or one that the cards do not open, ends the drill with an error.
-  saveDrill(folder.ceremonies, spare, false);
-  const result = await drillToken(folder, site, spare, path);
-  endDrill(result, path, {});
-  saveDrill(folder.ceremonies, spare, hasPassed(result));
-  if (result.receipt !== undefined) await report(folder, spare, result.receipt);
+  const isSite = deployment.sites.some(({ name }) => name === first);
+  const isOnlyFile = first !== undefined && second === undefined && !isSite && existsSync(first);
+  const [node, given] = isOnlyFile ? [undefined, first] : [first, second];
+  const sites = node === undefined ? deployment.sites : [siteNamed(folder, node)];
+
+  // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
+  const spares = await forEachSite(sites, (site) => ({ site, name: spareOf(folder, site) }));
+  if (spares.length === 0) return;
+  await using own = given === undefined ? await takeOwnSnapshot(folder) : undefined;
+  const path = given ?? `/dev/fd/${own?.fd}`;
+  await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
+
+  await withReader((reader) => {
+    const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
+    return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+  });
+  if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
+}
+
+/** Does the work for each site. With several, an error at one is reported, and does not keep the others untested. */
+async function forEachSite<T, R>(sites: readonly T[], work: (site: T) => R | Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  for (const site of sites) {
+    try {
+      results.push(await work(site));
+    } catch (error) {
+      if (sites.length === 1 || !isFault(error)) throw error;
+      say(`error: ${error.message}`);
+      process.exitCode = EXIT.failure;
+    }
+  }
+  return results;
+}
+
+/** Whether an error is a finding of the drill. It is none if the people have stopped answering. */
+const isFault = (error: unknown): error is HoldfastError =>
+  error instanceof HoldfastError && error.code !== 'not-confirmed';
+
+function spareOf({ ceremonies }: Folder, { name }: Site): string {
+  const spare =
+    ceremonies.tokensOf(name).spare ??
+    fail('missing', `${name} has no spare: "holdfast deploy spare ${name}" makes one`);
+  if (ceremonies.tpmCustodyOf(spare))
+    fail('not-allowed', `${spare} is in TPM custody: use "holdfast appliance drill"`);
+  return spare;
 }
 
 /**
- * Returns the site's spare, after checking the snapshot against it. A wrong or damaged file must not look
- * like a damaged spare, and must be found before the custodians are asked.
+ * Takes a snapshot into a file that has no name any more, so that it ends with this process, however that ends. The
+ * nodes are not told, because they would count it as a stored snapshot.
  */
-async function spareFor({ ceremonies }: Folder, { name }: Site, path: string): Promise<string> {
-  const { fleetId } = ceremonies;
-  const { spare, replaced } = ceremonies.tokensOf(name);
-  if (spare === undefined)
-    return fail('missing', `${name} has no spare: "holdfast deploy spare ${name}" makes one`);
-  if (ceremonies.tpmCustodyOf(spare))
-    fail('not-allowed', `${spare} is in TPM custody: use "holdfast appliance drill"`);
+async function takeOwnSnapshot({ deployment, ceremonies: { entry, fleetId } }: Folder): Promise<FileHandle> {
+  const nodes = await siteNodes(deployment);
+  return withTemporaryFile(async (file) => {
+    const { warnings } = await takeSnapshot(entry, selectFleet(entry, fleetId), nodes, file);
+    for (const warning of warnings) say(`warning: ${warning}`);
+    return open(file);
+  });
+}
+
+/** @param title what errors call the snapshot */
+async function requireMadeFor(
+  { ceremonies }: Folder,
+  spares: readonly Spare[],
+  path: string,
+  title: string,
+): Promise<void> {
   const { entryFleet, recipients } = await scanSnapshot(path);
-  if (entryFleet.fleet.id !== fleetId) fail('wrong-fleet', `${path} is of another fleet`);
-  const key = ceremonies.successionOf(name)?.incarnations[replaced + 1]?.sealingKey;
-  if (!recipients.some(({ to }) => key !== undefined && equalBytes(to, key)))
-    fail('not-allowed', `${path} was not made for ${spare}: take a new snapshot`);
-  return spare;
+  if (entryFleet.fleet.id !== ceremonies.fleetId) fail('wrong-fleet', `${title} is of another fleet`);
+  for (const { site, name } of spares) {
+    const { replaced } = ceremonies.tokensOf(site.name);
+    const key = ceremonies.successionOf(site.name)?.incarnations[replaced + 1]?.sealingKey;
+    if (!recipients.some(({ to }) => key !== undefined && equalBytes(to, key)))
+      fail(
+        'not-allowed',
+        `${title} was not made for ${name}: take a new snapshot once the nodes know that spare`,
+      );
+  }
+}
+
+/** Drills one spare, and records what that has proved. A drill that is given up leaves the last result. */
+async function drillSpare(folder: Folder, spare: Spare, path: string, cards: CardPrompt): Promise<void> {
+  const { ceremonies } = folder;
+  const result = await drillToken(folder, spare, path, cards).catch((error: unknown) => {
+    if (isFault(error)) saveDrill(ceremonies, spare.name, false);
+    throw error;
+  });
+  endDrill(result, path, {});
+  if (provesNothing(result)) return;
+  saveDrill(ceremonies, spare.name, hasPassed(result));
+  if (result.receipt !== undefined) await report(folder, spare.name, result.receipt);
 }
 
 /**
@@ -73,7 +151,12 @@ function locationOf({ ceremonies }: Folder, site: Site, spare: string): TokenLoc
   return { ...made, module, environment, initString, profile };
 }
 
-async function drillToken(folder: Folder, site: Site, spare: string, path: string): Promise<SnapshotDrill> {
+async function drillToken(
+  folder: Folder,
+  { site, name: spare }: Spare,
+  path: string,
+  cards: CardPrompt,
+): Promise<SnapshotDrill> {
   const { ceremonies } = folder;
   const { ceremony } = ceremonies.custodyOf(spare);
   const { location, environment } = resolveLocation(
@@ -82,7 +165,7 @@ async function drillToken(folder: Folder, site: Site, spare: string, path: strin
     locationOf(folder, site, spare),
   );
   const pin = async () => ({
-    pin: (await pinFromCards({ token: spare, ceremony }, [ceremonies.folder])).reveal(),
+    pin: (await cards.pinOf({ token: spare, ceremony })).reveal(),
   });
   const token = new RemoteToken(location, { environment, pin });
   try {

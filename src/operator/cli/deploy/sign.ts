@@ -20,7 +20,7 @@ import { signedRoots } from '../../deployment/logged/roots.ts';
 import { showDowntime } from '../../deployment/plan/plan.ts';
 import { noteOf } from '../../deployment/release/release.ts';
 import { publish } from '../../publish/publish.ts';
-import { pinFromCards } from '../custodian.ts';
+import { pinFromCards } from '../card-prompt.ts';
 import { absenceIn, runWithCards } from '../operator/publish.ts';
 import { nextSteps, showNext } from './next-steps.ts';
 import { generateAll, type HoldOptions, hold, type LoadOptions, load, perform, writeFiles } from './steps.ts';

@@ -16,7 +16,7 @@ import type { OperatorContext, Progress } from '../../publish/context.ts';
 import { type ContextDependencies, withContext } from '../../publish/open-context.ts';
 import { type PublishOptions, type PublishResult, publish, refresh } from '../../publish/publish.ts';
 import { recoverState } from '../../publish/recover-state.ts';
-import { pinFromCards } from '../custodian.ts';
+import { pinFromCards } from '../card-prompt.ts';
 import { renewEvidence } from './evidence.ts';
 
 interface AbsenceOptions {
