@@ -63,7 +63,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     names: readonly string[],
     ports: readonly number[],
   ): void {
-    const file = { ...parse(read(`${vault}/holdfast.yaml`)), ...keys };
+    const file = { ...parse(read(`${vault}/holdfast.yaml`)), webhook: 'none', alerts: 'none', ...keys };
     for (const [i, site] of file.sites.entries()) {
       const text = JSON.stringify(site).replaceAll(site.name, names[i]!);
       file.sites[i] = { ...JSON.parse(text), region: `provider ${i % 3}` };

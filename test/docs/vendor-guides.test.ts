@@ -116,7 +116,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     );
     Object.assign(file.modules, nshield.modules);
     file.sites = [file.sites[0], ...nshield.sites.slice(1)];
-    file.name = 'vault.example.org';
+    Object.assign(file, { name: 'vault.example.org', webhook: 'none', alerts: 'none' });
     file.people = {
       operator: { ...file.people.operator, name: 'Ada' },
       observers: [{ name: 'Bea', key }],

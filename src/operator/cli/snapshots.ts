@@ -4,18 +4,13 @@ import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { EXIT, print, printJson, say } from '#platform/output';
-import { readAuthorities, readCertificates, readConfiguration, readJsonLine, sync } from '#platform/system';
+import { readCertificates, readConfiguration, readJsonLine, sync } from '#platform/system';
 import { printTable } from '#platform/table';
 import { fail, isoSeconds } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { whyUnusable } from '../clients/node-pages.ts';
 import { SNAPSHOT_JOB_CONFIG } from '../deployment/layout.ts';
-import {
-  readSnapshotSecret,
-  type SnapshotNode,
-  snapshotNode,
-  unreachableNode,
-} from '../fleet-snapshots/client.ts';
+import { type SnapshotNode, snapshotNode, unreachableNode } from '../fleet-snapshots/client.ts';
 import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
 import { verifiedExemptions } from '../fleet-snapshots/job/prune.ts';
 import { exemptions } from '../fleet-snapshots/job/retention.ts';
@@ -23,6 +18,7 @@ import { type Job, runJob } from '../fleet-snapshots/job/run.ts';
 import { type OpenStorage, SnapshotStore } from '../fleet-snapshots/job/store.ts';
 import { withTemporaryFile } from '../fleet-snapshots/job/temporary-file.ts';
 import { reportToNodes } from '../fleet-snapshots/report.ts';
+import { endpointsOf, runDaily } from './daily-job.ts';
 import { selectFleet } from './operator/select-fleet.ts';
 import { endSnapshot } from './operator/snapshot.ts';
 
@@ -49,9 +45,10 @@ export function snapshotsCommands(openStorage: OpenStorage): Command {
       .description(description)
       .option('--config <file>', 'the configuration of the snapshot job', SNAPSHOT_JOB_CONFIG);
   const open = ({ config }: Options) => openJob(config, openStorage);
-  command('run', 'take a snapshot, store and verify it, and delete those that have expired').action(
-    async (options: Options) => run(await open(options)),
-  );
+  command(
+    'run',
+    'take, store and verify a snapshot, delete those that have expired, and check the fleet',
+  ).action((options: Options) => runDaily(options.config, async () => run(await open(options))));
   command('list', 'list the stored snapshots')
     .option('--json', 'print JSON')
     .action(async (options: Options) => list(await open(options), options));
@@ -82,17 +79,11 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
   return { ...config, at, entry, entryFleet, store, location };
 }
 
-function connect({ at, urls, caFile, secretFile }: OpenJob): Promise<SnapshotNode[]> {
-  const ca = caFile && readAuthorities(at(caFile), 'caFile');
+function connect(job: OpenJob): Promise<SnapshotNode[]> {
   return Promise.all(
-    urls.map(async (url, i) => {
-      const file = typeof secretFile === 'string' ? secretFile : secretFile[i];
-      const secret = readSnapshotSecret(
-        at(file ?? fail('configuration', `secretFile: there is none for ${url}`)),
-        'secretFile',
-      );
-      const why = await whyUnusable({ url, ca, secret });
-      return why === undefined ? snapshotNode({ url, ca, secret }, secret) : unreachableNode(url, why);
+    endpointsOf(job).map(async (endpoint) => {
+      const why = await whyUnusable(endpoint);
+      return why === undefined ? snapshotNode(endpoint, endpoint.secret) : unreachableNode(endpoint.url, why);
     }),
   );
 }
@@ -123,7 +114,8 @@ function requireOwnFolder({ location }: OpenJob): void {
     );
 }
 
-async function run(job: OpenJob): Promise<void> {
+/** @returns whether the snapshot restores every key */
+async function run(job: OpenJob): Promise<boolean> {
   requireOwnFolder(job);
   const authorityEndsMs = firstAuthorityEndMs(job);
   const nodes = await connect(job);
@@ -135,9 +127,11 @@ async function run(job: OpenJob): Promise<void> {
   for (const name of deleted) print(`Deleted, because it has expired: ${name}`);
   for (const warning of [...warnings, ...overdue]) say(`warning: ${warning}`);
   const failures = await reportToNodes(nodes, 'reportJob', { overdue: overdue.length, authorityEndsMs });
-  if (failures.length < nodes.length) return;
-  say(`warning: no node took the report for the alerts: ${failures.join('; ')}`);
-  process.exitCode = EXIT.incomplete;
+  if (failures.length === nodes.length) {
+    say(`warning: no node took the report for the alerts: ${failures.join('; ')}`);
+    process.exitCode = EXIT.incomplete;
+  }
+  return taken.isRestorable;
 }
 
 async function listStored({ store }: OpenJob) {

@@ -22,6 +22,7 @@ import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
 import { checkNames } from './network.ts';
 import { checkProvider } from './provider.ts';
+import { checkWebhookAndAlerts } from './silence.ts';
 import { checkSpread } from './spread.ts';
 import { checkPlannedClasses } from './token-classes.ts';
 
@@ -33,6 +34,7 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   checkPlannedClasses(report, sites);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
+  checkWebhookAndAlerts(report, deployment);
   const inReach = sites.filter(({ custody }) => custody === 'cards');
   for (const token of [signing, ...inReach.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))])
     await report.check(`token ${token.name}`, () => lookForBlank(token, at(ANY_CEREMONY)));

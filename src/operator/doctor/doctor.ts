@@ -37,6 +37,7 @@ import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
 import { checkRestore } from './restore.ts';
+import { checkReleaseForAlerts, checkWebhookAndAlerts } from './silence.ts';
 import { checkStandbyWitness } from './standby-witness.ts';
 
 export interface DoctorOptions extends HostOptions {
@@ -125,6 +126,8 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
+  checkWebhookAndAlerts(report, deployment);
+  if (release) checkReleaseForAlerts(report, deployment, release);
   if (release) checkSnapshotSecrets(report, deployment, release);
   const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
   const cards =

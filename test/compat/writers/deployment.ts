@@ -79,6 +79,7 @@ async function describeDeployment(): Promise<void> {
   const node = { jwksUrl: `${issuer}/.well-known/jwks.json`, clients: null };
   const filledIn = {
     name: 'vault.example.org',
+    ...('alerts' in file && { webhook: 'none', alerts: 'none' }),
     release: await writeSmallRelease('vault', VERSION),
     storePin: 'disk',
     pages: 1,

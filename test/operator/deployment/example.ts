@@ -15,6 +15,8 @@ export function example(keyOf = someKey) {
     ...file,
     name: 'vault.example',
     pages: 1,
+    webhook: 'none',
+    alerts: 'none',
     people: { operator: signer('Ada'), observers: [signer('Bea')], custodians: ['Carl', 'Dora', 'Eve'] },
     login: { issuer: 'https://login.example', clientId: 'vault', audience: 'holdfast' },
     sites: ['north', 'east', 'west'].map((region, i) => ({

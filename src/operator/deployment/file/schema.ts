@@ -8,18 +8,7 @@ import { word } from '#platform/system';
 import * as v from '#protocol/schema';
 import { WAIT_SECONDS } from '#protocol/trust';
 import { ageRecipient, personName, signer } from '../../ceremony/participants.ts';
-
-/** Adds a description to a schema. Editors show it from the JSON Schema. */
-const described = <T extends v.Schema>(schema: T, description: string): T => ({
-  ...schema,
-  description,
-});
-
-const matching = (pattern: RegExp, expected: string) => v.pipe(v.string(), v.regex(pattern, expected));
-const path = v.nonEmptyText(4096);
-const address = matching(/^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$/, 'expected host:port');
-const extraKeys = (target: string) =>
-  described(v.optional(v.looseObject({}), {}), `More keys for ${target}. They override the generated keys.`);
+import { address, described, extraKeys, matching, path, urlOrNone } from './values.ts';
 
 const custodians = v.list(
   v.union([personName, v.strictObject({ name: personName, recipient: v.optional(ageRecipient) })]),
@@ -377,6 +366,14 @@ export const deploymentSchema = v.strictObject({
       ),
     }),
     {},
+  ),
+  webhook: described(
+    v.optional(urlOrNone),
+    'Where the nodes post account events, so that your backend can warn users of a takeover. `none` goes without.',
+  ),
+  alerts: described(
+    v.optional(urlOrNone),
+    'The ping URL of a service such as Healthchecks, to which the snapshot job reports its daily check of the fleet. `none` goes without. It needs release 0.9.',
   ),
   snapshots: v.optional(snapshots, {}),
   logged: v.optional(logged),

@@ -120,8 +120,9 @@ login: # your backend's signer, or an OpenID provider. If your own authority cer
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
   minWaitSeconds: 86400 # Owners get at least a day to cancel a recovery or a replacement.
-${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
-# tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves
+${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes. For ACME: { acme: { email: ADDRESS } }
+webhook: ${FILL_IN} # the URL at which your backend hears of account events, and warns users; or none
+alerts: ${FILL_IN} # the ping URL of a service such as Healthchecks, which tells you when the fleet fails; or none
 snapshots: { secrets: per-node } # the daily job also takes keepDays: 30, and to: a folder or s3://BUCKET/PREFIX
 sites: # 5 or 7; 3 for a trial, or on tokens of class "device". A site without a spare cannot be repaired.
 ${Array.from({ length: sites }, site).join('')}`;

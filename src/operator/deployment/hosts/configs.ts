@@ -7,6 +7,7 @@ import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { ACME_SETTINGS } from '../certificates/acme.ts';
 import type { Deployment, Site } from '../deployment.ts';
+import { urlIn } from '../file/values.ts';
 import { CUSTODIANS_SOCKET, LOGIN_CA } from '../layout.ts';
 import { pinStoreOf } from './pin-store.ts';
 
@@ -14,7 +15,8 @@ type Json = Readonly<Record<string, unknown>>;
 export type Addresses = Pick<Site, 'name' | 'url' | 'peer' | 'metrics'>;
 
 /** The parts of a deployment from which these configurations are generated. */
-export interface Fleet extends Pick<Deployment, 'runtime' | 'login' | 'tls' | 'node' | 'profile'> {
+export interface Fleet
+  extends Pick<Deployment, 'runtime' | 'login' | 'tls' | 'node' | 'profile' | 'webhook'> {
   readonly sites: readonly (Addresses &
     Pick<Site, 'node' | 'timeoutSeconds' | 'storePin'> &
     Partial<Pick<Site, 'kubernetes'>>)[];
@@ -61,7 +63,7 @@ export function tokenConfig({ name, token }: NamedToken, ceremony: string, socke
 }
 
 export function nodeConfig(
-  { runtime, login, tls, node, sites }: Fleet,
+  { runtime, login, tls, node, sites, webhook }: Fleet,
   self: string,
   token: Json,
   isLogged = false,
@@ -99,6 +101,7 @@ export function nodeConfig(
       {
         name: login.tenant,
         accountServices: [merged(accountService, login.node)],
+        ...(urlIn(webhook) && { eventsUrl: webhook }),
         ...(Object.keys(coolingOff).length > 0 && { coolingOff }),
       },
     ],

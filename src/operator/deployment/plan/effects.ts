@@ -113,6 +113,8 @@ export const EFFECTS: Rows = {
   'tls.caFile': row('reload', 'clients'),
   'tls.caKeyFile': row('reload'),
   'tls.acme': { effects: ['reload'], byRuntime: { compose: ['server'], kubernetes: ['core'] } },
+  webhook: row('core'),
+  alerts: row('reload'),
   'snapshots.to': warn('Nothing expires in the old store any more, so delete it in time.', 'reload'),
   'snapshots.keepDays': row('reload'),
   'snapshots.secrets': warn(

@@ -4,13 +4,25 @@ import { parseDocument } from 'yaml';
 import { readText } from '#platform/system';
 import { jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
+import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { type JobConfig, shortFleetId } from '../../fleet-snapshots/job/config.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
+import { addressedEntry } from '../certificates/addresses.ts';
 import type { Deployment } from '../deployment.ts';
+import { urlIn } from '../file/values.ts';
 import { cronJobFiles } from '../kubernetes/snapshot-job.ts';
 import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from '../layout.ts';
+import { signedRoots } from '../logged/roots.ts';
 import type { Release } from '../release/release.ts';
-import { hasSecretPerNode, hasSnapshotJob, missingSecretFiles, secretFileOf } from './secrets.ts';
+import {
+  hasDailyCheck,
+  hasSecretPerNode,
+  hasSnapshotJob,
+  missingSecretFiles,
+  secretFileOf,
+} from './secrets.ts';
+
+const ADDRESSED_ENTRY = 'addressed-entry.json';
 
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
@@ -22,7 +34,7 @@ export function snapshotJobFiles(
 ): Files {
   const { runtime, snapshots } = deployment;
   if (!hasSnapshotJob(release) || missingSecretFiles(deployment).length > 0) return {};
-  const etc = within('etc', configFiles(deployment, ceremonies));
+  const etc = within('etc', configFiles(deployment, ceremonies, release));
   const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
@@ -34,7 +46,9 @@ export function snapshotJobFiles(
   };
 }
 
-function configFiles(deployment: Deployment, { entry, fleetId }: CeremonyHistory): Files {
+function configFiles(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): Files {
+  const { entry, fleetId } = ceremonies;
+  const check = hasDailyCheck(release) ? dailyCheck(deployment, ceremonies) : undefined;
   const { at, sites, snapshots, tls, login } = deployment;
   const secretFiles = sites.map((site) => secretFileOf(deployment, site));
   const config: JobConfig = {
@@ -46,13 +60,33 @@ function configFiles(deployment: Deployment, { entry, fleetId }: CeremonyHistory
     secretFile: hasSecretPerNode(deployment) ? secretFiles.map((file) => basename(file)) : SNAPSHOT_SECRET,
     caFile: tls.caFile && 'ca.pem',
     loginCaFile: login.caFile && LOGIN_CA,
+    alerts: check?.alerts,
   };
   return {
     'snapshots.json': jsonText(config),
+    ...check?.files,
     [ENTRY_FILE]: `${entry.line}\n`,
     ...Object.fromEntries(secretFiles.map((file) => [basename(file), { copyOf: file }])),
     ...(tls.caFile && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
     ...(login.caFile && { [LOGIN_CA]: readAuthority(at(login.caFile), 'login.caFile') }),
+  };
+}
+
+/** Returns the settings and files with which the job checks the fleet, unless there is no address to report to. */
+function dailyCheck(
+  deployment: Deployment,
+  ceremonies: CeremonyHistory,
+): { alerts: JobConfig['alerts']; files: Files } | undefined {
+  const url = urlIn(deployment.alerts);
+  if (url === undefined) return undefined;
+  const root = signedRoots(deployment).at(-1);
+  const names = deployment.sites.map(({ name }) => name);
+  return {
+    alerts: { url, names, rootFile: root && ROOT_FILE, entryFile: ADDRESSED_ENTRY },
+    files: {
+      [ADDRESSED_ENTRY]: `${addressedEntry({ deployment, ceremonies }).line}\n`,
+      ...(root && { [ROOT_FILE]: root.text }),
+    },
   };
 }
 

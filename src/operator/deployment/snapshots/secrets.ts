@@ -24,6 +24,9 @@ export const hasSnapshotJob = ({ version }: Release): boolean => !/^0\.[1-5]\./.
 /** Whether a release supports a secret for each node. Before 0.7, the job sends one secret to all nodes. */
 export const takesSecretPerNode = ({ version }: Release): boolean => !/^0\.[1-6]\./.test(version);
 
+/** Whether a release's job checks the fleet. Before 0.9, the job refuses a configuration with `alerts`. */
+export const hasDailyCheck = ({ version }: Release): boolean => !/^0\.[1-8]\./.test(version);
+
 export const hasSecretPerNode = ({ snapshots }: Deployment): boolean => snapshots.secrets === 'per-node';
 
 /**

@@ -15,6 +15,18 @@ export const jobConfig = v.strictObject({
   caFile: v.optional(path),
   /** The login provider's CA file. It is read only to alert before it expires. */
   loginCaFile: v.optional(path),
+  /** Where the daily check of the fleet is reported. */
+  alerts: v.optional(
+    v.strictObject({
+      url: v.httpUrl(2048),
+      /** The name of the node at each of `urls`. */
+      names: v.array(v.string()),
+      /** The root of a logged fleet. */
+      rootFile: v.optional(path),
+      /** The fleet's entry with today's addresses. */
+      entryFile: path,
+    }),
+  ),
 });
 export type JobConfig = v.Output<typeof jobConfig>;
 

@@ -26,7 +26,7 @@ test("the deployment file's template is short, and every value to fill in is rep
   const text = template({ sites: 3, organisation: 'Acme: "A" #1' });
   expect(text.split('\n').length).toBeLessThanOrEqual(40);
   expect(() => read(text)).toThrow(
-    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 9, .*, 36$/,
+    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 9, .*, 37$/,
   );
 });
 
@@ -117,4 +117,13 @@ test('a new deployment requires a waiting time of at least a day', () => {
   const { minWaitSeconds } = parse(template({ sites: 3 })).login;
   const config = nodeConfig(read(changed('login.minWaitSeconds', minWaitSeconds)), 'node-1', {});
   expect(config).toMatchObject({ tenants: [{ coolingOff: { minSeconds: 86_400 } }] });
+});
+
+test.each(['webhook', 'alerts'])('a new deployment file must name its %s, or go without', (key) => {
+  const asked = parse(template({ sites: 3 }))[key];
+  expect(() => read(changed(key, asked))).toThrow(`${key}: not filled in yet`);
+  for (const wrong of ['ops@example.org', 'http://example.org/ping', ''])
+    expect(() => read(changed(key, wrong))).toThrow(key);
+  for (const right of ['none', 'https://example.org/ping'])
+    expect(read(changed(key, right))).toHaveProperty(key, right);
 });

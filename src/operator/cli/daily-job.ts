@@ -1,0 +1,64 @@
+/** Runs the daily snapshot, then checks the fleet, and reports both to the operator's address for alerts. */
+import { EXIT, print, say } from '#platform/output';
+import { readAuthorities, readConfiguration } from '#platform/system';
+import { fail } from '#protocol/base';
+import type { TlsEndpoint } from '../clients/node-pages.ts';
+import { ping } from '../clients/ping.ts';
+import { findProblems } from '../doctor/daily-check.ts';
+import { readSnapshotSecret } from '../fleet-snapshots/client.ts';
+import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
+import { describe } from '../report.ts';
+
+type Settings = Readonly<JobConfig> & { readonly at: (path: string) => string };
+type Alerts = NonNullable<JobConfig['alerts']>;
+
+export function endpointsOf({ at, urls, caFile, secretFile }: Settings): TlsEndpoint[] {
+  const ca = caFile && readAuthorities(at(caFile), 'caFile');
+  return urls.map((url, i) => {
+    const file = typeof secretFile === 'string' ? secretFile : secretFile[i];
+    const path = at(file ?? fail('configuration', `secretFile: there is none for ${url}`));
+    return { url, ca, secret: readSnapshotSecret(path, 'secretFile') };
+  });
+}
+
+/**
+ * A problem of the fleet does not fail the job, because a failed job is repeated each hour, and would fill the store.
+ * @param takeSnapshot returns whether the snapshot restores every key
+ */
+export async function runDaily(file: string, takeSnapshot: () => Promise<boolean>): Promise<void> {
+  const { value: config, at } = readConfiguration(file, jobConfig);
+  const problems: string[] = [];
+  try {
+    if (!(await takeSnapshot())) problems.push("snapshot: it is incomplete. Read the job's log.");
+  } catch (error) {
+    problems.push(`snapshot: ${describe(error)}`);
+    throw error;
+  } finally {
+    if (config.alerts) await checkAndReport({ ...config, at }, config.alerts, problems);
+  }
+}
+
+async function checkAndReport(settings: Settings, alerts: Alerts, known: readonly string[]): Promise<void> {
+  const found = await check(settings, alerts).catch((error: unknown) => [`check: ${describe(error)}`]);
+  for (const problem of found) say(`warning: ${problem}`);
+  const problems = [...known, ...found];
+  const hasFailed = problems.length > 0;
+  const summary = `The fleet ${shortFleetId(settings.fleet)} ${hasFailed ? 'needs attention' : 'is in order'}.`;
+  try {
+    await ping(alerts.url, hasFailed, [summary, ...problems].join('\n'));
+    print(`Reported to ${new URL(alerts.url).host}: ${summary}`);
+  } catch (error) {
+    say(`warning: the report did not reach the address in "alerts": ${describe(error)}`);
+    process.exitCode = EXIT.incomplete;
+  }
+}
+
+async function check(settings: Settings, { names, rootFile, entryFile }: Alerts): Promise<string[]> {
+  const { at, caFile } = settings;
+  return findProblems({
+    entryFile: at(entryFile),
+    rootFile: rootFile && at(rootFile),
+    caFile: caFile && at(caFile),
+    endpoints: new Map(endpointsOf(settings).map((endpoint, i) => [names[i] ?? endpoint.url, endpoint])),
+  });
+}

@@ -1,0 +1,36 @@
+/** Warns of a deployment in which users would not hear of a takeover, or the operator of a failure. */
+import { propertiesOf } from '#protocol/base';
+import type { Deployment } from '../deployment/deployment.ts';
+import { urlIn } from '../deployment/file/values.ts';
+import type { Release } from '../deployment/release/release.ts';
+import { hasDailyCheck } from '../deployment/snapshots/secrets.ts';
+import type { Report } from '../report.ts';
+
+/** Whether these extra keys for node.json name a webhook. */
+const namesWebhook = ({ tenants }: Deployment['node']): boolean =>
+  Array.isArray(tenants) && typeof propertiesOf(tenants[0])['eventsUrl'] === 'string';
+
+const addKey = (key: string): string =>
+  `Add "${key}: URL" to the deployment file, or "${key}: none" to go without.`;
+
+export function checkWebhookAndAlerts(report: Report, { webhook, alerts, node, sites }: Deployment): void {
+  if (webhook === undefined && !namesWebhook(node) && !sites.every((site) => namesWebhook(site.node)))
+    report.add(
+      'warning',
+      'webhook',
+      'users do not hear when somebody takes over their account',
+      addKey('webhook'),
+    );
+  if (alerts === undefined)
+    report.add('warning', 'alerts', 'no daily check tells you when the fleet fails', addKey('alerts'));
+}
+
+export function checkReleaseForAlerts(report: Report, { alerts }: Deployment, release: Release): void {
+  if (urlIn(alerts) !== undefined && !hasDailyCheck(release))
+    report.add(
+      'warning',
+      'alerts',
+      `the job of release ${release.version} reports nothing`,
+      'Upgrade to 0.9.',
+    );
+}
