@@ -30,8 +30,8 @@ afterEach(() => {
 
 /** Runs the script when the first file is stored. @param isListed whether the walk has listed `z` by then */
 async function packDuring(script: string, isListed: boolean): Promise<FileProblem[]> {
-  // The walk lists 500 entries ahead, so 500 more files keep it from reaching `z`.
-  if (!isListed) shell('cd m; seq 500 | xargs touch');
+  // The walk lists 2,000 entries ahead, so 2,000 more files keep it from reaching `z`.
+  if (!isListed) shell('cd m; seq 2000 | xargs touch');
   const gaps: FileProblem[] = [];
   const file = (name: string) => void (name === 'a/first' && shell(script));
   const observer = { folder: ignore, notKept: ignore, changed: ignore, file };

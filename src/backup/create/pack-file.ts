@@ -4,10 +4,9 @@
  * are stored from snapshots (sqlite.ts).
  */
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
-import type { OmittedAttributes, WalkEntryWithAttributes } from '../files/attributes.ts';
+import type { EntryWithAttributes, OmittedAttributes } from '../files/attributes.ts';
 import { fsPath, readAsync, readChunks, SMALL_BYTES } from '../files/disk.ts';
 import { type FileProblem, reportUnreadable, type SkipReason } from '../files/walk.ts';
-import { once } from '../format/streams.ts';
 import type { EntryKind } from '../format/tar/entry.ts';
 import { isUtf8 } from '../format/tar/names.ts';
 import { type Extent, zeros } from '../format/tar/sparse.ts';
@@ -51,7 +50,7 @@ interface Databases {
 interface OpenFile {
   readonly fd: number;
   readonly path: string;
-  readonly attributes?: WalkEntryWithAttributes['attributes'];
+  readonly attributes?: EntryWithAttributes['attributes'];
   /** For a database snapshot, the file whose owner, permissions and time it gets. */
   readonly original?: BigIntStats;
 }
@@ -62,7 +61,7 @@ interface OpenFile {
  * @returns whether the file was stored
  */
 export async function* packFile(
-  { names, absolute, attributes }: Omit<WalkEntryWithAttributes, 'stat'>,
+  { names, absolute, attributes }: EntryWithAttributes,
   databases: Databases | undefined,
   observer: PackObserver,
 ): AsyncGenerator<EntryToWrite, boolean> {
@@ -89,7 +88,7 @@ function packContent(
   stat: BigIntStats,
   observer: PackObserver,
 ): AsyncGenerator<EntryToWrite, boolean> {
-  return stat.size <= WHOLE_BYTES ? packWhole(file, observer) : packLarge(file, stat, observer);
+  return stat.size <= WHOLE_BYTES ? packWhole(file, stat, observer) : packLarge(file, stat, observer);
 }
 
 /**
@@ -128,10 +127,11 @@ async function* packDatabase(
 /** Reads the file before its header is written, and again if it changed meanwhile. */
 async function* packWhole(
   { fd, path, attributes, original }: OpenFile,
+  first: BigIntStats,
   observer: PackObserver,
 ): AsyncGenerator<EntryToWrite, boolean> {
   for (let tries = 1; ; tries += 1) {
-    const stat = fstatSync(fd, { bigint: true });
+    const stat = tries === 1 ? first : fstatSync(fd, { bigint: true });
     const bytes = await readWhole(fd, Number(stat.size), path, observer);
     if (bytes === undefined) return false;
     const same = bytes.length === Number(stat.size) && isSame(stat, fstatSync(fd, { bigint: true }));
@@ -139,7 +139,7 @@ async function* packWhole(
     if (!same) observer.changed({ path, why: CHANGED });
     yield entryOf('file', `./${path}`, original ?? stat, {
       size: bytes.length,
-      content: once(bytes),
+      content: bytes,
       attributes,
     });
     observer.file(path, bytes.length);
@@ -153,7 +153,7 @@ async function readWhole(
   path: string,
   observer: PackObserver,
 ): Promise<Uint8Array | undefined> {
-  const buffer = Buffer.allocUnsafeSlow(size);
+  const buffer = Buffer.allocUnsafe(size);
   try {
     for (let at = 0; at < size;) {
       const where = { offset: at, length: size - at, position: at };

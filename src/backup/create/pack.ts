@@ -4,14 +4,14 @@
  * what cannot be read.
  */
 
-import { type BigIntStats, lstatSync } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type WalkEntryWithAttributes, withAttributes } from '../files/attributes.ts';
+import { type EntryWithAttributes, withAttributes } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
 import { createExcluder, type ExcludeOptions } from '../files/exclude.ts';
-import { GONE, isWithin, reportUnreadable, type WalkEntry, walk } from '../files/walk.ts';
+import { GONE, isWithin, listAll, reportUnreadable, statOf } from '../files/walk.ts';
 import { createCompressor } from '../format/compress.ts';
 import { decodeName } from '../format/tar/names.ts';
 import { type EntryToWrite, writeTar } from '../format/tar/write.ts';
@@ -66,7 +66,7 @@ async function* packAll(
   await removeSnapshots(databases.scratch);
   /** Files with several names: the first name stored, and how many are still to come. */
   const linked = new Map<string, { path: string; left: bigint }>();
-  const all = walk(
+  const all = listAll(
     root,
     { leftOut: observer.leftOut, skipped: observer.notKept, listed: moves.listed.bind(moves) },
     packing,
@@ -74,16 +74,19 @@ async function* packAll(
   for await (const found of withAttributes(all, observer.notKept)) {
     const { absolute, names, attributes } = found;
     const path = names.join('/');
-    const stat = statAgain(found);
-    if (isWithin(absolute, except)) {
-      // Skip the folder that the backup is written to.
-    } else if (stat === undefined) {
+    // Skip the folder that the backup is written to.
+    if (isWithin(absolute, except)) continue;
+    // A listed folder stays one, because the entries that follow need it.
+    const stat = found.stat ?? statOf(found, observer.leftOut);
+    if (stat === undefined) continue;
+    if (stat.isDirectory() && found.stat === undefined) {
+      // The file has become a folder that nobody listed.
       moves.gone(path);
     } else if (stat.isDirectory()) {
       observer.folder(names, stat.dev);
       yield entryOf('directory', names.length === 0 ? './' : `./${path}/`, stat, { attributes });
     } else if (stat.isSymbolicLink()) {
-      yield* packLink({ ...found, stat }, observer);
+      yield* packLink(found, stat, observer);
     } else if (stat.isFile()) {
       if (databases.covered.delete(path)) continue;
       const key = `${stat.dev}:${stat.ino}`;
@@ -110,24 +113,10 @@ async function* packAll(
   }
 }
 
-/**
- * Time has passed since the walk, so a file may be gone or have become a link. A folder stays one, because
- * the entries that follow need it.
- * @returns undefined if the file is gone, or has become a folder that nobody listed
- */
-function statAgain({ absolute, stat }: WalkEntry): BigIntStats | undefined {
-  if (stat.isDirectory()) return stat;
-  try {
-    const now = lstatSync(fsPath(absolute), { bigint: true, throwIfNoEntry: false });
-    return now?.isDirectory() ? undefined : now;
-  } catch {
-    return stat;
-  }
-}
-
 /** Keeps a link as it is, wherever it leads. */
 async function* packLink(
-  { names, absolute, stat, attributes }: WalkEntryWithAttributes,
+  { names, absolute, attributes }: EntryWithAttributes,
+  stat: BigIntStats,
   observer: PackObserver,
 ): AsyncGenerator<EntryToWrite> {
   const path = names.join('/');

@@ -9,7 +9,7 @@ import { execFile, spawn, spawnSync } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import type { Attributes } from '../format/tar/entry.ts';
 import { decodeName, encodeName } from '../format/tar/names.ts';
-import type { WalkEntry } from './walk.ts';
+import type { ListedEntry } from './walk.ts';
 
 /**
  * Labels that a kernel's security module gives to every file, by the policy and keys of its own host. A backup
@@ -26,37 +26,51 @@ const ACL = 'system.posix_acl_';
 export const isPrivileged = (name: string): boolean => /^(trusted|security)\./.test(name);
 const OUTPUT_BYTES_MAX = 1 << 28;
 
-export interface WalkEntryWithAttributes extends WalkEntry {
+export interface EntryWithAttributes extends ListedEntry {
   readonly attributes?: Attributes | undefined;
 }
 
-const BATCH_SIZE = 500;
+/** Starting the program takes as long as storing a hundred small files. */
+const BATCH_SIZE = 1000;
 
 /**
- * Adds the attributes to what a walk finds.
+ * Adds the attributes to what a walk finds. The program reads one batch while the caller works on the one before.
  * @param onOmitted called for each file, with each kind of attributes that it loses
  */
 export async function* withAttributes(
-  all: AsyncIterable<WalkEntry>,
+  all: AsyncIterable<ListedEntry>,
   onOmitted: (kind: OmittedAttributes) => void,
-): AsyncGenerator<WalkEntryWithAttributes> {
-  let group: WalkEntry[] = [];
-  async function* read(): AsyncGenerator<WalkEntryWithAttributes> {
-    const listing = await readAttributes(group.map(({ absolute }) => absolute));
-    for (const one of group) {
+): AsyncGenerator<EntryWithAttributes> {
+  const entries = all[Symbol.asyncIterator]();
+  for (let batch = await startBatch(entries); batch !== undefined;) {
+    const next = await startBatch(entries);
+    const listing = await batch.listing;
+    for (const one of batch.entries) {
       if (listing === undefined) onOmitted('attributes');
       else if (listing.isIncomplete(one.absolute)) onOmitted('unreadableAttributes');
       const attributes = listing?.byPath.get(one.absolute);
       for (const label of HOST_LABELS) if (attributes?.delete(label)) onOmitted(`${label} attributes`);
-      yield { ...one, attributes };
+      yield attributes === undefined ? one : { ...one, attributes };
     }
-    group = [];
+    batch = next;
   }
-  for await (const one of all) {
-    group.push(one);
-    if (group.length === BATCH_SIZE) yield* read();
+}
+
+interface Batch {
+  readonly entries: readonly ListedEntry[];
+  readonly listing: Promise<Listing | undefined>;
+}
+
+/** Takes the next entries, and begins to read their attributes. @returns undefined if there are no more */
+async function startBatch(all: AsyncIterator<ListedEntry>): Promise<Batch | undefined> {
+  const entries: ListedEntry[] = [];
+  while (entries.length < BATCH_SIZE) {
+    const { done, value } = await all.next();
+    if (done) break;
+    entries.push(value);
   }
-  yield* read();
+  if (entries.length === 0) return undefined;
+  return { entries, listing: readAttributes(entries.map(({ absolute }) => absolute)) };
 }
 
 /** The error and exit codes of `xargs` for a program that is missing or does not start. */

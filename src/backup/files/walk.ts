@@ -10,10 +10,15 @@ import { decodeName } from '../format/tar/names.ts';
 import { fsPath } from './disk.ts';
 import { createExcluder, type ExcludeOptions, isCache } from './exclude.ts';
 
-export interface WalkEntry {
+export interface ListedEntry {
   /** The names from the root to this file; empty for the root. */
   readonly names: readonly string[];
   readonly absolute: string;
+  /** The status of a folder, or of the root. */
+  readonly stat?: BigIntStats | undefined;
+}
+
+export interface WalkEntry extends ListedEntry {
   readonly stat: BigIntStats;
 }
 
@@ -42,50 +47,80 @@ export interface WalkObserver {
 
 export const SILENT: WalkObserver = { leftOut: () => undefined, skipped: () => undefined };
 
+/** Walks as `listAll` does, and reads the status of every entry. */
+export async function* walk(
+  root: string,
+  observer: WalkObserver,
+  excludeOptions: ExcludeOptions = {},
+): AsyncGenerator<WalkEntry> {
+  for await (const entry of listAll(root, observer, excludeOptions)) {
+    const stat = entry.stat ?? statOf(entry, observer.leftOut);
+    if (stat !== undefined) yield { ...entry, stat };
+  }
+}
+
+/** @returns undefined after it has reported why the status cannot be read */
+export function statOf(
+  { names, absolute }: ListedEntry,
+  leftOut: WalkObserver['leftOut'],
+): BigIntStats | undefined {
+  try {
+    return lstatSync(fsPath(absolute), { bigint: true });
+  } catch (error) {
+    return reportUnreadable(error, names.join('/'), leftOut);
+  }
+}
+
 /**
- * Holds only the names of the current folders in memory.
+ * Yields all entries, and reads the status of only the folders. It holds only the names of the current folders in memory.
  * @throws errors of the system if the root itself cannot be read
  */
-export async function* walk(
+export async function* listAll(
   root: string,
   { leftOut, skipped, excluded, listed }: WalkObserver,
   excludeOptions: ExcludeOptions = {},
-): AsyncGenerator<WalkEntry> {
+): AsyncGenerator<ListedEntry> {
   const stat = lstatSync(root, { bigint: true });
   yield { names: [], absolute: root, stat };
   const top = await namesIn(root);
   listed?.('.', stat, top);
-  const levels = [top];
+  const levels = [top.values()];
   const names: string[] = [];
+  const prefix = join(root, '/');
   const isExcluded = createExcluder(root, excludeOptions.exclude);
   for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
-    const name = level.shift()?.replace(/\/$/, '');
-    if (name === undefined) {
+    const { done, value: listedName } = level.next();
+    if (done) {
       levels.pop();
       names.pop();
       continue;
     }
+    const name = listedName.replace(/\/$/, '');
     const path = [...names, name].join('/');
     if (isExcluded(path)) {
       skipped('excluded');
       excluded?.(path);
       continue;
     }
-    const absolute = join(root, path);
+    const absolute = prefix + path;
+    if (name === listedName) {
+      yield { names: [...names, name], absolute };
+      continue;
+    }
     try {
       const found = lstatSync(fsPath(absolute), { bigint: true });
       // List the folder before yielding it. If that fails, it is stored as an empty folder, and reported.
       const within = found.isDirectory()
         ? await namesIn(absolute).catch((error) => reportUnreadable(error, path, leftOut))
         : undefined;
-      yield { names: [...names, name], absolute, stat: found };
+      yield { names: [...names, name], absolute, stat: found.isDirectory() ? found : undefined };
       if (within === undefined) continue;
       if (found.dev !== stat.dev && (excludeOptions.oneFileSystem || isVirtual(absolute))) skipped('mounts');
       else if (isCache(excludeOptions, absolute, within)) skipped('caches');
       else {
         listed?.(path, found, within);
         names.push(name);
-        levels.push(within);
+        levels.push(within.values());
       }
     } catch (error) {
       reportUnreadable(error, path, leftOut);

@@ -16,7 +16,7 @@ import { condensedName, type Extent, encodeSparseMap, sparseRecords } from './sp
 
 export interface EntryToWrite extends Entry {
   /** Exactly `size` bytes, or those of the extents; only for files. */
-  readonly content?: AsyncIterable<Uint8Array>;
+  readonly content?: Uint8Array | AsyncIterable<Uint8Array>;
   /** The data between the holes of a sparse file. The file's path must be UTF-8. */
   readonly extents?: readonly Extent[];
 }
@@ -33,44 +33,69 @@ const PLACEHOLDER = 'PaxHeader';
 /** Requests the next entry or chunk only when the previous one has been taken. */
 export async function* writeTar(
   entries: AsyncIterable<EntryToWrite> | Iterable<EntryToWrite>,
-  transform: EntryTransform = (entry) => entry,
+  transform?: EntryTransform,
 ): AsyncGenerator<Uint8Array> {
-  for await (const entry of entries) yield* transform(writeEntry(entry));
-  yield* transform(once(new Uint8Array(END_BYTES)));
+  for await (const entry of entries) {
+    if (transform !== undefined) yield* transform(writeEntry(entry));
+    else if (isSmall(entry)) yield encodeSmall(entry);
+    else yield* writeEntry(entry);
+  }
+  const end = once(new Uint8Array(END_BYTES));
+  yield* transform?.(end) ?? end;
 }
 
 export async function* writeEntry(entry: EntryToWrite): AsyncGenerator<Uint8Array> {
-  const { extents } = entry;
+  const { extents, content = [] } = entry;
   const map = extents === undefined ? new Uint8Array(0) : encodeSparseMap(extents);
   const size = extents?.reduce((sum, { bytes }) => sum + bytes, map.length) ?? entry.size;
   yield encodeHeaders(entry, size);
   if (map.length > 0) yield map;
   let written = map.length;
-  for await (const chunk of entry.content ?? []) {
+  for await (const chunk of content instanceof Uint8Array ? [content] : content) {
     written += chunk.length;
     yield chunk;
   }
   assert(written === size, 'an entry has as many bytes as its header says');
-  if (size % BLOCK_BYTES !== 0) yield padding(size);
+  if (size % BLOCK_BYTES !== 0) yield new Uint8Array(paddedSize(size) - size);
+}
+
+/** Copying a content of this size takes less time than passing it on as a chunk of its own. */
+const COPIED_BYTES_MAX = 32_768;
+
+type SmallEntry = EntryToWrite & { readonly content: Uint8Array };
+
+const isSmall = (entry: EntryToWrite): entry is SmallEntry =>
+  entry.content instanceof Uint8Array &&
+  entry.content.length === entry.size &&
+  entry.size <= COPIED_BYTES_MAX;
+
+/** Encodes the bytes that `writeEntry` would yield as one chunk. */
+function encodeSmall(entry: SmallEntry): Uint8Array {
+  const room = paddedSize(entry.size);
+  const bytes = encodeHeaders(entry, entry.size, room);
+  bytes.set(entry.content, bytes.length - room);
+  return bytes;
 }
 
 /**
  * Encodes the tar headers of an entry. It makes few arrays, because for a small file each costs as much as a system call.
  * @param size the number of bytes that follow the headers
+ * @param room the number of zeros to append
  */
-export function encodeHeaders(entry: EntryToWrite, size: number): Uint8Array<ArrayBuffer> {
+export function encodeHeaders(entry: EntryToWrite, size: number, room = 0): Uint8Array<ArrayBuffer> {
   const { kind, linkPath, mode, mtimeNs, uid, gid, attributes = [], extents } = entry;
   const path = extents === undefined ? entry.path : condensedName(entry.path);
-  const fields = {
-    ...(isUtf8(path) && { path }),
-    ...(linkPath !== undefined && isUtf8(linkPath) && { linkpath: linkPath }),
-    ...(size > USTAR_SIZE_MAX && { size }),
-    mtime: formatPaxTime(mtimeNs),
-    uid,
-    gid,
-    ...(extents && sparseRecords(entry.path, entry.size)),
-  };
-  const records = [utf8(Object.entries(fields).map(textRecord).join(''))];
+  const fields = [
+    isUtf8(path) ? textRecord(['path', path]) : '',
+    linkPath !== undefined && isUtf8(linkPath) ? textRecord(['linkpath', linkPath]) : '',
+    size > USTAR_SIZE_MAX ? textRecord(['size', size]) : '',
+    textRecord(['mtime', formatPaxTime(mtimeNs)]),
+    textRecord(['uid', uid]),
+    textRecord(['gid', gid]),
+    ...(extents ? Object.entries(sparseRecords(entry.path, entry.size)).map(textRecord) : []),
+  ];
+  const text = utf8(fields.join(''));
+  const records = [text];
   // Twice: as bytes for GNU tar, and as text for bsdtar and read.ts.
   for (const [name, value] of attributes)
     records.push(
@@ -80,13 +105,15 @@ export function encodeHeaders(entry: EntryToWrite, size: number): Uint8Array<Arr
   const longName = (type: 'K' | 'L', name = ''): readonly Extension[] =>
     isUtf8(name) ? [] : [{ type, body: concatBytes(encodeName(name), Uint8Array.of(0)) }];
   const extensions: readonly Extension[] = [
-    { type: 'x', body: concatBytes(...records) },
+    { type: 'x', body: records.length === 1 ? text : concatBytes(...records) },
     ...longName('K', linkPath),
     ...longName('L', path),
   ];
 
   const sizeOf = ({ body }: Extension): number => BLOCK_BYTES + paddedSize(body.length);
-  const bytes = new Uint8Array(extensions.reduce((sum, extension) => sum + sizeOf(extension), BLOCK_BYTES));
+  const bytes = new Uint8Array(
+    extensions.reduce((sum, extension) => sum + sizeOf(extension), BLOCK_BYTES + room),
+  );
   let at = 0;
   for (const extension of extensions) {
     writeUstarHeader(bytes.subarray(at), extension.type, 0o644, extension.body.length);
@@ -143,5 +170,3 @@ function writeUstarHeader(block: Uint8Array, type: string, mode: number, size: n
   put(257, 'ustar\x0000');
   put(148, octal(checksum, 6));
 }
-
-const padding = (bytes: number): Uint8Array => new Uint8Array(paddedSize(bytes) - bytes);
