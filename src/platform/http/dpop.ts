@@ -1,5 +1,8 @@
 /** Proofs of possession (DPoP, RFC 9449), by which a client shows its key when it asks for a token. */
-import { calculateJwkThumbprint, EmbeddedJWK, jwtVerify } from 'jose';
+// Import single modules, because every command that makes a request loads this file, and all of jose has 46.
+import { EmbeddedJWK } from 'jose/jwk/embedded';
+import { calculateJwkThumbprint } from 'jose/jwk/thumbprint';
+import { jwtVerify } from 'jose/jwt/verify';
 
 const MAX_AGE = '1 minute';
 /**

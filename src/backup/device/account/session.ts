@@ -2,6 +2,8 @@
 import { join } from 'node:path';
 import { type AccountState, BackupAccount, memoryTexts, type Resumed, type VaultPolicy } from '#client';
 import { fileStorage } from '#client/node';
+import { hashWithOpenSsl, multiplyWithOpenSsl } from '#platform/openssl';
+import { useNativeBase64url } from '#platform/system';
 import type { Id } from '#protocol/base';
 import { Connector } from '../fleet/connect.ts';
 import { describeSeconds, methodName } from '../format.ts';
@@ -34,6 +36,10 @@ export async function withAccount<T>(
   work: (session: Session) => Promise<T>,
   { policy = {}, keep }: SessionOptions = {},
 ): Promise<T> {
+  // Do this first: in JavaScript, deriving the owner key for the saved state takes a tenth of a short command.
+  multiplyWithOpenSsl();
+  hashWithOpenSsl();
+  useNativeBase64url();
   const log = deduplicate(rawLog);
   const connector = new Connector(home, log, policy);
   const open = (profile: Profile, savesKeys: boolean, fleet?: Id): Session => {

@@ -3,7 +3,6 @@
 import type { Vault, VaultPolicy } from '#client';
 import { connect } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
-import { multiplyWithOpenSsl } from '#platform/openssl';
 import { readText } from '#platform/system';
 import { fail, type Id, toBase64url } from '#protocol/base';
 import type { DeviceHome } from '../home.ts';
@@ -74,7 +73,6 @@ export class Connector {
     if (known) return known;
     const [home, log, profile] = [this.#home, this.#log, profileFor(own, fleet)];
     const { fetch } = this.#webFor(profile.caFile);
-    multiplyWithOpenSsl();
     const { clientKey, login } = credentialsOf(home, profile, fetch);
     const vault = await connect({
       ...trustOf(profile, fetch, log),

@@ -4,7 +4,7 @@
  * beyond the RFC.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { decodeJwt } from 'jose';
+import { decodeJwt } from 'jose/jwt/decode';
 import * as oauth from 'oauth4webapi';
 import { fail, propertiesOf } from '#protocol/base';
 import { withWeb } from '../fleet/http.ts';
