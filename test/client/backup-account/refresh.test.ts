@@ -41,6 +41,29 @@ test('refresh takes two requests for an unchanged account, however often it chan
   }
 });
 
+test('health takes two requests while the passcode works, and agrees with the state and the overview', async () => {
+  const { world, phone, other } = await turnedOn();
+  const key = await phone.account.exportKey();
+  const vault = await phone.account.vault();
+  await other.account.unlock({ passcode: 'a wrong passcode' });
+  const before = phone.requests;
+  const { access } = await vault.account.health(key);
+  expect(phone.requests - before).toBe(2);
+  expect(access).toMatchObject({ guesses: { guessesLeft: (await phone.account.refresh()).guessesLeft } });
+
+  await (await world.stranger()).startOver();
+  const { waiting, events } = await vault.account.health(key);
+  expect(waiting).toHaveLength(2);
+  expect(await phone.account.overview()).toMatchObject({ waiting, events: { length: events.length } });
+
+  while ((await other.account.unlock({ passcode: `wrong ${generateKey()}` })).kind !== 'locked')
+    world.fleet.memory.advance(DAY_MS);
+  const spare = { kind: 'recovery-code' };
+  expect((await vault.account.health(key)).access).toMatchObject({ kind: 'locked', spare });
+  expect((await phone.account.refresh()).methods).toMatchObject([spare]);
+  expect((await vault.account.health(generateKey())).access).toEqual({ kind: 'replaced' });
+});
+
 test('refresh gets the status of an unchanged account from only a quorum of nodes', async () => {
   const { phone } = await turnedOn();
   await phone.account.refresh();

@@ -9,18 +9,16 @@ import {
   SECRETS,
 } from '#protocol/registration';
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
-import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
-import { type PendingChange, pendingAnnouncements, pendingChanges } from '../../low-level/pending-changes.ts';
+import type { GuessCounts } from '../../low-level/count-guesses.ts';
+import { type PendingChange, pendingAnnouncements } from '../../low-level/pending-changes.ts';
 import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
 import { pendingStartOver } from '../deletion/start-over.ts';
 import { announcedPasscode } from '../key-change.ts';
 import type { StartOver } from '../results.ts';
-import { type Account, inAllFleets } from './account.ts';
-import { announced } from './announcements.ts';
-import { methodsIn, readMethods } from './overview.ts';
-import { readEvents } from './parts.ts';
+import type { Account } from './account.ts';
+import { joinParts, type Part, readParts, type WholeAccount } from './parts.ts';
 import { hasFewGuesses, type IsOwn, keyStateOf, namesOwnerKey, passcodeStateOf } from './passcode-state.ts';
-import { readSlot, type Slot } from './slots.ts';
+import type { Slot } from './slots.ts';
 
 /** How the owner could recover a backup key. */
 export type KeyAccess =
@@ -48,7 +46,7 @@ export interface AccountHealth {
   readonly fleet: Id;
   readonly access: KeyAccess;
   /**
-   * The announced changes that the owner can still cancel, in all fleets. They are read only if the account
+   * The announced changes that the owner can still cancel, in all fleets. They are listed only if the account
    * has this key.
    */
   readonly waiting: readonly PendingChange[];
@@ -58,63 +56,48 @@ export interface AccountHealth {
   readonly conflicts?: readonly Conflict[];
 }
 
-/**
- * Reports how the key could be recovered, according to the newest fleet that knows the account. Older fleets
- * do not count, because a rotation may have failed to delete the stolen key there.
- */
 export async function readHealth(account: Account, ownerKey: Uint8Array | undefined): Promise<AccountHealth> {
-  const fleets = inAllFleets(account.isActive ? account : await account.home());
-  for (const at of fleets) {
-    const [passcode, events] = await Promise.all([readSlot(at, PASSCODE), readEvents(at)]);
-    const access = await accessIn(passcode, events, ownerKey);
-    if (access.kind === 'nothing') continue;
-    const health = { fleet: at.fleet.id, access, events, ...(await conflictsIn(at)) };
-    if (access.kind === 'replaced' || access.kind === 'record-lost') return { ...health, waiting: [] };
-    // With a single fleet, derive the announced changes from the events. That saves one request per backup.
-    const waiting = await (fleets.length > 1 ? announced(at) : pendingChanges(at.client, events));
-    return { ...health, waiting };
-  }
+  const isOwn: IsOwn = ownerKey ? namesOwnerKey(ownerKey) : () => true;
+  const isCurrent: IsOwn = ownerKey ? isOwn : (passcode) => !isFromRotation(passcode);
+  const isReplaced = (passcode: Slot): boolean => keyStateOf(passcode, isCurrent) === 'replaced';
+  const isEnough = (passcode: Slot): boolean =>
+    passcode.isLost || isReplaced(passcode) || passcodeStateOf(passcode) === 'usable';
+  const whole = joinParts(await readParts(account.isActive ? account : await account.home(), { isEnough }));
+  const { current, home } = whole;
+  const { fleet, client, pendingStore } = home.at;
+  const access =
+    current && isReplaced(current) ? await replacedAt(home, current, isOwn) : accessTo(whole, isOwn);
   return {
-    fleet: account.fleet.id,
-    access: { kind: 'nothing' },
-    waiting: [],
-    events: [],
-    ...(await conflictsIn(account)),
+    fleet: fleet.id,
+    access,
+    waiting: ['replaced', 'record-lost', 'nothing'].includes(access.kind) ? [] : whole.waiting,
+    events: access.kind === 'nothing' ? [] : home.events,
+    ...(await conflictsMember(pendingStore, client.slot(PASSCODE))),
   };
 }
 
-const conflictsIn = ({ pendingStore, client }: Account): Promise<Pick<AccountHealth, 'conflicts'>> =>
-  conflictsMember(pendingStore, client.slot(PASSCODE));
-
-async function accessIn(
-  slot: Slot,
-  events: readonly SeenEvent[],
-  ownerKey: Uint8Array | undefined,
-): Promise<KeyAccess> {
-  const { at, registration: passcode } = slot;
-  if (slot.isLost) return { kind: 'record-lost' };
-  const isOwn = ownerKey ? namesOwnerKey(ownerKey) : () => true;
-  if (passcode && keyStateOf(slot, ownerKey ? isOwn : (found) => !isFromRotation(found)) === 'replaced') {
-    const waiting =
-      (await pendingStartOver(at).catch(ignoreFleetFailure)) ??
-      (await pendingReplacement(at, passcode, events, isOwn));
-    return { kind: 'replaced', ...(waiting && { untilMs: waiting.untilMs }) };
-  }
-  const state = passcodeStateOf(slot);
-  if (passcode && state === 'usable') {
-    const guesses = countGuesses(at.listed, slot.status, events);
-    return { kind: 'passcode', guesses, isLow: hasFewGuesses(slot) };
-  }
-  // Without a passcode in this fleet, read only this fleet's methods. The caller checks the older fleets
-  // next.
-  const all = await (passcode ? readMethods(at) : methodsIn(at));
-  const methods = all.filter(({ registration }) => isOwn(registration)).map(({ method }) => method);
-  if (passcode === undefined && methods.length === 0) return { kind: 'nothing' };
+/** Says how a key that is not replaced could be recovered. */
+function accessTo({ slots, current, home: { guesses } }: WholeAccount, isOwn: IsOwn): KeyAccess {
+  if (current?.isLost) return { kind: 'record-lost' };
+  const state = current && passcodeStateOf(current);
+  if (current && guesses && state === 'usable')
+    return { kind: 'passcode', guesses, isLow: hasFewGuesses(current) };
+  const methods = slots
+    .filter(({ registration }) => registration && isOwn(registration))
+    .map(({ method }) => method);
+  if (methods.length === 0) return { kind: 'nothing' };
   return {
-    kind: passcode && state !== 'stand-in' ? 'locked' : 'no-passcode',
+    kind: current && state !== 'stand-in' ? 'locked' : 'no-passcode',
     spare: methods.find((method) => method !== PASSCODE && method !== SECRETS),
     hasSecrets: methods.includes(SECRETS),
   };
+}
+
+async function replacedAt({ at, events }: Part, { registration }: Slot, isOwn: IsOwn): Promise<KeyAccess> {
+  const waiting =
+    (await pendingStartOver(at).catch(ignoreFleetFailure)) ??
+    (registration && (await pendingReplacement(at, registration, events, isOwn)));
+  return { kind: 'replaced', ...(waiting && { untilMs: waiting.untilMs }) };
 }
 
 /**

@@ -96,7 +96,7 @@ export async function overviewOf({ parts: [here, ...others], failures }: Parts):
   const rotations = await rotationsIn(here);
   return {
     passcode,
-    ...(here.guesses && { guesses: here.guesses }),
+    ...(here.guesses && { guesses: { ...here.guesses, waitMs: here.waitMs } }),
     methods: withoutCopies([...methodsAmong(here.slots), ...left]),
     waiting: [here, ...retiring].flatMap(({ waiting }) => waiting),
     events: here.events.map((event) => ({

@@ -135,10 +135,11 @@ export async function readRecord(at: Account, method: RecoveryMethodId): Promise
  * @returns all slots, the passcode first
  */
 export async function readSlots(at: Account): Promise<readonly Slot[]> {
-  const methods = [...ALL_METHODS.filter((method) => method !== PASSCODE), KEY_HISTORY];
-  const others = await readAll(methods, (method) => readSlot(at, method));
+  const others = await readAll([...OTHER_METHODS, KEY_HISTORY], (method) => readSlot(at, method));
   return [await readSlot(at, PASSCODE), ...others];
 }
+
+export const OTHER_METHODS = ALL_METHODS.filter((method) => method !== PASSCODE);
 
 /**
  * Picks one method's slot from the result of `readSlots`.

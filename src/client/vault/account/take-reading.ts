@@ -25,7 +25,7 @@ import {
   recoveryIdOf,
 } from './method-reading.ts';
 import { overviewOf } from './overview.ts';
-import { type Part, type Parts, readEvents, readParts, timeOf } from './parts.ts';
+import { joinParts, type Part, type Parts, readEvents, readParts, timeOf } from './parts.ts';
 import { guessesLeftAt, hasFewGuesses, passcodeStateOf } from './passcode-state.ts';
 import type { ReadOptions } from './read-options.ts';
 import {
@@ -37,11 +37,9 @@ import {
 } from './reading.ts';
 import {
   controlsAccount,
-  currentPasscodeAmong,
   isMadeWith,
   isSettledWithoutHistory,
   readSlotFromQuorum,
-  requireKnownFleets,
   type Slot,
   slotOf,
 } from './slots.ts';
@@ -64,7 +62,7 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
   const isUnchanged =
     previous?.fingerprint === fingerprint && checkedWith.every((key) => previous.checkedWith?.includes(key));
   const readDetails = async (): Promise<Details> => {
-    const found = await readParts(account, events);
+    const found = await readParts(account, { events });
     onOverview?.(await overviewOf(found));
     return { ...(await describeParts(found, { keys, fingerprint }, options)), checkedWith };
   };
@@ -119,19 +117,16 @@ interface FirstLook {
   readonly fingerprint: string;
 }
 
-/** @throws the failure of another fleet unless one has shown a passcode: an outage must not look like an empty account */
 async function describeParts(
-  { parts, failures }: Parts,
+  found: Parts,
   { keys, fingerprint }: FirstLook,
   options: ReadOptions,
 ): Promise<Details> {
+  const { parts, failures } = found;
+  const { slots, current, home, waiting } = joinParts(found);
   const account = parts[0].at;
   const isComplete = failures.length === 0;
-  const slots = parts.flatMap((part) => part.slots);
   const held = slots.filter(controlsAccount);
-  const current = currentPasscodeAmong(slots);
-  if (current === undefined && failures[0]) throw failures[0].error;
-  requireKnownFleets(slots);
   const owner =
     ownerIn(current) ?? ownerWithoutPasscode(slots, options.previous?.owner ?? options.knownOwner);
   // Find the device's key that matches the owner. Anybody can name a public owner key, so only the backup key
@@ -144,7 +139,6 @@ async function describeParts(
     ownerIn(slot) === owner &&
     (!key || isMadeWith(slot.registration, key));
 
-  const home = parts.find(({ at }) => at === current?.at) ?? parts[0];
   const passcode = current && describePasscode(current, home, isOwn(current), options.previous);
   const usable = held.filter(
     (slot) => isOwn(slot) && (slot.method !== PASSCODE || (slot === current && passcode?.state === 'usable')),
@@ -159,7 +153,7 @@ async function describeParts(
   const waitsMs = held.flatMap(({ registration }) =>
     registration ? 1000 * registration.core.policy.coolingOffSeconds : [],
   );
-  const { isCertain, ...requests } = await readRequests(account, parts, options);
+  const { isCertain, ...requests } = await readRequests(account, waiting, options);
   const code = held.find(({ method }) => method === RECOVERY_CODE);
   const order = home.events.find(({ kind }) => kind === 'freeing' || kind === 'freed');
   return {
@@ -222,7 +216,7 @@ function ownerWithoutPasscode(slots: readonly Slot[], known: string | undefined)
 
 function describePasscode(
   slot: Slot,
-  { events, guesses }: Part,
+  { events, guesses, waitMs }: Part,
   opensKey: boolean,
   previous: AccountReading | undefined,
 ): PasscodeReading {
@@ -245,7 +239,7 @@ function describePasscode(
     ...(hasFewGuesses(slot) && { isLow: true as const }),
     guessRun: guessRunOf(slot),
     ...(lastGuessAtMs && { lastGuessAtMs }),
-    ...(guesses.waitMs > 0 && { retryAtMs: Math.ceil(at.clock() + guesses.waitMs) }),
+    ...(waitMs > 0 && { retryAtMs: Math.ceil(at.clock() + waitMs) }),
     ...(fromSnapshot && { fromSnapshot }),
   };
 }
@@ -256,10 +250,9 @@ function describePasscode(
  */
 async function readRequests(
   account: Account,
-  parts: readonly Part[],
+  waiting: readonly PendingChange[],
   { previous, ownChanges = [], resetHandle }: ReadOptions,
 ): Promise<Pick<AccountReading, 'requests' | 'resetAtMs'> & { readonly isCertain: boolean }> {
-  const waiting = parts.flatMap((part) => part.waiting);
   const ownBefore = (previous?.requests ?? []).flatMap(({ isOwn, digests }) => (isOwn ? digests : []));
   const requestsWith = (ofReset: readonly Id[]): readonly RequestReading[] =>
     describeRequests(waiting, [...ownChanges, ...ownBefore, ...ofReset]);
