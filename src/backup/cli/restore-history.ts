@@ -60,10 +60,13 @@ async function explain(error: unknown, history: History): Promise<never> {
     );
     fail('not-allowed', opensAny ? `${PARTLY_OTHER_KEY}. ${next}` : ALL_OTHER_KEY);
   }
-  if (error instanceof HoldfastError && error.evidence['backups'] !== undefined) {
-    const cause =
-      error.evidence['backups'] === 1 ? 'the only backup has an earlier key' : 'there are several backups';
-    fail(error.code, `${cause}. ${next}`, error.evidence);
+  if (error instanceof HoldfastError && error.code === 'not-allowed') {
+    const snapshots = await history.list().catch(() => []);
+    const [first, second] = snapshots.filter(({ isRival }) => isRival);
+    const flaw = first?.isCorrupt ? 'a corrupt database' : 'an earlier key';
+    const cause = second ? 'there are several backups' : `the only backup has ${flaw}`;
+    if (first && !snapshots.some(({ isDefault }) => isDefault))
+      fail(error.code, `${cause}. ${next}`, error.evidence);
   }
   if (error instanceof HoldfastError && error.code === 'storage-unfaithful')
     fail(error.code, `${error.message}. ${next}`);

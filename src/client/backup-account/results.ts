@@ -1,8 +1,8 @@
 /**
  * Defines the results of a `BackupAccount`'s actions, and maps the errors of the lower layer to them. Pure.
  */
-import { type Code, type Evidence, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
-import type { MissingNodes } from '#protocol/client';
+import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
+import { type MissingNodes, RefusedInput, TooEarly, withoutDoubt } from '#protocol/client';
 import type { CancelResult } from '../vault/account/announcements.ts';
 import type { AccountItem } from '../vault/account/items.ts';
 import type { Contacts } from '../vault/contacts.ts';
@@ -214,28 +214,11 @@ export function resultOf(error: unknown, nowMs: number): ActionResult {
 
 function describeFailure(error: HoldfastError, nowMs: number): ActionResult {
   const { code, message } = error;
-  const { reason, secondsLeft } = detailsOf(error);
+  const cause = withoutDoubt(error);
+  const reason = cause instanceof RefusedInput ? cause.reason : undefined;
   if (reason !== undefined || INPUT_CODES.includes(code))
     return { kind: 'refused', reason: reason ?? code, message: sentence(message) };
-  if (secondsLeft !== undefined) return waitUntil(nowMs + 1000 * secondsLeft);
+  const wait = TooEarly.waitIn(error);
+  if (wait) return waitUntil(nowMs + 1000 * wait.secondsLeft);
   return CONFLICT_CODES.includes(code) ? STATE_CHANGED : { kind: 'unavailable', ...problemOf(error) };
-}
-
-interface ErrorDetails {
-  /** Why an input was refused. */
-  readonly reason: string | undefined;
-  readonly secondsLeft: number | undefined;
-  /** Whether the change may have taken effect although its call threw. */
-  readonly mayBeInForce: boolean;
-}
-
-/** Reads the evidence that `Vault` documents for its errors. No other part of this object looks into it. */
-export function detailsOf(error: unknown): ErrorDetails {
-  const { reason, secondsLeft, mayBeInForce } =
-    error instanceof HoldfastError ? error.evidence : ({} as Evidence);
-  return {
-    reason: typeof reason === 'string' ? reason : undefined,
-    secondsLeft: typeof secondsLeft === 'number' ? secondsLeft : undefined,
-    mayBeInForce: mayBeInForce === true,
-  };
 }

@@ -12,7 +12,6 @@
 import type { Random } from '#protocol/base';
 import {
   concatBytes,
-  fail,
   fromUtf8,
   HoldfastError,
   passcodeLines,
@@ -20,7 +19,7 @@ import {
   startsWith,
   utf8,
 } from '#protocol/base';
-import { findCodes, SALT_BYTES } from '#protocol/client';
+import { findCodes, refuseInput, SALT_BYTES } from '#protocol/client';
 import type { Registration } from '#protocol/registration';
 import { isPlain, isShort, normalisePasscode, refuseShort } from './passcode.ts';
 import { SPELLINGS, spellingsOf } from './spelling.ts';
@@ -96,7 +95,7 @@ export async function refuseTooShort(
 export const hasCode = (text: string): boolean => findCodes(text).length === 1;
 
 export function refuseCode(): never {
-  return fail(
+  return refuseInput(
     'malformed',
     'this is a recovery code, not a passcode: enter it as a recovery code. No guess was made',
     { isRecoveryCode: true, reason: 'recovery-code' },

@@ -12,7 +12,8 @@
  * It keeps the case, and turns inner spaces into U+0020. It refuses control characters and malformed UTF-16,
  * which come from errors and never from a keyboard.
  */
-import { fail, isWellFormed, Secret, utf8, withLatinDigits, withoutInvisible } from '#protocol/base';
+import { isWellFormed, Secret, utf8, withLatinDigits, withoutInvisible } from '#protocol/base';
+import { refuseInput } from '#protocol/client';
 import { refuseWeak } from './strength.ts';
 
 export const PIN_DIGITS_MIN = 6;
@@ -59,7 +60,8 @@ export async function choosePasscode(
   return new Secret(utf8(text));
 }
 
-const refuseCharacters = (message: string): never => fail('malformed', message, { reason: 'characters' });
+const refuseCharacters = (message: string): never =>
+  refuseInput('malformed', message, { reason: 'characters' });
 
 const isPin = (text: string): boolean => /^\d+$/.test(text);
 
@@ -77,12 +79,16 @@ export function isShort(text: string, pinDigits = PIN_DIGITS_MIN): boolean {
  */
 export function refuseShort(text: string, pinDigits: number): void {
   if (!isShort(text, pinDigits)) return;
-  fail('malformed', `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`, {
-    pin: isPin(text),
-    reason: 'too-short',
-    pinDigits,
-    passwordLength: PASSWORD_LENGTH_MIN,
-  });
+  refuseInput(
+    'malformed',
+    `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`,
+    {
+      pin: isPin(text),
+      reason: 'too-short',
+      pinDigits,
+      passwordLength: PASSWORD_LENGTH_MIN,
+    },
+  );
 }
 
 /**
@@ -96,10 +102,10 @@ function normalise(typed: string): string {
   const text = withLatinDigits(typed.normalize('NFKC'))
     .replace(/\p{Zs}/gu, ' ')
     .trim();
-  if (text === '') return fail('malformed', 'the passcode is empty', { reason: 'empty' });
+  if (text === '') return refuseInput('malformed', 'the passcode is empty', { reason: 'empty' });
   if (/\p{Cc}/u.test(text)) return refuseCharacters('the passcode has a tab or another control character');
   const length = utf8(text).length;
   return length <= PASSCODE_BYTES_MAX
     ? text
-    : fail('too-large', 'a passcode has at most 1024 bytes', { got: length, reason: 'too-long' });
+    : refuseInput('too-large', 'a passcode has at most 1024 bytes', { got: length, reason: 'too-long' });
 }

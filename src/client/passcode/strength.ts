@@ -5,7 +5,8 @@
  * list of leaked passwords also has the common PINs. The estimator is ten times as large as the rest of the
  * client, so it is loaded on first use.
  */
-import { fail, loadScript } from '#protocol/base';
+import { loadScript } from '#protocol/base';
+import { refuseInput } from '#protocol/client';
 
 /**
  * Refuses a PIN among the first 10,000 guesses. That is one PIN in a hundred, and an attacker's ten guesses
@@ -66,7 +67,7 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
     ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined)
     : obviousPattern;
   const [reason, explanation] = (pattern && WEAKNESSES[pattern]) || COMPOSED;
-  fail('weak-passcode', `this passcode is too easy to guess: ${explanation}`, { pin, reason });
+  refuseInput('weak-passcode', `this passcode is too easy to guess: ${explanation}`, { pin, reason });
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   ownerOf,
   type RecoveredByPasskey,
   recoverWithAssertion,
+  refuseInput,
   type SlotVersion,
 } from '#protocol/client';
 import {
@@ -308,7 +309,7 @@ export class PasskeyClient extends VaultClient {
       if (registration?.core.tombstone !== false && !(await this.hasUnfinished(method)))
         return { method, replaces: registration?.digest ?? 'unused' };
     }
-    return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`, {
+    return refuseInput('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`, {
       reason: 'too-many',
     });
   }
@@ -328,5 +329,7 @@ function requireFreeName(name: string, existing: readonly Passkey[]): void {
   if (length === 0 || length > NAME_BYTES_MAX)
     fail('malformed', `a passkey needs a name of at most ${NAME_BYTES_MAX} bytes`, { got: length });
   if (existing.some((passkey) => passkey.name === name))
-    fail('not-allowed', `another passkey is called "${name}": choose another name`, { reason: 'name-taken' });
+    refuseInput('not-allowed', `another passkey is called "${name}": choose another name`, {
+      reason: 'name-taken',
+    });
 }

@@ -4,8 +4,8 @@
  */
 
 import type { Envelope } from '#protocol/api';
-import { fail, HoldfastError, systemRandom } from '#protocol/base';
-import { type Call, mostCommonCause, REQUEST_LIFETIME_SECONDS } from '#protocol/client';
+import { HoldfastError, systemRandom } from '#protocol/base';
+import { type Call, failAsReported, mostCommonCause, REQUEST_LIFETIME_SECONDS } from '#protocol/client';
 import type { Fleet } from '#protocol/fleet';
 import { decodeMessage, encodeMessage } from '#protocol/statements';
 import type { ClientKey } from '../login/client-key.ts';
@@ -69,7 +69,7 @@ export async function sendPatiently(
       // Without jitter, all who were turned away together would come back together.
       const waitMs = (seconds > 0 ? seconds : 1) * 1000 * (1 + 2 ** retries * randomFraction());
       if (retries === OVERLOAD_RETRIES_MAX || sender.clock() + waitMs >= endMs)
-        fail('overloaded', 'the nodes have too much to do: try again later', cause.evidence);
+        failAsReported('overloaded', 'the nodes have too much to do: try again later', cause.evidence);
       retries += 1;
       await sleep(waitMs, signal);
     } else if (got instanceof HoldfastError) throw got;

@@ -25,9 +25,10 @@ import {
   type Secret,
   whyFetchFailed,
 } from '#protocol/base';
-import { mostCommonCause } from '#protocol/client';
+import { failAsReported, mostCommonCause } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
 import * as v from '#protocol/schema';
+import { TimedOut } from './read-all.ts';
 
 /** The parts of a `Response` that clients read. */
 export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'body'> {
@@ -163,11 +164,10 @@ export class FleetHttp {
     this.switchCoordinator();
     const common = commonCause(refusals, causes.length, urls.length);
     if (common !== undefined) throw common;
-    return fail('no-quorum', `no node answered (${causes.join('; ')})`, {
-      nodes: urls.length,
-      request: requestId,
-      ...(isLate ? { timedOut: 1 } : {}),
-    });
+    const message = `no node answered (${causes.join('; ')})`;
+    const evidence = { nodes: urls.length, request: requestId };
+    if (isLate) throw new TimedOut('no-quorum', message, { ...evidence, timedOut: 1 });
+    return fail('no-quorum', message, evidence);
   }
 
   async #post(
@@ -198,7 +198,7 @@ export class FleetHttp {
     }
     const { code, message, evidence } = v.parse(errorBody, answer).error;
     const secondsLeft = Number([...response.headers].find(([name]) => name === 'retry-after')?.[1]);
-    return fail(code, message, {
+    return failAsReported(code, message, {
       ...(code === 'overloaded' && secondsLeft > 0 && { secondsLeft }),
       ...evidence,
     });

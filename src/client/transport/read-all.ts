@@ -6,8 +6,8 @@
 import { HoldfastError } from '#protocol/base';
 import { allEnded } from './all-settled.ts';
 
-const isTimeout = (error: unknown): boolean =>
-  error instanceof HoldfastError && error.evidence['timedOut'] !== undefined;
+/** No node answered, and a request ran out of time. */
+export class TimedOut extends HoldfastError {}
 
 /** Repeats the readings that timed out, as long as each round completes another. No request outlives it. */
 export async function readAll<Item, T>(
@@ -25,7 +25,7 @@ export async function readAll<Item, T>(
     for (const [i, entry] of left.entries()) {
       await round[i]?.catch((error: unknown) => {
         late.push(entry);
-        if (!isTimeout(error) || late.length === left.length) throw error;
+        if (!(error instanceof TimedOut) || late.length === left.length) throw error;
       });
     }
     left = late;

@@ -3,11 +3,12 @@
  * change in its next call. A `Vault` must not, because its app has told the person that the change failed. So
  * it saves a note before each change, and later finishes the change only if a node has already activated it.
  */
-import { fail, HoldfastError, type Id, unlessLost, utf8 } from '#protocol/base';
+import { fail, type Id, unlessLost, utf8 } from '#protocol/base';
 import {
   type Deposited,
   failInDoubt,
   failWithCause,
+  InDoubt,
   type PendingOperations,
   type UnreportedOwner,
 } from '#protocol/client';
@@ -161,7 +162,7 @@ export async function change(
     // Load the saved deposit to see how far the change got. If the storage fails, report that the change may
     // be active.
     const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error, ASK_AGAIN));
-    const wasSent = error instanceof HoldfastError && error.evidence['mayBeInForce'] === true;
+    const wasSent = error instanceof InDoubt;
     const isOpen = wasSent || (saved !== undefined && !saved.told);
     const owners = isOpen ? withOwner : (earlier?.owners ?? []);
     const note = isOpen || earlier ? { ...setAside, begun: { ...begun, owners } } : {};

@@ -11,6 +11,7 @@ import {
   ownerOf,
   ownerScalar,
   readRecoveryCode,
+  TooEarly,
   type UnreportedOwner,
 } from '#protocol/client';
 import {
@@ -210,7 +211,7 @@ export async function storeCode(
   };
   await changeMethod(account, RECOVERY_CODE, deposit).catch(async (error: unknown) => {
     const isAnnounced =
-      error instanceof HoldfastError && error.code === 'cooling-off' && !error.evidence['onHold'];
+      error instanceof HoldfastError && error.code === 'cooling-off' && !TooEarly.waitIn(error)?.onHold;
     if (!isAnnounced || keeps(await client.registration(PASSCODE), key)) throw error;
     // This key has been replaced meanwhile. Drop the announced code, which would give the account back to
     // this key a week later.

@@ -18,6 +18,15 @@ export {
 export { homeOf } from '../fleet/home.ts';
 export { type Announced, cancel, type Objected, type Objector } from '../quorum/client/cancel.ts';
 export {
+  failAsReported,
+  failInDoubt,
+  InDoubt,
+  RefusedInput,
+  refuseInput,
+  TooEarly,
+  withoutDoubt,
+} from '../quorum/client/change-errors.ts';
+export {
   type Authority,
   type Deposited,
   deposit,
@@ -43,7 +52,6 @@ export type {
 } from '../quorum/client/effects.ts';
 export { type AccountEvents, fetchEvents, type SeenEvent } from '../quorum/client/events.ts';
 export { fetchGuessDelay } from '../quorum/client/guess-delay.ts';
-export { failInDoubt } from '../quorum/client/in-doubt.ts';
 export {
   type Comparison,
   compareWithKept,

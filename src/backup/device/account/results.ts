@@ -1,6 +1,7 @@
 /** Turns the results of a `BackupAccount` into the CLI's errors, each with the command that comes next. */
 import type { ActionResult } from '#client';
 import { fail, HoldfastError } from '#protocol/base';
+import { TooEarly } from '#protocol/client';
 import { describeSeconds } from '../format.ts';
 import type { Log } from '../ui.ts';
 
@@ -42,8 +43,8 @@ export function expectDone(result: ActionResult): Done {
 export function explainChange(error: unknown): never {
   if (!(error instanceof HoldfastError)) throw error;
   const { code, message, evidence } = error;
-  const { secondsLeft, onHold } = evidence;
-  if (code === 'cooling-off' && typeof secondsLeft === 'number') {
+  const { secondsLeft, onHold } = TooEarly.waitIn(error) ?? {};
+  if (code === 'cooling-off' && secondsLeft !== undefined) {
     const announced = `the change is announced: it takes effect in ${describeSeconds(secondsLeft)} unless the owner cancels it`;
     fail(code, onHold ? describeHold(secondsLeft) : announced, evidence);
   }

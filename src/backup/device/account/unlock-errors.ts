@@ -1,6 +1,7 @@
 /** Explains why an unlock has failed, with the guesses that are left and the commands that still work. */
 import type { ActionResult, RecoveryMethodId } from '#client';
-import { fail, HoldfastError, RECORD_LOST, systemClock } from '#protocol/base';
+import { fail, RECORD_LOST, systemClock } from '#protocol/base';
+import { RefusedInput } from '#protocol/client';
 import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
 import { expectDone } from './results.ts';
@@ -29,7 +30,7 @@ export async function failUnlock(
   failure: unknown,
 ): Promise<never> {
   const cause = failure instanceof Error ? failure : (failure as ActionResult).cause;
-  if (cause instanceof HoldfastError && cause.evidence['isRecoveryCode'])
+  if (cause instanceof RefusedInput && cause.reason === 'recovery-code')
     fail(cause.code, IS_CODE, cause.evidence);
   if (cause !== undefined) throw cause;
   const result = failure as ActionResult;

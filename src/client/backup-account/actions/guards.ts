@@ -1,12 +1,13 @@
 /** Checks and preparations that the actions share before they change an account. */
 import { HoldfastError } from '#protocol/base';
+import { InDoubt, RefusedInput } from '#protocol/client';
 import type { MethodKind } from '../../vault/account/reading.ts';
 import { ConsentNeeded } from '../../vault/rotation/consent.ts';
 import { generateKey } from '../../vault/vault.ts';
 import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../key-list.ts';
 import type { Notes } from '../records.ts';
 import type { Look } from '../refresh.ts';
-import { type ActionResult, detailsOf, Outcome, STATE_CHANGED } from '../results.ts';
+import { type ActionResult, Outcome, STATE_CHANGED } from '../results.ts';
 
 const NEEDS_UNLOCK: ActionResult = {
   kind: 'refused',
@@ -69,10 +70,8 @@ export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'repo
 });
 
 /** Tells whether the lower layer has refused an input before it wrote anything. */
-export function isRefusedInput(error: unknown): boolean {
-  const { reason, mayBeInForce } = detailsOf(error);
-  return !mayBeInForce && (reason !== undefined || error instanceof ConsentNeeded);
-}
+export const isRefusedInput = (error: unknown): boolean =>
+  error instanceof RefusedInput || error instanceof ConsentNeeded;
 
 /**
  * Runs a change of one recovery method. If its outcome is uncertain, the alert `interrupted-change` remains.
@@ -95,7 +94,7 @@ export async function changing(
     const hasNoEffect =
       error instanceof HoldfastError &&
       ['cooling-off', 'passkey-refused', 'passkey-unsuitable'].includes(error.code) &&
-      !detailsOf(error).mayBeInForce;
+      !(error instanceof InDoubt);
     if (hasNoEffect || isRefusedInput(error)) await device.note({ interrupted: before, proof });
     throw error;
   }

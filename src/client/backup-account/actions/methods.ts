@@ -1,6 +1,6 @@
 /** Adds, changes and removes recovery methods. `BackupAccount` documents these actions. */
 import { fail, propertiesOf } from '#protocol/base';
-import { readRecoveryCode } from '#protocol/client';
+import { readRecoveryCode, refuseInput } from '#protocol/client';
 import type { NewPasskey } from '../../passkeys/passkey-client.ts';
 import { textOf } from '../../vault/account/account.ts';
 import type { MethodKind } from '../../vault/account/reading.ts';
@@ -127,7 +127,7 @@ export async function removeMethod(look: Look, id: string): Promise<ActionResult
   const key = device.context.memory ? (current.key ?? ownerIn(current)) : await requireMoved(look);
   const { kind } = reading.methods.find((method) => method.id === id) ?? {};
   if (kind === 'passcode')
-    fail('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });
+    refuseInput('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });
   // A method of an earlier key is not in the reading, but the overview names it.
   const methods =
     kind === undefined && reading.otherOwners.length === 0 ? [] : await vault.account.methods({ signal });

@@ -1,6 +1,7 @@
 /** Provides the owner key that an organisation's reset order names. `BackupAccount` documents `resetClaim`. */
-import { fail, toHex } from '#protocol/base';
+import { toHex } from '#protocol/base';
 import type { Owner } from '#protocol/client';
+import { refuseInput } from '#protocol/client';
 import { claimOf, type ResetOrder } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
 import { generateKey } from '../../vault/vault.ts';
@@ -29,6 +30,8 @@ export function claimantOf({ device, vault }: Look, order: ResetOrder, given?: s
   const keys = [...device.requireKeys(), ...(given === undefined ? [] : [{ key: given }])];
   return ownerIn(
     keys.find((key) => named.includes(publicKeyIn(key))) ??
-      fail('not-allowed', 'this reset order names the claim of another device', { reason: 'other-claim' }),
+      refuseInput('not-allowed', 'this reset order names the claim of another device', {
+        reason: 'other-claim',
+      }),
   );
 }

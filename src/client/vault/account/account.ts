@@ -4,7 +4,14 @@
  */
 
 import { equalBytes, fail, type HoldfastError, type Id, type Secret } from '#protocol/base';
-import { type ClientCrypto, type Deposited, failInDoubt, failWithCause, ownerOf } from '#protocol/client';
+import {
+  type ClientCrypto,
+  type Deposited,
+  failInDoubt,
+  failWithCause,
+  ownerOf,
+  TooEarly,
+} from '#protocol/client';
 import type { EntryFleet, Fleet } from '#protocol/fleet';
 import type { Policy, Registration } from '#protocol/registration';
 import type { PendingStore } from '../../device-state/pending-store.ts';
@@ -87,10 +94,12 @@ export function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'd
   }
   const { secondsLeft, onHold } = done;
   if (onHold)
-    fail(
+    throw new TooEarly(
       'cooling-off',
       `changes are on hold, because the service was restored or this key is being replaced: call again in ${secondsLeft} s`,
       { secondsLeft, onHold },
     );
-  return fail('cooling-off', `the change is announced: call again in ${secondsLeft} s`, { secondsLeft });
+  throw new TooEarly('cooling-off', `the change is announced: call again in ${secondsLeft} s`, {
+    secondsLeft,
+  });
 }

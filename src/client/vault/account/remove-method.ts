@@ -1,6 +1,4 @@
-/** Removes one recovery method. `AccountManager` documents this call. */
-import { fail } from '#protocol/base';
-import { hasOpenVote, type Owner } from '#protocol/client';
+import { hasOpenVote, type Owner, refuseInput } from '#protocol/client';
 import { asSecret, isDataSlot, isKeyOrSecret, PASSCODE } from '#protocol/registration';
 import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { forgetPasskey } from '../../passkeys/webauthn.ts';
@@ -34,7 +32,7 @@ export async function removeMethod(
   const leavesOne = async (): Promise<boolean> =>
     (await readSlots(account)).some((slot) => isOwn(slot) && staysBeside(slot, method));
   if (keepsOneOf && !(await leavesOne()))
-    fail('not-allowed', 'no other recovery method is certain to stay: add one first', {
+    refuseInput('not-allowed', 'no other recovery method is certain to stay: add one first', {
       reason: 'last-method',
     });
   // Guard against two devices that each remove one of the last two methods. Each device collects its votes

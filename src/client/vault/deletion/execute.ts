@@ -3,7 +3,7 @@
  * deletion is planned again.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { type Deposited, failInDoubt, type PendingDeposit } from '#protocol/client';
+import { type Deposited, failInDoubt, InDoubt, type PendingDeposit, TooEarly } from '#protocol/client';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
 import type { RemoveOptions } from '../../low-level/options.ts';
 import { sleep } from '../../transport/abort.ts';
@@ -65,7 +65,7 @@ export async function runDeletion<T>({ signal }: Account, plan: Planner<T>): Pro
       for (const step of steps) {
         const outcome = await send(step).catch((error: unknown) => {
           if (!(error instanceof HoldfastError)) throw error;
-          hasWritten ||= error.evidence['mayBeInForce'] === true;
+          hasWritten ||= error instanceof InDoubt;
           return outcomeOf(step, error);
         });
         results.push({ ...step, ...outcome });
@@ -113,10 +113,9 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
  * @throws the error, unless the deletion can go on
  */
 function outcomeOf({ slot, action, tombstone }: Step, error: HoldfastError): Outcome {
-  const { code, evidence } = error;
-  const secondsLeft = Number(evidence['secondsLeft']);
-  if (code === 'cooling-off')
-    return { kind: 'waiting', secondsLeft, ...(evidence['onHold'] === true && { onHold: true }) };
+  const { code } = error;
+  const wait = TooEarly.waitIn(error);
+  if (code === 'cooling-off' && wait) return { kind: 'waiting', ...wait };
   // For a handle, a cancellation counts as a conflict: the next review of the account will find it.
   if (code === 'stale-generation' || (code === 'cancelled' && tombstone)) return { kind: 'conflict' };
   if (code === 'token-full' && action === 'close-votes') return { kind: code };

@@ -6,7 +6,7 @@
  * 3. `finishStartOver` deletes the slots, and stores the new key.
  */
 import { fail, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/base';
-import { failInDoubt, isAtMost } from '#protocol/client';
+import { failInDoubt, isAtMost, TooEarly } from '#protocol/client';
 import { ALL_METHODS, KEY_HISTORY, PASSCODE } from '#protocol/registration';
 import { choosePasscode } from '../../passcode/passcode.ts';
 import { type Account, type BackupKey, inAllFleets, requireDeposited } from '../account/account.ts';
@@ -184,7 +184,7 @@ async function deleteOldKey(account: Account, options: ResetHandleOptions): Prom
     const untilMs = account.clock() + 1000 * secondsLeft;
     // Save the new due date. It can move, because nodes do not count the time while they are down.
     if (options.handle === undefined) await saveReset(account, { ...reset, untilMs });
-    return fail('cooling-off', `the owner can cancel the reset until ${isoSeconds(untilMs)}`, {
+    throw new TooEarly('cooling-off', `the owner can cancel the reset until ${isoSeconds(untilMs)}`, {
       secondsLeft,
       untilMs,
     });

@@ -3,6 +3,7 @@
  * (docs/spec/rotation.md, invariant 3).
  */
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
+import { withoutDoubt } from '#protocol/client';
 import { KEY_HISTORY, SECRETS } from '#protocol/registration';
 import { type AppSecrets, mergeAppSecrets } from '../../attachments/app-secrets.ts';
 import { type BackupKey, keeps } from '../account/account.ts';
@@ -44,8 +45,8 @@ export class ConsentNeeded extends HoldfastError {
 
   /** Finds the question in an error, also behind one that adds that the rotation has begun. */
   static in(error: unknown): ConsentNeeded | undefined {
-    if (error instanceof ConsentNeeded) return error;
-    return error instanceof HoldfastError ? ConsentNeeded.in(error.cause) : undefined;
+    const cause = withoutDoubt(error);
+    return cause instanceof ConsentNeeded ? cause : undefined;
   }
 }
 

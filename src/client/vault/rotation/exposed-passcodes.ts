@@ -3,8 +3,8 @@
  * passcodes that it was stored under.
  */
 
-import { fail, type Id, toHex, utf8 } from '#protocol/base';
-import { isInputOf } from '#protocol/client';
+import { type Id, toHex, utf8 } from '#protocol/base';
+import { isInputOf, refuseInput } from '#protocol/client';
 import { dropShares, PASSCODE, parseRegistration, type Registration } from '#protocol/registration';
 import { hash } from '#protocol/statements';
 import { loadKept, saveKept } from '../../device-state/kept-registration.ts';
@@ -53,10 +53,14 @@ export async function forgetPasscodes(at: Account): Promise<void> {
 }
 
 function refuseOldPasscode(): never {
-  return fail('weak-passcode', 'this is the old passcode, which the old key reveals: choose another one', {
-    isOld: true,
-    reason: 'old-passcode',
-  });
+  return refuseInput(
+    'weak-passcode',
+    'this is the old passcode, which the old key reveals: choose another one',
+    {
+      isOld: true,
+      reason: 'old-passcode',
+    },
+  );
 }
 
 /**

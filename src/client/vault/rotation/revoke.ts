@@ -6,7 +6,7 @@
  * as `interrupted`.
  */
 import { fail, type HoldfastError, type Id } from '#protocol/base';
-import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
+import { type Deposited, hasOpenVote, isSettled, ownerOf, TooEarly } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS, TYPED_METHODS } from '#protocol/registration';
 import type { AppSecrets } from '../../attachments/app-secrets.ts';
 import { cancelChanges, pendingChanges } from '../../low-level/pending-changes.ts';
@@ -175,9 +175,9 @@ export async function emptyFleet(at: Account, revocation: Revocation): Promise<r
 }
 
 /** Describes a fleet that did not answer, or in which `emptyFleet` threw. */
-export function describeUnfinished(fleet: Id, { code, message, evidence }: HoldfastError): UnfinishedFleet {
-  const { secondsLeft } = evidence;
-  return { fleet, code, message, ...(typeof secondsLeft === 'number' && { secondsLeft }) };
+export function describeUnfinished(fleet: Id, error: HoldfastError): UnfinishedFleet {
+  const wait = TooEarly.waitIn(error);
+  return { fleet, code: error.code, message: error.message, ...(wait && { secondsLeft: wait.secondsLeft }) };
 }
 
 /**

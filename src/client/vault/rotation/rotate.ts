@@ -3,14 +3,14 @@
 import {
   fail,
   fromUtf8,
-  HoldfastError,
+  type HoldfastError,
   type Id,
   RECORD_LOST,
   Secret,
   toHex,
   withoutInvisible,
 } from '#protocol/base';
-import { failInDoubt, failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
+import { failInDoubt, failWithCause, guessesLeft, type Input, ownerOf, TooEarly } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/registration';
 import {
   distinctKeys,
@@ -159,7 +159,7 @@ export async function rotate(
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, replaced });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
-    if (error instanceof HoldfastError && error.evidence['onHold'] && !resumed) throw error;
+    if (TooEarly.waitIn(error)?.onHold && !resumed) throw error;
     return failInDoubt(
       error,
       'The old key may still have power, and the new passcode may be active: repeat the rotation with the same passcode',
@@ -223,7 +223,7 @@ async function findSuccessor(
   if (got.kind === 'opened') return new Secret(got.opened.secret);
   if (got.kind === 'unfinished') return failWithCause(got, 'the rotation is not finished: try again');
   if (got.kind === 'waiting')
-    fail('rate-limited', `${rotated}, and it is too soon for a guess at the new passcode`, {
+    throw new TooEarly('rate-limited', `${rotated}, and it is too soon for a guess at the new passcode`, {
       secondsLeft: Math.ceil(got.waitMs / 1000),
     });
   if (got.kind !== 'wrong')
@@ -347,7 +347,9 @@ async function registerNewKey(
     client.deposit(PASSCODE, key, input, { ...options, policy: allowed }),
   );
   if (done.kind === 'waiting' && !done.onHold)
-    fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
+    throw new TooEarly('cooling-off', 'somebody else is replacing this key', {
+      secondsLeft: done.secondsLeft,
+    });
   // Tolerate a concurrent write. The next read of the account shows which registration is active.
   if (done.kind !== 'superseded') requireDeposited(done);
 }

@@ -9,6 +9,7 @@ import { fail } from '../../base/errors.ts';
 import { parseRegistration } from '../../registration/registration.ts';
 import type { Message } from '../../statements/message.ts';
 import { verifiedStatements } from './calls.ts';
+import { failInDoubt } from './change-errors.ts';
 import {
   type Client,
   type ClientMachine,
@@ -17,7 +18,6 @@ import {
   type SlotVersion,
   updatePending,
 } from './effects.ts';
-import { failInDoubt } from './in-doubt.ts';
 import { explainRefusals, type Refusals } from './refusals.ts';
 import { sendActivation } from './resend.ts';
 import { fetchStatusUntil, fetchVersionedStatus, versionOf } from './slot-version.ts';

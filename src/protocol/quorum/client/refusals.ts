@@ -4,6 +4,7 @@ import { type Code, type Evidence, fail } from '../../base/errors.ts';
 import { describeClock } from '../../base/ports.ts';
 import { nodeOf } from '../../fleet/fleet.ts';
 import { maxFaulty } from '../certificate.ts';
+import { failAsReported } from './change-errors.ts';
 import type { CallResult, Client } from './effects.ts';
 
 /** How long a request of a client is valid. */
@@ -114,7 +115,8 @@ const NAME = /^[a-zA-Z][a-zA-Z-]{0,23}$/;
  */
 export function failWithCause(result: Refusals, state: string): never {
   const { refusals, agreed } = result;
-  if (agreed !== undefined) return fail(agreed.code, `${agreed.message}; ${state}`, agreed.evidence);
+  if (agreed !== undefined)
+    return failAsReported(agreed.code, `${agreed.message}; ${state}`, agreed.evidence);
   return fail('no-quorum', state, refusals.length === 0 ? {} : { refused: codesOf(refusals).join(', ') });
 }
 

@@ -1,0 +1,65 @@
+/** The errors of a change that a caller acts on. Each repeats its members in `evidence`, for applications. */
+import { type Code, type Evidence, fail, HoldfastError } from '../../base/errors.ts';
+
+/** The change may have reached the nodes, although its call failed. */
+export class InDoubt extends HoldfastError {}
+
+/**
+ * Throws the error again as `InDoubt`, with the evidence `mayBeInForce`.
+ * @param advice is added to the message
+ */
+export function failInDoubt(error: unknown, advice?: string): never {
+  if (!(error instanceof HoldfastError)) throw error;
+  const message = advice === undefined ? error.message : `${error.message}. ${advice}`;
+  throw new InDoubt(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+}
+
+/** Returns the error that `failInDoubt` has wrapped, or else the error itself. */
+export const withoutDoubt = (error: unknown): unknown =>
+  error instanceof InDoubt ? withoutDoubt(error.cause) : error;
+
+export interface Wait {
+  readonly secondsLeft: number;
+  /** Set if nothing is announced, as after a restore. */
+  readonly onHold?: true;
+}
+
+/** It is too early for the call. */
+export class TooEarly extends HoldfastError {
+  readonly #wait: Wait;
+
+  constructor(code: Code, message: string, evidence: Evidence & Wait) {
+    super(code, message, evidence);
+    this.#wait = { secondsLeft: evidence.secondsLeft, ...(evidence.onHold && { onHold: true }) };
+  }
+
+  /** Returns the wait that an error demands, if it demands one. */
+  static waitIn(error: unknown): Wait | undefined {
+    const cause = withoutDoubt(error);
+    return cause instanceof TooEarly ? cause.#wait : undefined;
+  }
+}
+
+/** With `request-expired`, a node's `secondsLeft` describes the device's clock, and is no wait. */
+const WAITING_CODES: readonly Code[] = ['cooling-off', 'overloaded', 'rate-limited'];
+
+/** Throws the error that nodes have sent. */
+export function failAsReported(code: Code, message: string, evidence: Evidence = {}): never {
+  const { secondsLeft } = evidence;
+  if (!WAITING_CODES.includes(code) || typeof secondsLeft !== 'number') fail(code, message, evidence);
+  throw new TooEarly(code, message, { ...evidence, secondsLeft });
+}
+
+/** The person has typed or chosen something that they can correct. */
+export class RefusedInput extends HoldfastError {
+  readonly reason: string;
+
+  constructor(code: Code, message: string, evidence: Evidence & { readonly reason: string }) {
+    super(code, message, evidence);
+    this.reason = evidence.reason;
+  }
+}
+
+export function refuseInput(...error: ConstructorParameters<typeof RefusedInput>): never {
+  throw new RefusedInput(...error);
+}
