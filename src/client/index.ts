@@ -24,6 +24,7 @@ export {
   type Recovered,
   type RecoveredByPasskey,
   type Refusals,
+  RefusedInput,
   readRecoveryCode,
   type SeenEvent,
   type SlotStatus,

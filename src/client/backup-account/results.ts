@@ -89,7 +89,12 @@ export type ActionResult = { readonly message: string } & ResultDetails &
         readonly unsettled?: { readonly waitMs: number; readonly awaits?: MissingNodes };
       }
     /** It is too early. Nothing continues by itself: call again at `untilMs`. */
-    | { readonly kind: 'wait'; readonly untilMs: number }
+    | {
+        readonly kind: 'wait';
+        readonly untilMs: number;
+        /** Set if the account takes no changes for now, as after a restore of the fleet. Nothing was announced. */
+        readonly onHold?: true;
+      }
     /** The input cannot be used, so the person must choose or enter another. With the reason `needs-unlock`, unlock first. */
     | { readonly kind: 'refused'; readonly reason: string }
     /** Nothing was done. Ask the person, and call again with `accept: losses`. For `other-key`, `unopened` names the parts. */
@@ -121,7 +126,7 @@ export const STATE_CHANGED: ActionResult = {
   message: 'Your backup settings have changed meanwhile. Check them, and try again.',
 };
 
-export const waitUntil = (untilMs: number): ActionResult => ({
+export const waitUntil = (untilMs: number): ActionResult & { kind: 'wait' } => ({
   kind: 'wait',
   untilMs: Math.ceil(untilMs),
   message: `Try again on ${formatTime(Math.ceil(untilMs / 60_000) * 60_000)}.`,
@@ -219,6 +224,6 @@ function describeFailure(error: HoldfastError, nowMs: number): ActionResult {
   if (reason !== undefined || INPUT_CODES.includes(code))
     return { kind: 'refused', reason: reason ?? code, message: sentence(message) };
   const wait = TooEarly.waitIn(error);
-  if (wait) return waitUntil(nowMs + 1000 * wait.secondsLeft);
+  if (wait) return { ...waitUntil(nowMs + 1000 * wait.secondsLeft), ...(wait.onHold && { onHold: true }) };
   return CONFLICT_CODES.includes(code) ? STATE_CHANGED : { kind: 'unavailable', ...problemOf(error) };
 }

@@ -1,7 +1,6 @@
 /** Turns the results of a `BackupAccount` into the CLI's errors, each with the command that comes next. */
 import type { ActionResult } from '#client';
-import { fail, HoldfastError } from '#protocol/base';
-import { TooEarly } from '#protocol/client';
+import { fail, HoldfastError, systemClock } from '#protocol/base';
 import { describeSeconds } from '../format.ts';
 import type { Log } from '../ui.ts';
 
@@ -31,6 +30,11 @@ export const warnOf =
 /** @throws unless the action is done */
 export function expectDone(result: ActionResult): Done {
   if (result.kind === 'done') return result;
+  if (result.kind === 'wait' && result.cause?.code === 'cooling-off') {
+    const secondsLeft = (result.untilMs - systemClock()) / 1000;
+    const announced = `the change is announced: it takes effect in ${describeSeconds(secondsLeft)} unless the owner cancels it`;
+    fail('cooling-off', result.onHold ? describeHold(secondsLeft) : announced, result.cause.evidence);
+  }
   if (result.cause !== undefined) return explainChange(result.cause);
   if (result.kind === 'refused' && result.reason === 'must-move')
     return fail('not-allowed', 'your key is in a fleet that is being retired. Run: holdfast move');
@@ -43,11 +47,6 @@ export function expectDone(result: ActionResult): Done {
 export function explainChange(error: unknown): never {
   if (!(error instanceof HoldfastError)) throw error;
   const { code, message, evidence } = error;
-  const { secondsLeft, onHold } = TooEarly.waitIn(error) ?? {};
-  if (code === 'cooling-off' && secondsLeft !== undefined) {
-    const announced = `the change is announced: it takes effect in ${describeSeconds(secondsLeft)} unless the owner cancels it`;
-    fail(code, onHold ? describeHold(secondsLeft) : announced, evidence);
-  }
   if (code === 'cancelled') fail(code, 'the owner of the account cancelled this change');
   if (code === 'held-elsewhere') fail(code, HELD_ELSEWHERE);
   if (code === 'no-quorum')

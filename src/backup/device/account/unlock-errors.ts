@@ -1,7 +1,6 @@
 /** Explains why an unlock has failed, with the guesses that are left and the commands that still work. */
-import type { ActionResult, RecoveryMethodId } from '#client';
+import { type ActionResult, type RecoveryMethodId, RefusedInput } from '#client';
 import { fail, RECORD_LOST, systemClock } from '#protocol/base';
-import { RefusedInput } from '#protocol/client';
 import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
 import { expectDone } from './results.ts';

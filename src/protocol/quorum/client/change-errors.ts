@@ -50,10 +50,16 @@ export function failAsReported(code: Code, message: string, evidence: Evidence =
   throw new TooEarly(code, message, { ...evidence, secondsLeft });
 }
 
-/** The person has typed or chosen something that they can correct. */
+/**
+ * The error for something that the person has typed or chosen, and can correct.
+ * @example
+ * const reason = await choosePasscode('123456').catch((error) => error instanceof RefusedInput && error.reason);
+ */
 export class RefusedInput extends HoldfastError {
+  /** Why the input was refused, such as `too-short`. */
   readonly reason: string;
 
+  /** @internal */
   constructor(code: Code, message: string, evidence: Evidence & { readonly reason: string }) {
     super(code, message, evidence);
     this.reason = evidence.reason;
