@@ -5,14 +5,15 @@
 
 import { type Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
+import { adoptKey, exportAllKeys, exportKey, forgetKey, keepKey } from '../device/account/key.ts';
+import { formatKey64 } from '../device/account/key64.ts';
 import {
-  adoptKey,
-  type ExportedKey,
-  exportAllKeys,
-  exportKey,
-  forgetKey,
-  keepKey,
-} from '../device/account/key.ts';
+  type BackupKey,
+  identityOf,
+  legacyIdentityOf,
+  recipientOf,
+  x25519IdentityOf,
+} from '../format/key.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import { type CommonOptions, command, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { inAccount, unlockOf } from './unlock.ts';
@@ -57,7 +58,8 @@ export function key(): Command {
       '--claim',
       'print the claim that two people of your organisation need to reset your account, if a stranger registered it',
     )
-    .action(async ({ digits, x25519, keep, forget, claim, all, adopt, ...options }: Options) => {
+    .action(async (options: Options) => {
+      const { x25519, keep, forget, claim, all, adopt } = options;
       if (claim) return printClaim(options);
       if (forget) return forgetLocalKey(options);
       if (adopt) return adoptCurrentKey(options);
@@ -67,25 +69,27 @@ export function key(): Command {
         all ? exportAllKeys(session, unlock) : [await exportKey(session, unlock)],
       );
       say('warning: anyone who sees this key can open all your backups; no passcode protects it any more');
-      if (x25519)
-        return printX25519(
-          keys.flatMap((key) => key.x25519),
-          options,
-        );
-      const textOf = (exported: ExportedKey): string =>
-        (digits ? exported.digits : exported.identity).reveal();
-      if (!options.json) return print(keys.map(textOf).join('\n'));
-      const [current, ...earlier] = keys.map((key) => ({
-        [digits ? 'key64' : 'identity']: textOf(key),
-        recipient: key.recipient,
-      }));
-      if (all) printJson({ ...current, earlier });
-      else printJson(current);
+      if (x25519) printX25519(keys, options);
+      else await printKeys(keys, options);
     });
 }
 
-function printX25519(identities: ExportedKey['x25519'], { json }: Options): void {
-  const lines = identities.map((identity) => identity.reveal());
+/** Prints the keys as 64 digits, or as identities for `age -i` from version 1.3 on. */
+async function printKeys(keys: readonly BackupKey[], { digits, all, json }: Options): Promise<void> {
+  const textOf = (key: BackupKey): string => (digits ? formatKey64(key) : identityOf(key)).reveal();
+  if (!json) return print(keys.map(textOf).join('\n'));
+  const [current, ...earlier] = await Promise.all(
+    keys.map(async (key) => ({
+      [digits ? 'key64' : 'identity']: textOf(key),
+      recipient: await recipientOf(key),
+    })),
+  );
+  printJson(all ? { ...current, earlier } : current);
+}
+
+/** Prints the identities that open backups for X25519 alone, with `age -i` of any version. None is the backup key. */
+function printX25519(keys: readonly BackupKey[], { json }: Options): void {
+  const lines = keys.flatMap((key) => [x25519IdentityOf(key).reveal(), legacyIdentityOf(key).reveal()]);
   if (json) printJson({ identities: lines });
   else
     print(

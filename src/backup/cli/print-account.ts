@@ -6,7 +6,7 @@ import { systemClock } from '#protocol/base';
 import { renameMembers } from '#protocol/schema';
 import { describeAlert, newPasscodeCommand } from '../device/account/alerts.ts';
 import { type AccountEvent, readableEvents } from '../device/account/events.ts';
-import { type DeviceStatus, dismissAlerts, readStatus } from '../device/account/status.ts';
+import { type AccountStatus, dismissAlerts, readStatus } from '../device/account/status.ts';
 import { describeSkipped, describeUnsettled, describeWait, formatDate } from '../device/format.ts';
 import { describeEvent, describeEventGaps, TIME_UNKNOWN } from '../device/format-events.ts';
 import type { CommonOptions } from './options.ts';
@@ -24,7 +24,7 @@ export function showAccount(options: CommonOptions & { dismiss?: true }, more: o
   });
 }
 
-function printAccount(account: DeviceStatus, hasKey: boolean): void {
+function printAccount(account: AccountStatus, hasKey: boolean): void {
   const { alerts, registered, standIn, recoveryCode, passkeys, contacts } = account;
   for (const alert of alerts) print(`${alert.isUrgent ? 'URGENT' : 'Note'}: ${describeAlert(alert)}`);
   if (alerts.some(({ kind }) => kind === 'reset-order'))
@@ -41,7 +41,7 @@ function printAccount(account: DeviceStatus, hasKey: boolean): void {
   printNodes(account);
 }
 
-function printPasscode(account: DeviceStatus): void {
+function printPasscode(account: AccountStatus): void {
   const { locked, guessesLeft, guessesUsed, guessesSkipped, nextGuess } = account;
   const guesses = locked
     ? 'LOCKED: all guesses are used up'
@@ -57,7 +57,7 @@ function printPasscode(account: DeviceStatus): void {
     print(`The next guess is allowed ${describeWait(nextGuess.secondsLeft, systemClock())}.`);
 }
 
-function nextWithoutPasscode(account: DeviceStatus, hasKey: boolean): string {
+function nextWithoutPasscode(account: AccountStatus, hasKey: boolean): string {
   const command = newPasscodeCommand(account, hasKey);
   if (hasKey) return `This device keeps your key, so restore asks for nothing here. Next: ${command}.`;
   return account.methods.length > 0
@@ -65,7 +65,7 @@ function nextWithoutPasscode(account: DeviceStatus, hasKey: boolean): string {
     : `There is no recovery code and no passkey. Perhaps another device of yours keeps the key: run holdfast status there. If none does, begin with a new key, which opens no backup made so far: ${command}.`;
 }
 
-function printNodes(account: DeviceStatus): void {
+function printNodes(account: AccountStatus): void {
   const { nodes, generation, guessesSkipped, unreachable, history, standIn } = account;
   print('');
   const noteOn = (node: (typeof nodes)[number]) =>
@@ -97,7 +97,7 @@ function describe(event: AccountEvent): string {
 }
 
 /** The account as `--json` prints it. */
-function accountJson(account: DeviceStatus): object {
+function accountJson(account: AccountStatus): object {
   return {
     ...renameMembers({ unreachable: 'silent' }, account),
     waiting: account.waiting.map((change) => ({ ...change, method: change.method.kind })),

@@ -300,11 +300,11 @@ describe(
 
     it('is told that an earlier key has kept its recovery code, until she replaces it', async () => {
       await phone.json(['recovery-code', 'generate'], { passcode: PIN });
-      const warning = 'there is a recovery code from before your new key';
+      const warning = 'URGENT: An earlier key still has a part of your account';
       await replaceKeyOn(phone.home, NEW_PIN);
-      expect((await phone.run(['status'])).err).toContain(warning);
+      expect((await phone.run(['status'])).out).toContain(warning);
       await phone.json(['recovery-code', 'generate', '--yes'], { passcode: NEW_PIN });
-      expect((await phone.run(['status'])).err).not.toContain(warning);
+      expect((await phone.run(['status'])).out).not.toContain(warning);
     });
   },
   BUSY_MS,

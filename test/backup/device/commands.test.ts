@@ -15,6 +15,7 @@ import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { checkKey } from '../../../src/backup/device/backups/key-check.ts';
 import { describeEvent } from '../../../src/backup/device/format-events.ts';
 import { HoldfastError } from '../../../src/client/index.ts';
+import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { World, withLongTimeouts } from '../../client/backup-account/world.ts';
 import { answering, NEW_PIN, PIN, rotation, setUp, Terminal, typing, yes } from './terminal.ts';
 
@@ -158,7 +159,7 @@ test('a device that keeps the key still prints it after a deletion', async () =>
     await exportKey(session, kept),
     ...(await exportAllKeys(session, kept)),
   ]);
-  expect(printed.map(({ digits }) => digits.reveal().replaceAll('-', ''))).toEqual([key, key]);
+  expect(printed.map((secret) => toHex(secret.reveal()))).toEqual([key, key]);
 });
 
 test('a device that prints its kept key says if that was replaced', async () => {

@@ -23,6 +23,7 @@ import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { generateKey } from '../../../src/client/index.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
+import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { Device } from '../../cli/person.ts';
@@ -242,7 +243,7 @@ it(
     await setTimeout(2000);
     const key = generateKey();
     await new Device(next.path).json([...command, '--finish', '--yes'], { key, passcode: '592716' });
-    expect((await keyOn(laptop, withPin('592716'))).digits.reveal().replaceAll('-', '')).toBe(key);
+    expect(toHex((await keyOn(laptop, withPin('592716'))).reveal())).toBe(key);
   },
   BUSY_MS,
 );
@@ -328,9 +329,7 @@ it(
     expect((await laptop.run(['key'], { passcode: PIN })).err).toContain('--recovery-code-fd');
     const instead = [{ method: RECOVERY_CODE, ask: typing(code) }];
     const ask = () => expect.fail('it asks for the passcode');
-    expect((await keyOn(home, { method: PASSCODE, ask, instead })).digits.reveal().replaceAll('-', '')).toBe(
-      key,
-    );
+    expect(toHex((await keyOn(home, { method: PASSCODE, ask, instead })).reveal())).toBe(key);
     expect(await laptop.json(['status'])).toMatchObject({ standIn: true, guessesUsed: 0 });
 
     await laptop.json(['key', '--adopt'], { 'recovery-code': code });

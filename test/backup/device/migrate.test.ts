@@ -12,7 +12,7 @@ import { rotateKey } from '../../../src/backup/device/account/rotate.ts';
 import { checkKey } from '../../../src/backup/device/backups/key-check.ts';
 import { earlierToolsKey, toolsKey } from '../../../src/backup/device/backups/tool-passwords.ts';
 import { claimOf, generateKey, ownerOf, ownerScalar, PASSCODE } from '../../../src/client/index.ts';
-import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { NO_ID, toHex } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS, World, withLongTimeouts } from '../../client/backup-account/world.ts';
 import { replaceKey } from '../../client/replace-key.ts';
 import { NEW_PIN, no, PIN, PROFILE, rotation, Terminal, typing, yes } from './terminal.ts';
@@ -74,10 +74,7 @@ test('kept keys and the keys for other programs stay, and leave the profile, eve
   await terminal.run(checkKey);
   writeFileSync(file, before);
   const keys = await terminal.run((session) => exportAllKeys(session, kept));
-  expect(keys.map(({ digits }) => base64url(digits.reveal().replaceAll('-', '')))).toEqual([
-    base64url(key),
-    earlier,
-  ]);
+  expect(keys.map((secret) => base64url(toHex(secret.reveal())))).toEqual([base64url(key), earlier]);
   expect(base64url((await terminal.run((session) => toolsKey(session, kept, false))).reveal())).toBe(tools);
   expect(base64url((await terminal.run((session) => earlierToolsKey(session, kept, 1))).reveal())).toBe(
     earlierTools,

@@ -7,6 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { exportKey, readBackupKey } from '../../../src/backup/device/account/key.ts';
+import { formatKey64 } from '../../../src/backup/device/account/key64.ts';
 import { makeRecoveryCode } from '../../../src/backup/device/account/methods.ts';
 import { moveKey, moveWithKey } from '../../../src/backup/device/account/move.ts';
 import { setPasscode } from '../../../src/backup/device/account/passcode.ts';
@@ -217,7 +218,7 @@ describe(
       const before = await fleets.home('grace', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'grace');
       const code = await addRecoveryCode(before);
-      const { digits } = await on(before, (session) => exportKey(session, withPin));
+      const digits = formatKey64(await on(before, (session) => exportKey(session, withPin)));
       const home = await fleets.home('grace', 'laptop', fleets.profiles.both);
       const wrong = new Secret(systemRandom(32));
       await expect(on(home, (session) => moveWithKey(session, wrong))).rejects.toMatchObject({

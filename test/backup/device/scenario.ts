@@ -18,6 +18,7 @@ import { dismissAlerts, readStatus } from '../../../src/backup/device/account/st
 import type { Unlock } from '../../../src/backup/device/account/unlock.ts';
 import { checkKey } from '../../../src/backup/device/backups/key-check.ts';
 import { generateKey, HoldfastError, PASSCODE } from '../../../src/client/index.ts';
+import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { type PhoneStep, type Step, steal } from '../../client/backup-account/scenario.ts';
 import { DAY_MS, World } from '../../client/backup-account/world.ts';
 import { answering, no, Terminal, typing, yes } from './terminal.ts';
@@ -177,8 +178,7 @@ export class Scenario {
       'key --adopt': (session) => adoptKey(session, how),
       'key with a wrong passcode': async (session) =>
         way && 'passcode' in way && exportKey(session, answering({ passcode: `wrong ${generateKey()}` })),
-      key: async (session) =>
-        world.printed.push((await exportKey(session, how)).digits.reveal().replaceAll('-', '')),
+      key: async (session) => world.printed.push(toHex((await exportKey(session, how)).reveal())),
       'key --keep or --forget': (session) => {
         this.#everKept.add(terminal);
         return keeps ? forgetKey(session, confirm) : keepKey(session, how);

@@ -31,14 +31,10 @@ export function describeAlert(alert: Alert): string {
   return `${message} If all is well, run: holdfast status --dismiss${otherwise}`;
 }
 
-/** Describes the urgent alerts of these kinds. */
-export async function describeAlerts(
-  session: Session,
-  kinds: readonly Alert['kind'][],
-): Promise<readonly string[]> {
-  return (await alertsOf(session))
-    .filter(({ kind, isUrgent }) => isUrgent && kinds.includes(kind))
-    .map(describeAlert);
+/** Warns of the urgent alerts of these kinds. */
+export async function warnOfAlerts(session: Session, kinds: readonly Alert['kind'][]): Promise<void> {
+  for (const alert of await alertsOf(session))
+    if (alert.isUrgent && kinds.includes(alert.kind)) session.log(`warning: ${describeAlert(alert)}`);
 }
 
 /** Prefers a way to the key that still works, because a new key opens no old backup. */

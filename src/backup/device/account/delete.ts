@@ -27,8 +27,7 @@ export async function deleteKey(
   resetOrder?: ResetOrder,
 ): Promise<readonly Deletion[]> {
   const { account, home, log } = session;
-  await readState(session);
-  const { passcode, hasRecoveryCode } = (await account.lastReading()) ?? {};
+  const { passcode, hasRecoveryCode } = (await readState(session)).reading;
   const hasPasscode = passcode !== undefined && !passcode.isRecordLost;
   for (const how of unlocks)
     if (how.method.kind === 'passcode' ? hasPasscode : hasRecoveryCode) await unlock(session, how);

@@ -1,7 +1,9 @@
 /**
- * The history of the account, as the nodes recorded it. It also shows guesses and announcements of others.
+ * The history of the account, as the nodes recorded it. It also shows guesses and announcements of others. The web client
+ * runs this file too.
  */
-import type { SeenEvent } from '#client';
+import { type AccountOverview, isStandIn, medianTimeMs, type SeenEvent } from '#client';
+import { methodName } from '../format.ts';
 
 export interface AccountEvent extends Omit<SeenEvent, 'seen'> {
   /** The median of the nodes' clocks, in milliseconds since 1970; 0 if no node knows it. */
@@ -16,6 +18,36 @@ export interface AccountEvent extends Omit<SeenEvent, 'seen'> {
   readonly isRotation?: true;
   /** Names of the nodes that report it. */
   readonly nodes: readonly string[];
+}
+
+/** Lists the account's events, the newest first. It leaves out those of a passcode that nobody knows. */
+export function historyOf({
+  fleet,
+  passcode: { registration },
+  methods,
+  events,
+}: AccountOverview): readonly AccountEvent[] {
+  const standIn = registration && isStandIn(registration) ? registration.digest : undefined;
+  const nodeOf = (id: string): string => fleet.nodes.find((node) => node.id === id)?.name ?? id;
+  return events
+    .filter(
+      ({ kind, digest }) => digest !== standIn || !['registered', 'guess', 'locked', 'erased'].includes(kind),
+    )
+    .map(({ seen, method, ...event }) => {
+      // Another passkey may have had this slot before.
+      const { passkey } =
+        methods.find(
+          ({ registration: { slot, generation } }) => slot === event.slot && generation === event.generation,
+        ) ?? {};
+      return {
+        ...event,
+        firstTimeMs: medianTimeMs(seen.map((report) => report.firstTimeMs)),
+        timeMs: medianTimeMs(seen.map((report) => report.timeMs)),
+        method: method === undefined ? event.slot : methodName(method),
+        ...(passkey && { passkey: passkey.name }),
+        nodes: seen.map(({ node }) => nodeOf(node)).sort(),
+      };
+    });
 }
 
 const WRITES: readonly AccountEvent['kind'][] = ['registered', 'replaced', 'deleted', 'freed'];

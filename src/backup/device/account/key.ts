@@ -5,59 +5,37 @@
 
 import { bech32 } from '@scure/base';
 import { fail, Secret, toHex } from '#protocol/base';
-import {
-  type BackupKey,
-  HYBRID,
-  identityOf,
-  legacyIdentityOf,
-  recipientOf,
-  x25519IdentityOf,
-} from '../../format/key.ts';
+import { type BackupKey, HYBRID, recipientOf } from '../../format/key.ts';
 import type { ConfirmLoss } from '../ui.ts';
-import { describeAlerts } from './alerts.ts';
-import { formatKey64, parseKey64 } from './key64.ts';
-import { keyOfDigits, keysAtHand, ownerNameOf, usedKey } from './recipient.ts';
+import { warnOfAlerts } from './alerts.ts';
+import { parseKey64 } from './key64.ts';
+import { keyOfDigits, keyOfOwner, keysAtHand, ownerNameOf, usedKey } from './recipient.ts';
 import { expectDone, isTolerable } from './results.ts';
 import type { Session } from './session.ts';
 import { type Unlock, unlock, unlockWithKey } from './unlock.ts';
 
-export interface ExportedKey {
-  /** "AGE-SECRET-KEY-PQ-1...", for `age -i` from version 1.3 on. */
-  readonly identity: Secret<string>;
-  /**
-   * For `age -i` of any version: the identities that open backups for X25519 alone. Neither is the backup
-   * key.
-   */
-  readonly x25519: readonly Secret<string>[];
-  /** The same key as 64 digits. */
-  readonly digits: Secret<string>;
-  readonly recipient: string;
-}
-
 /** Returns the key with which this device backs up, if it keeps that. It sends no request. */
 export async function keptKey({ account }: Session): Promise<BackupKey | undefined> {
   const used = await usedKey(account);
-  return used?.isSaved
-    ? (await keysAtHand(account)).find((key) => ownerNameOf(key) === used.owner)
-    : undefined;
+  return used?.isSaved ? keyOfOwner(account, used.owner) : undefined;
 }
 
 /**
- * Returns the backup key in the forms that other tools accept.
+ * Returns the backup key, to print it.
  * @throws errors of unlocking, unless this device keeps a key
  */
-export async function exportKey(session: Session, how: Unlock): Promise<ExportedKey> {
+export async function exportKey(session: Session, how: Unlock): Promise<BackupKey> {
   try {
-    return await formatsOf((await unlock(session, how)).key);
+    return await (await unlock(session, how)).key;
   } catch (error) {
     const kept = how.mayUseKept && (await keptKey(session));
-    if (!kept) return formatsOf((await keptAfterDeletion(session, how, error))[0]);
+    if (!kept) return (await keptAfterDeletion(session, how, error))[0];
     if (!isTolerable(error)) throw error;
-    for (const line of await describeAlerts(session, ['key-replaced'])) session.log(`warning: ${line}`);
+    await warnOfAlerts(session, ['key-replaced']);
     session.log(
       `warning: this device keeps this key, and it is not known whether the fleet still does: ${error.message}`,
     );
-    return formatsOf(kept);
+    return kept;
   }
 }
 
@@ -98,21 +76,8 @@ export async function earlierKeysOf({ account }: Session, key: BackupKey): Promi
   }
 }
 
-export async function exportAllKeys(session: Session, how: Unlock): Promise<readonly ExportedKey[]> {
-  const keys = await unlockAllKeys(session, how).catch((error: unknown) =>
-    keptAfterDeletion(session, how, error),
-  );
-  return Promise.all(keys.map(formatsOf));
-}
-
-async function formatsOf(key: BackupKey): Promise<ExportedKey> {
-  return {
-    identity: identityOf(key),
-    x25519: [x25519IdentityOf(key), legacyIdentityOf(key)],
-    digits: formatKey64(key),
-    recipient: await recipientOf(key),
-  };
-}
+export const exportAllKeys = (session: Session, how: Unlock): Promise<readonly BackupKey[]> =>
+  unlockAllKeys(session, how).catch((error: unknown) => keptAfterDeletion(session, how, error));
 
 /**
  * Lets this device back up under the account's current key, and accepts the account as a restored fleet has it.

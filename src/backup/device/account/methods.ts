@@ -2,7 +2,6 @@
 import type { AccountState, CancelResult, Passkey, PendingChange } from '#client';
 import { escapeInvisible, fail } from '#protocol/base';
 import type { ConfirmLoss } from '../ui.ts';
-import { opensKeyOf, passkeysOf } from './account.ts';
 import { unlockCurrent } from './passcode.ts';
 import { expectDone, warnOf } from './results.ts';
 import { readState, requireWritable, resumeChanges, type Session } from './session.ts';
@@ -26,9 +25,11 @@ export async function makeRecoveryCode(
   show: (code: string) => void,
   confirm: ConfirmLoss,
 ): Promise<void> {
-  const { methods } = await readState(session);
+  const {
+    methods,
+    reading: { hasRecoveryCode },
+  } = await readState(session);
   await requireWritable(session);
-  const { hasRecoveryCode = false } = (await session.account.lastReading()) ?? {};
   if (hasRecoveryCode)
     await confirm(
       methods.some(({ kind }) => kind === 'recovery-code') ? REPLACED : `${REPLACED} ${EARLIER_KEY}`,
@@ -51,7 +52,7 @@ export async function addRecoveryCode(
 
 export async function listPasskeys(session: Session): Promise<readonly Passkey[]> {
   await resumeChanges(session);
-  return passkeysOf((await session.account.overview()).methods);
+  return (await session.account.overview()).methods.flatMap(({ passkey }) => passkey ?? []);
 }
 
 /**
@@ -67,7 +68,7 @@ export async function removePasskey(
 ): Promise<void> {
   const { account } = session;
   await resumeChanges(session);
-  const { methods, passcode } = await account.overview();
+  const { methods } = await account.overview();
   const exact = methods.filter(({ passkey }) => passkey?.name === name);
   // Nobody can type an invisible character, or tell the Unicode forms of an accent apart.
   const plain = (text: string): string => escapeInvisible(text).normalize();
@@ -78,8 +79,7 @@ export async function removePasskey(
       'not-found',
       `${found ? 'more than one passkey' : 'no passkey'} of this account is called "${name}"`,
     );
-  const isEarlier =
-    passcode.registration && !opensKeyOf(passcode.registration, found.registration.core.ownerKey);
+  const isEarlier = !account.state.methods.some(({ id }) => id === found.id);
   await confirm(`This passkey will no longer open your backups.${isEarlier ? ` ${EARLIER_KEY}` : ''}`);
   if (!hasOwnerKey(account.state)) await unlockCurrent(session, how);
   expectDone(await account.removeMethod(found.id));

@@ -61,8 +61,7 @@ const keyOption = (given: BackupKey | undefined) => ({ key: given && toHex(given
 /** Returns the recipient of the key that this device has just begun to use. */
 async function newRecipient(session: Session): Promise<string> {
   await leaveV1Fleet(session.home);
-  await readState(session);
-  const { owner } = session.account.state;
+  const { owner } = await readState(session);
   const current = (await session.account.ownerKeys()).find((key) => key.owner === owner);
   return (
     recipientsIn(current)?.recipient ?? fail('stale-generation', 'another device has stored a key meanwhile')
@@ -83,7 +82,7 @@ export async function setPasscode(
   const { replace, resetOrder, given, confirm } = options;
   const before = await usedKey(account);
   if (!replace && (before || session.profile.backup)) fail('not-allowed', HAS_PASSCODE);
-  const { screen, owner } = await readState(session);
+  const { screen, owner, reading } = await readState(session);
   // An earlier try has just taken effect. Otherwise the command that a person repeats after the waiting time would
   // make yet another key, and wait again.
   if (given === undefined && screen === 'on' && owner !== before?.owner) {
@@ -91,7 +90,7 @@ export async function setPasscode(
     return newRecipient(session);
   }
   const isEmpty = screen === 'off';
-  const isInOldFleet = (await account.lastReading())?.unmoved === 'passcode';
+  const isInOldFleet = reading.unmoved === 'passcode';
   if (isInOldFleet && given === undefined && resetOrder === undefined) fail('held-elsewhere', HELD_ELSEWHERE);
   if (!replace && !isEmpty) fail('not-allowed', HAS_KEY);
   await requireWritable(session);
@@ -99,7 +98,7 @@ export async function setPasscode(
     await unlockWithKey(session, given, NOT_THE_KEY);
     return storePasscode(session, given, askNew);
   }
-  if (!isEmpty && resetOrder === undefined && !(await account.lastReading())?.passcode?.isRecordLost)
+  if (!isEmpty && resetOrder === undefined && !reading.passcode?.isRecordLost)
     fail('not-allowed', given ? `${NOT_THE_KEY}: ${HAS_OTHER_KEY}` : HAS_OTHER_KEY);
   if (!isEmpty)
     await confirm(

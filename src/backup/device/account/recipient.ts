@@ -29,6 +29,12 @@ export const recordKeyIn = ({ ownerScalar }: OwnerKey): RecordKey =>
 export const keysAtHand = async (account: BackupAccount): Promise<readonly BackupKey[]> =>
   (await account.keysForRestore()).map(keyOfDigits);
 
+/** Returns the backup key of this public owner key, if it is at hand. */
+export const keyOfOwner = async (
+  account: BackupAccount,
+  owner: string | undefined,
+): Promise<BackupKey | undefined> => (await keysAtHand(account)).find((key) => ownerNameOf(key) === owner);
+
 /** Returns the key with which this device backs up, or did until another device replaced it. It sends no request. */
 export const usedKey = async (account: BackupAccount): Promise<OwnerKey | undefined> =>
   (await account.ownerKeys()).find(({ status }) => status === 'active' || status === 'replaced');

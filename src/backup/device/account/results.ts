@@ -27,6 +27,9 @@ export const warnOf =
     log(`warning: ${error.message}`);
   };
 
+export const failAsChanged = (): never =>
+  fail('stale-generation', 'the account has changed meanwhile. Run: holdfast status');
+
 /** @throws unless the action is done */
 export function expectDone(result: ActionResult): Done {
   if (result.kind === 'done') return result;
@@ -38,8 +41,7 @@ export function expectDone(result: ActionResult): Done {
   if (result.cause !== undefined) return explainChange(result.cause);
   if (result.kind === 'refused' && result.reason === 'must-move')
     return fail('not-allowed', 'your key is in a fleet that is being retired. Run: holdfast move');
-  if (result.kind === 'state-changed')
-    return fail('stale-generation', 'the account has changed meanwhile. Run: holdfast status');
+  if (result.kind === 'state-changed') return failAsChanged();
   return fail(result.kind === 'wrong' ? 'wrong-passcode' : 'not-allowed', result.message);
 }
 

@@ -16,7 +16,7 @@ import { unfinishedV1Move } from '../v1/fleet.ts';
 import { isInV1Fleet } from '../v1/profile.ts';
 import { unlockWithOldRotation } from './migrate.ts';
 import { keysAtHand } from './recipient.ts';
-import { expectDone, isTolerable } from './results.ts';
+import { expectDone, failAsChanged, isTolerable } from './results.ts';
 import { readState, type Session } from './session.ts';
 import { once, type Unlock, unlock } from './unlock.ts';
 
@@ -75,21 +75,17 @@ export async function rotateKey(session: Session, dialog: RotationDialog): Promi
 }
 
 async function describe(session: Session, result: ActionResult, resumed: boolean): Promise<RotationResult> {
-  const { account, profile } = session;
+  const { account, home, profile } = session;
   const slot = (await account.lastReading())?.account;
-  await session.home.removeFromOldRotation((saved) => saved.slot === slot);
-  await readState(session);
+  await home.removeFromOldRotation((saved) => saved.slot === slot);
+  const { reading } = await readState(session);
   const [key] = await keysAtHand(account);
-  const reading = await account.lastReading();
-  if (key === undefined || reading === undefined)
-    return fail('stale-generation', 'the account has changed meanwhile');
-  const unfinished = [...(result.unfinished ?? []), ...unfinishedV1Move(profile)];
   return {
     fleet: reading.home.fleet,
     resumed,
     ended: result.ended ?? [],
-    unfinished,
-    recipient: await recipientOf(key),
+    unfinished: [...(result.unfinished ?? []), ...unfinishedV1Move(profile)],
+    recipient: await recipientOf(key ?? failAsChanged()),
   };
 }
 
@@ -117,13 +113,14 @@ async function unlockForRotation(
   session: Session,
   { old, newPasscode, readBoth }: Prompts,
 ): Promise<boolean> {
-  const { account, log } = session;
-  const { guessesLeft = 0 } = await readState(session);
-  const rotation = (await account.lastReading())?.rotation;
+  const {
+    guessesLeft = 0,
+    reading: { rotation },
+  } = await readState(session);
   if (await opensSavedKey(session, newPasscode)) return true;
   const byNewPasscode = async (): Promise<boolean> => {
     requireSpareGuess(session);
-    log('trying the new passcode, to finish an earlier rotation');
+    session.log('trying the new passcode, to finish an earlier rotation');
     await unlock(session, { method: PASSCODE, ask: newPasscode });
     return true;
   };

@@ -1,6 +1,13 @@
 /** Opens this device's `BackupAccount` for one command. Every rule about the account is in that object. */
 import { join } from 'node:path';
-import { type AccountState, BackupAccount, memoryTexts, type Resumed, type VaultPolicy } from '#client';
+import {
+  type AccountReading,
+  type AccountState,
+  BackupAccount,
+  memoryTexts,
+  type Resumed,
+  type VaultPolicy,
+} from '#client';
 import { fileStorage } from '#client/node';
 import { hashWithOpenSsl, multiplyWithOpenSsl } from '#platform/openssl';
 import { useNativeBase64url } from '#platform/system';
@@ -71,27 +78,30 @@ export async function withAccount<T>(
 
 export const EARLIER_PASSCODE = 'finished an earlier change: the passcode that you chose then is active';
 
+/** The account's state, and the reading from which it is computed. */
+export type FreshState = AccountState & { readonly reading: AccountReading };
+
 /**
  * Continues what this device has begun, and reads the account. It makes no guess, and asks for nothing.
  * @throws what keeps the fleet from answering
  */
-export async function readState(session: Session): Promise<AccountState> {
-  const { account, log } = session;
+export async function readState(session: Session): Promise<FreshState> {
+  const { account, home, log } = session;
   const before = await account.lastReading();
   await resumeChanges(session);
   const state = await account.refresh();
   if (state.problem !== undefined) throw state.problem.cause;
-  const reading = await account.lastReading();
+  const reading = (await account.lastReading()) as AccountReading;
   if (
     before?.owner !== undefined &&
-    before.owner === reading?.owner &&
+    before.owner === reading.owner &&
     before.home.fleet !== reading.home.fleet
   )
     log('your backup key was moved to the newer fleet, under the same passcode');
   // Only a key that this device has made becomes its own without an unlock.
-  if (before !== undefined && before.owner !== reading?.owner && state.screen === 'on') log(EARLIER_PASSCODE);
-  if (reading !== undefined) await forgetOldRotation(session.home, reading);
-  return state;
+  if (before !== undefined && before.owner !== reading.owner && state.screen === 'on') log(EARLIER_PASSCODE);
+  await forgetOldRotation(home, reading);
+  return { ...state, reading };
 }
 
 export async function resumeChanges({ account, log }: Session): Promise<void> {

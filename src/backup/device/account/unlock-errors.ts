@@ -1,5 +1,5 @@
 /** Explains why an unlock has failed, with the guesses that are left and the commands that still work. */
-import { type ActionResult, type RecoveryMethodId, RefusedInput } from '#client';
+import type { ActionResult, RecoveryMethodId } from '#client';
 import { fail, RECORD_LOST, systemClock } from '#protocol/base';
 import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
@@ -9,7 +9,6 @@ import type { Session } from './session.ts';
 export const OTHER_METHODS =
   'A device that keeps the key (holdfast key --keep) still opens your backups and sets another passcode at once (holdfast passcode change). So does a recovery code (holdfast passcode change --recovery-code), and so does a passkey (holdfast passcode change --passkey)';
 const LOCKED = `${OTHER_METHODS}. Only if you have none of them, begin with a new key, which opens no backup made so far: holdfast passcode start-over`;
-const IS_CODE = 'this is a recovery code, and no guess was made. Run the command again with --recovery-code';
 
 /** Says when the next guess is allowed, in words and as evidence. */
 function nextGuess(atMs: number | undefined) {
@@ -22,17 +21,12 @@ function nextGuess(atMs: number | undefined) {
   };
 }
 
-/** @param failure the result of `unlock`, or the error of reading the input */
 export async function failUnlock(
   { account }: Session,
   method: RecoveryMethodId,
-  failure: unknown,
+  result: ActionResult,
 ): Promise<never> {
-  const cause = failure instanceof Error ? failure : (failure as ActionResult).cause;
-  if (cause instanceof RefusedInput && cause.reason === 'recovery-code')
-    fail(cause.code, IS_CODE, cause.evidence);
-  if (cause !== undefined) throw cause;
-  const result = failure as ActionResult;
+  if (result.cause !== undefined) throw result.cause;
   const { passcode, hasRecoveryCode } = (await account.lastReading()) ?? {};
   const name = methodName(method);
   if (method.kind === 'passcode' ? passcode === undefined : !hasRecoveryCode && result.kind === 'wrong')

@@ -6,6 +6,7 @@ import {
   PASSCODE,
   passcodeInputs,
   type RecoveryMethodId,
+  RefusedInput,
   readRecoveryCode,
   type UnlockInput,
 } from '#client';
@@ -17,8 +18,9 @@ import { describeSnapshot } from '../format-restore.ts';
 import { adoptV1Key } from '../v1/adopt-key.ts';
 import { leaveV1Fleet } from '../v1/fleet.ts';
 import { isInV1Fleet } from '../v1/profile.ts';
-import { describeAlerts } from './alerts.ts';
-import { keysAtHand, ownerNameOf } from './recipient.ts';
+import { warnOfAlerts } from './alerts.ts';
+import { keyOfOwner, ownerNameOf } from './recipient.ts';
+import { failAsChanged } from './results.ts';
 import { readState, type Session } from './session.ts';
 import { failUnlock, OTHER_METHODS } from './unlock-errors.ts';
 
@@ -62,23 +64,22 @@ export function once<T>(ask: () => Promise<T>): () => Promise<T> {
  */
 export async function unlock(session: Session, how: Unlock): Promise<Unlocked> {
   const { account, log } = session;
-  const { screen, needsUnlock, methods } = await readState(session);
+  const { screen, needsUnlock, methods, reading } = await readState(session);
   if (how.mayUseKept && screen === 'on' && !needsUnlock)
     return keyFrom(session, { kind: 'done', message: '' });
   if (how.method.kind === 'passkey') return unlockWithKey(session, decodeKey(await how.ask()), NOT_THIS_USER);
-  const reading = await account.lastReading();
-  if (reading?.isEmpty) fail('not-found', 'the fleet holds no backup key for this account');
+  if (reading.isEmpty) fail('not-found', 'the fleet holds no backup key for this account');
   if (how.method.kind === 'recovery-code') {
     const recoveryCode = await how.ask();
     const input = readRecoveryCode(recoveryCode);
     return finish(session, how.method, await account.unlock({ recoveryCode }), input);
   }
-  if (reading?.passcode?.state === 'stand-in') {
+  if (reading.passcode?.state === 'stand-in') {
     const other = how.instead?.find(({ method }) => methods.some(({ kind }) => kind === method.kind));
     return unlock(session, other ?? fail('configuration', NO_PASSCODE));
   }
   // Say this before the prompt, because a restore of the fleet changes which passcode is the right one.
-  if (reading?.passcode?.fromSnapshot) log(`warning: ${describeSnapshot(reading.passcode.fromSnapshot)}`);
+  if (reading.passcode?.fromSnapshot) log(`warning: ${describeSnapshot(reading.passcode.fromSnapshot)}`);
   return unlockWithPasscode(session, how.ask.raw ? await how.ask.raw() : utf8(await how.ask()));
 }
 
@@ -98,15 +99,17 @@ export async function unlockWithKey(session: Session, key: BackupKey, unknown: s
   return keyFrom(session, await account.unlock({ key: toHex(key.reveal()) }));
 }
 
+const IS_CODE = 'this is a recovery code, and no guess was made. Run the command again with --recovery-code';
 const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';
 
 /** Tries the second form of a passcode only aloud, and never with the last guess. */
 async function unlockWithPasscode(session: Session, typed: Uint8Array): Promise<Unlocked> {
   const { account, log } = session;
   const registered = async () => (await account.vault()).account.registration(PASSCODE).catch(unlessLost);
-  const [input, clean] = await passcodeInputs(typed, registered).catch((error: unknown) =>
-    failUnlock(session, PASSCODE, error),
-  );
+  const [input, clean] = await passcodeInputs(typed, registered).catch((error: unknown) => {
+    if (!(error instanceof RefusedInput) || error.reason !== 'recovery-code') throw error;
+    return fail(error.code, IS_CODE, error.evidence);
+  });
   const result = await unlockSettled(session, { passcode: input });
   if (clean !== undefined && result.kind === 'done')
     log(`${NOT_PLAIN}. Choose one that you can type: holdfast passcode change`);
@@ -150,27 +153,23 @@ async function finish(
   result: ActionResult,
   input: Secret<Uint8Array>,
 ): Promise<Unlocked> {
-  if (result.kind !== 'done' && result.kind !== 'earlier-key') return failUnlock(session, method, result);
-  const unlocked = { ...(await keyFrom(session, result)), input };
+  const unlocked = { ...(await keyFrom(session, result, method)), input };
   if (unlocked.isCurrent && !isInV1Fleet(session.profile)) await leaveV1Fleet(session.home);
   return { ...unlocked, isCurrent: unlocked.isCurrent || (await adoptV1Key(session, method, unlocked.key)) };
 }
 
 /** Returns the key that an unlock has opened, and tells the person what it has cancelled, and what still waits. */
-export async function keyFrom(session: Session, result: ActionResult): Promise<Unlocked> {
+export async function keyFrom(session: Session, result: ActionResult, method = PASSCODE): Promise<Unlocked> {
   const { account, log } = session;
-  if (result.kind !== 'done' && result.kind !== 'earlier-key') return failUnlock(session, PASSCODE, result);
+  if (result.kind !== 'done' && result.kind !== 'earlier-key') return failUnlock(session, method, result);
   const { liars = 0, cancellations = [] } = result;
   if (liars > 0) log(`warning: ${liars} of the nodes gave false answers: tell the operator`);
   if (result.kind === 'done' && result.cancelled)
     log(
       'warning: a reset or another change of your account was pending, and is cancelled now. If you did not ask for it, secure your login',
     );
-  for (const line of await describeAlerts(session, ['pending-change', 'reset-order']))
-    log(`warning: ${line}`);
+  await warnOfAlerts(session, ['pending-change', 'reset-order']);
   const owner = result.kind === 'done' ? account.state.owner : result.owner;
-  const key = (await keysAtHand(account)).find((candidate) => ownerNameOf(candidate) === owner);
-  if (key === undefined)
-    return fail('stale-generation', 'the account has changed meanwhile. Run: holdfast status');
+  const key = (await keyOfOwner(account, owner)) ?? failAsChanged();
   return { key, isCurrent: result.kind === 'done', liars, cancellations };
 }

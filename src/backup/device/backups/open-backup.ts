@@ -5,7 +5,7 @@ import { fail, type Id } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, recipientsOf } from '../../format/key.ts';
 import type { Version } from '../../storage/versions.ts';
-import { describeAlerts } from '../account/alerts.ts';
+import { warnOfAlerts } from '../account/alerts.ts';
 import { earlierKeysOf, keptKey } from '../account/key.ts';
 import { keysAtHand, ownerNameOf, type Recipients, recipientsIn, usedKey } from '../account/recipient.ts';
 import { readState, type Session } from '../account/session.ts';
@@ -45,8 +45,7 @@ export async function openBackup(
   const newest = versions.find(({ header }) => header.slot === slot) ?? versions[0];
   const local = await openWithKeptKey(main, all, versions, newest, how);
   if (local !== undefined) {
-    for (const line of await describeAlerts(main, ['pending-change', 'reset-order']))
-      main.log(`warning: ${line}`);
+    await warnOfAlerts(main, ['pending-change', 'reset-order']);
     return { backup: local, nodesThatLied: 0 };
   }
   const isOlder = newest !== undefined && namesV1Fleet(newest);
@@ -95,10 +94,9 @@ async function sessionFor(main: Session, fleet: Id, how: Unlock): Promise<Sessio
       { wanted: fleet },
     );
   if (named.state !== 'retiring' || how.method !== PASSCODE) return main;
-  await readState(main);
-  const reading = await main.account.lastReading();
+  const { reading } = await readState(main);
   // After a rotation, the new passcode would be a wrong guess there.
-  if (reading?.rotation !== 'none' || reading.otherOwners.length === 0 || reading.home.fleet === fleet)
+  if (reading.rotation !== 'none' || reading.otherOwners.length === 0 || reading.home.fleet === fleet)
     return main;
   const there = main.inFleet(fleet);
   return (await (await there.account.vault()).account.registration(PASSCODE)) ? there : main;

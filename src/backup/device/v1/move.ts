@@ -7,9 +7,8 @@
 import { ownerOf, PASSCODE, RECOVERY_CODE, type RecoveryMethodId } from '#client';
 import type { PublishedProfile } from '#platform/deployment';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail, HoldfastError } from '#protocol/base';
+import { equalBytes, fail, HoldfastError } from '#protocol/base';
 import { type BackupKey, recipientsOf } from '../../format/key.ts';
-import { opensKeyOf } from '../account/account.ts';
 import type { Move } from '../account/move.ts';
 import { askNewPasscode } from '../account/passcode.ts';
 import { explainChange } from '../account/results.ts';
@@ -149,7 +148,7 @@ async function moveMethods(
 async function hasPasscodeFor(target: Session, key: BackupKey, askNew: NewSecretPrompt): Promise<boolean> {
   const vault = await target.account.vault();
   const passcode = await vault.account.registration(PASSCODE);
-  if (passcode !== undefined) return opensKeyOf(passcode, ownerOf(key).publicKey);
+  if (passcode !== undefined) return equalBytes(passcode.core.ownerKey, ownerOf(key).publicKey);
   target.log('the new fleet needs a passcode for your backup key');
   await vault.store(await askNewPasscode(target, askNew), key.reveal()).catch(explainChange);
   return true;

@@ -1,8 +1,7 @@
 /** Shows the account's recovery methods and its history. Each change asks for a current recovery method. */
 
 import type { AccountMethod } from '#client';
-import { describeAccount } from '../../device/account/account.ts';
-import { readableEvents } from '../../device/account/events.ts';
+import { historyOf, readableEvents } from '../../device/account/events.ts';
 import { useApp } from '../components/context.ts';
 import { Go } from '../components/go.tsx';
 import type { IconName } from '../components/icon.tsx';
@@ -30,7 +29,7 @@ export function Account() {
     </Item>
   );
   const has = (kind: AccountMethod['kind']) => methods.some((method) => method.kind === kind);
-  const history = overview && isChecked ? readableEvents(describeAccount(overview, overview).history) : [];
+  const history = overview && isChecked ? readableEvents(historyOf(overview)) : [];
   const isLocked = isUsedUp(app);
   const guesses = isLocked ? texts.overview.usedUp : guessesLeft && texts.open.left(guessesLeft);
   const { add, change, codeMissing: none } = strings;
