@@ -34,7 +34,7 @@ try {
   const measurement = measure(Buffer.from(formatManifest(manifest)));
   const coreMeasurement = measureCore(readFileSync(join(root, CORE_FILE)), manifest.files);
   say(`${manifest.files.length} files`);
-  say(`next: holdfast release sign ${file}`);
+  say('next: name it as "release" in the deployment file');
   process.stdout.write(`${JSON.stringify({ file, measurement, coreMeasurement, commit: facts.commit })}\n`);
 } finally {
   rmSync(work, { recursive: true, force: true });

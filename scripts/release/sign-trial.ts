@@ -8,7 +8,7 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { MANIFEST_BYTES_MAX, MANIFEST_FILE } from '../../src/node/release/manifest.ts';
-import { signManifest } from '../../src/node/release/sign.ts';
+import { signManifest } from './sign.ts';
 
 const archive = process.argv[2] ?? '';
 const manifest = execFileSync('tar', ['-xOf', archive, MANIFEST_FILE], { maxBuffer: MANIFEST_BYTES_MAX });

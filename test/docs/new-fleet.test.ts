@@ -72,17 +72,10 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
   const bob = device('bob');
   const carol = device('carol');
 
-  /** Runs the two commands that the last one has advised. */
+  /** Runs the command that the last one has advised. */
   async function publish(fleet: ProcessFleet, advice = fleet.screen): Promise<void> {
-    const [, command, give] = /Run "(holdfast operator publish.*?)".*run: (.*)/.exec(advice)!;
-    const desk = new Machine(join(folder, 'desk'), fleet.home, pathWithCommand(folder));
-    const published = fleet.type(command!);
-    await Promise.race([
-      published,
-      expect.poll(() => existsSync(first.at('operator/desk/custodians')), PATIENT).toBe(true),
-    ]);
-    for (const name of ['Carl', 'Eve']) await desk.type(give!, first.room.custodian(name, 'publishing'));
-    await published;
+    const [, command = 'false'] = /Run "(holdfast operator publish.*?)"/.exec(advice) ?? [];
+    await fleet.type(command, first.room.inTurn(['Carl', 'Eve'], 'publishing'));
   }
 
   beforeEach(({ skip, onTestFailed }) => {

@@ -320,7 +320,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
 
   test('with one witness left, a readmission is published, and users recover but do not register', async () => {
     await witnesses[1]!.stop();
-    const screen = await publisher.type(`holdfast-publish --readmit ${NODES.join(' ')}`, cards());
+    const screen = await publisher.type(`holdfast-publish --force --readmit ${NODES.join(' ')}`, cards());
     expect(screen).toMatch(/fewer than a majority.*Published entry 4/s);
     await fleet.useNewDevice();
     await fleet.expectBackupOpens();

@@ -1,5 +1,5 @@
 /** The machines and people of docs/operate/production.md, and the steps that they repeat. Sites count from 0. */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeEach, expect } from 'vitest';
@@ -24,10 +24,7 @@ export const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, he
 export const inline = (start: string): string => inlineCommand(GUIDE, start);
 
 /** Beside the deployment file. */
-export const [PUBLISH = '', GIVE_TO_PUBLISH = ''] = commandsUnder(
-  'docs/operate/publishing.md',
-  'Publish fleets',
-);
+export const [PUBLISH = ''] = commandsUnder('docs/operate/publishing.md', 'Publish fleets');
 
 /** For tests that each continue the one before. @param obstacle why this machine cannot run them */
 export function runInOrder(obstacle: string | undefined): void {
@@ -50,8 +47,6 @@ export class ProductionFleet {
   readonly room = new Room();
   readonly witness = new Partner(join(this.#folder, 'witness'), this.vault());
   readonly cosigner = new Partner(join(this.#folder, 'cosigner'), this.vault());
-  /** The operator's second terminal, for custodians. */
-  readonly #desk = new Machine(join(this.#folder, 'desk'), this.vault(), pathWithCommand(this.#folder));
   readonly hosts: readonly Host[];
   /** As for `moveToLoopback`. */
   readonly ports: readonly number[];
@@ -184,18 +179,8 @@ export class ProductionFleet {
 
   /** Runs a command that waits for the custodians for publishing, who then come. @returns the screen */
   async publish(command = PUBLISH): Promise<string> {
-    let hasEnded = false;
-    const publishing = this.operator.try(command).finally(() => {
-      hasEnded = true;
-    });
-    await expect
-      .poll(() => hasEnded || existsSync(this.vault('operator/desk/custodians')), PATIENT)
-      .toBe(true);
-    expect(hasEnded, this.operator.screen).toBe(false);
-    for (const name of ['Carl', 'Dora'])
-      await this.#desk.type(GIVE_TO_PUBLISH, this.room.custodian(name, 'publishing'));
-    const { code, screen } = await publishing;
-    expect(code, screen).toBe(0);
+    const screen = await this.operator.type(command, this.room.inTurn(['Carl', 'Dora'], 'publishing'));
+    expect(screen).toContain('the cards for the role "publishing"');
     return screen;
   }
 

@@ -115,7 +115,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
   async function tryPublish(command = PUBLISH) {
     const socket = 'operator/desk/custodians';
     let isOver = false;
-    const publishing = operator.try(command).finally(() => {
+    const publishing = operator.try(command, room.inTurn(['Carl', 'Dora'], 'publishing')).finally(() => {
       isOver = true;
     });
     await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);

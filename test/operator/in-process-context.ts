@@ -75,6 +75,8 @@ export class TestOperator {
   /** How often each node signed. */
   readonly signatures = new Map<string, number>();
   readonly unreachable = new Set<string>();
+  /** The URLs of the nodes that are in service. */
+  readonly ready = new Set<string>();
   /** Answers /v1/live. */
   live: (url: string, nonce: Uint8Array) => string = () => '';
   #checkpoint: Note | undefined;
@@ -201,6 +203,7 @@ export class TestOperator {
         this.#reach(url);
         return this.live(url, nonce);
       },
+      isReady: async (url) => this.ready.has(url),
       offer: async (url, bundle) => {
         this.#reach(url);
         const taken = this.served.get(url) !== bundle;

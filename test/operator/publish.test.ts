@@ -75,7 +75,8 @@ describe('under a root with a threshold of cosigners', () => {
     setCosigners(0);
     await expect(publish(at.context, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
     setCosigners(1);
-    expect(await publish(at.context, { readmit })).toMatchObject({ sequence: 2 });
+    await expect(publish(at.context, { readmit })).rejects.toThrow(/readmission 2 .*Nodes that have it/);
+    expect([at.world.leaves.length, trusted().entry.sequence]).toEqual([2, 2]);
   });
 
   test('isRepair is true only for the first entry that lists a replaced token or a restore', () => {

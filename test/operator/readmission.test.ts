@@ -67,8 +67,9 @@ it('a surviving node that restarts votes again after a published readmission, an
   await publish('--end-readmission');
 });
 
-it('a readmission that fails after the log has admitted it is continued by the same command, and only once', async () => {
-  const readmit = ['--readmit', 'node-1', 'node-2'];
+it('a readmission that fails after the log has admitted it is finished by the same command, which begins no second one', async () => {
+  await expect(publish('--readmit', 'node-1', 'node-2')).rejects.toThrow('needs no readmission');
+  const readmit = ['--force', '--readmit', 'node-1', 'node-2'];
   const { stateDir } = readOperatorConfig(join(fleet.folder, 'operator', 'operator.json'));
   // A folder in the place of the last bundle makes the command fail when it builds the next one.
   const bundle = join(stateDir, 'bundle.json');
@@ -79,11 +80,14 @@ it('a readmission that fails after the log has admitted it is continued by the s
   rmdirSync(bundle);
   renameSync(`${bundle}.aside`, bundle);
 
-  const repeated = await publish(...readmit);
-  expect(repeated.stderr).toContain(`continuing the readmission of entry ${logged}`);
-  expect(JSON.parse(repeated.stdout)).toMatchObject({ sequence: logged });
-  const later = await publish(...readmit);
-  expect(later.stderr).not.toContain('continuing');
+  const repeated = await publish(...readmit).catch((error) => error);
+  expect(repeated.stderr).toMatch(
+    new RegExp(
+      `^A readmission leaves.*readmission ${logged} of .* is active.*Nodes that have it: node-., node-`,
+      's',
+    ),
+  );
+  const later = await publish(...readmit, '--again', `${logged}`);
   expect(JSON.parse(later.stdout)).toMatchObject({ sequence: logged + 1 });
 });
 

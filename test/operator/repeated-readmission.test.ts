@@ -1,4 +1,4 @@
-/** Tests that `publish --readmit` continues the readmission of an unfinished command, and otherwise begins one. */
+/** A readmission begins only in a fleet that needs one, and a second one only if the command names the first. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
@@ -8,6 +8,8 @@ import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import { type Id, toId } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { parseBundle } from '../../src/protocol/trust/bundle.ts';
+import { parseSignedEntry } from '../../src/protocol/trust/signed-entry.ts';
+import { isLong } from '../sweep.ts';
 import { planned, TestOperator } from './in-process-context.ts';
 import { withMajority } from './two-machines.ts';
 
@@ -23,211 +25,115 @@ const readmissionsIn = (at: TestOperator): number[] => [
   ...new Set(at.world.leaves.flatMap(({ entry }) => entry.fleets[0]!.readmitted?.entry ?? [])),
 ];
 
-test('a readmission that the refresh timer has finished is not published again when its command is repeated', async () => {
-  const { first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  await refresh(first);
-  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 2 });
+const existing = (entry: number) => ({
+  code: 'not-allowed',
+  message: expect.stringMatching(`^the readmission ${entry} of .* is active.*--again ${entry}`),
 });
 
-test('repeating the command of a readmission that the refresh timer finished long ago renews it, and starts no new one', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  await refresh(first);
-  at.nowMs += 10 * DAY_MS;
-  await at.signCheckpoint();
-  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 3 });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
+const servedReadmissions = (at: TestOperator) =>
+  [...at.served.values()].map(
+    (bundle) => parseSignedEntry(parseBundle(bundle).entry).entry.fleets[0]!.readmitted?.entry,
+  );
+
+test('a fleet that serves is readmitted only by force, and before anybody is asked for cards', async () => {
+  const { at, first, readmit } = await withMajority();
+  for (const { url } of planned().nodes.slice(1)) at.ready.add(url);
+  await expect(publish(withoutCards(first), { readmit })).rejects.toThrow('2 of the 3 nodes are in service');
+  await publish(first, { readmit, force: true });
+  await expect(publish(first, { readmit, force: true })).rejects.toMatchObject(existing(2));
+  await expect(publish(first, { readmit, again: 2 })).rejects.toThrow('needs no readmission');
+  at.ready.delete(planned().nodes[1]!.url);
+  await publish(first, { readmit, again: 2 });
+  expect(readmissionsIn(at)).toEqual([2, 3]);
 });
 
-test.each(['has ended', 'lacks a new release'])(
-  'repeating a readmission whose entry %s does not begin it again',
-  async (what) => {
+test.each(['the timer', 'the repeated command'])(
+  '%s finishes an interrupted readmission with one cosigner',
+  async (who) => {
     const { at, first, setCosigners, readmit } = await withMajority();
     setCosigners(0);
     await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-    setCosigners(2);
-    await refresh(first);
-    if (what === 'has ended') at.nowMs += 181 * DAY_MS;
-    await at.signCheckpoint();
-    const measurements = [{ digest: NEW, rebuild: 'npm run release' }];
-    const fleets = what === 'has ended' ? first.fleets : [{ ...planned(), measurements }];
-    expect(await publish({ ...first, fleets }, { readmit })).toMatchObject({ sequence: 3 });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
+    await expect(publish(first, { readmit })).rejects.toThrow(/readmission 2 .*could not be delivered/);
+    setCosigners(1);
+    if (who === 'the timer') await refresh(first);
+    else
+      await expect(publish(withoutCards(first), { readmit, renew: true })).rejects.toMatchObject(existing(2));
+    expect(servedReadmissions(at)).toEqual([2, 2, 2]);
+    expect(at.world.leaves).toHaveLength(2);
   },
 );
 
-test.each([false, true])(
-  'a later readmission of the same nodes begins anew (an entry was left in between: %s)',
-  async (isLeft) => {
-    const { at, first, setCosigners, readmit } = await withMajority();
-    await publish(first, { readmit });
-    if (isLeft) {
-      setCosigners(1);
-      await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-      setCosigners(2);
-    }
-    await publish(first, { readmit });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: isLeft ? 4 : 3 } });
-  },
-);
+test('a second readmission needs the number of the first, on any machine, for any nodes, and after a renewal', async () => {
+  const { at, first, second, readmit } = await withMajority();
+  await publish(first, { readmit });
+  await publish(first, { renew: true });
+  for (const options of [{ readmit }, { readmit: readmit.slice(1) }, { readmit, again: 3 }])
+    await expect(publish(second, options)).rejects.toMatchObject(existing(2));
+  await publish(second, { readmit: readmit.slice(1), without: readmit.slice(0, 1), again: 2 });
+  await expect(publish(second, { readmit, again: 2 })).rejects.toMatchObject(existing(4));
+  await publish(first, { endReadmission: [planned().id as Id] });
+  await publish(first, { readmit: readmit.slice(1) });
+  expect(readmissionsIn(at)).toEqual([2, 4, 6]);
+});
 
-test.each([true, false])(
-  'readmitting fewer nodes than an interrupted command begins anew (the other node is lost: %s)',
-  async (isLost) => {
-    const { at, first, setCosigners, readmit } = await withMajority();
-    setCosigners(0);
-    await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-    setCosigners(2);
-    await refresh(first);
-    const nodes = readmit.slice(0, 2);
-    await publish(first, { without: isLost ? readmit.slice(2) : [], readmit: nodes, renew: true });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes } });
-  },
-);
-
-test('a readmission begins once, however often and wherever its command is interrupted', async () => {
-  const interruption = fc.record({
-    where: fc.constantFrom('before the cards', 'at a node', 'at the cosigners'),
-    daysLater: fc.constantFrom(0, 2),
+test('no sequence of commands begins a readmission while another is active', async () => {
+  const step = fc.record({
+    machine: fc.constantFrom(0, 1),
+    command: fc.constantFrom('readmit', 'readmit', 'renew', 'end'),
+    outcome: fc.constantFrom('succeeds', 'lacks the cards', 'lacks cosigners'),
   });
   await fc.assert(
-    fc.property(fc.array(interruption, { minLength: 1, maxLength: 4 }), async (interruptions) => {
-      const { at, first, setCosigners, readmit } = await withMajority();
-      let finished: unknown;
-      for (const { where, daysLater } of interruptions) {
-        if (where === 'at a node') at.unreachable.add(planned().nodes[0]!.url);
-        setCosigners(where === 'at the cosigners' ? 0 : 2);
-        const context = where === 'before the cards' ? withoutCards(first) : first;
-        finished = await publish(context, { readmit, renew: true }).catch(() => undefined);
-        at.unreachable.clear();
+    fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), async (steps) => {
+      const { at, first, second, setCosigners, readmit } = await withMajority();
+      const options = { readmit: { readmit }, renew: {}, end: { endReadmission: [planned().id as Id] } };
+      const active = () => at.world.leaves.at(-1)!.entry.fleets[0]!.readmitted?.entry;
+      for (const { machine, command, outcome } of steps) {
+        const own = [first, second][machine]!;
+        const before = active();
+        setCosigners(outcome === 'lacks cosigners' ? 0 : 2);
+        const context = outcome === 'lacks the cards' ? withoutCards(own) : own;
+        const run = publish(context, { renew: true, ...options[command] });
+        const isRefused = command === 'readmit' && before !== undefined;
+        await (outcome === 'succeeds' && !isRefused ? run : expect(run).rejects.toThrow());
+        if (before !== undefined && command !== 'end') expect(active()).toBe(before);
         setCosigners(2);
-        if (finished) break;
-        at.nowMs += daysLater * DAY_MS;
+        at.nowMs += 2 * DAY_MS;
         await at.signCheckpoint();
+        await refresh(own);
       }
-      if (!finished) await publish(first, { readmit: readmit.toReversed(), renew: true });
-      expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
     }),
-    {
-      seed: 1,
-      numRuns: 8,
-      examples: [[['at the cosigners', 'before the cards'].map((where) => ({ where, daysLater: 2 }))]],
-    },
+    { seed: 1, numRuns: 14 },
   );
 });
 
-test('repeating a readmission says so, and still applies the other options of the command', async () => {
-  const { at, first, setCosigners, readmit: all } = await withMajority();
-  const readmit = all.slice(0, 2);
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  const said: string[] = [];
-  const report = ({ message }: { message: string }) => void said.push(message);
-  await publish({ ...first, report }, { readmit, without: all.slice(2) });
-  expect(said.join()).toContain('continuing the readmission of entry 2');
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({
-    readmitted: { entry: 2 },
-    absent: [{ node: all[2] }],
-  });
-});
-
-test('a draft that never reached the log does not make a new readmission look like a repeated one', async () => {
-  const { at, first, readmit } = await withMajority();
-  await publish(first, { readmit });
-  at.unreachable.add(planned().nodes[0]!.url);
-  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-  at.unreachable.clear();
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
-});
-
-test('each fleet continues its own readmission, whatever the repeated command asks of another fleet', async () => {
-  const at = new TestOperator();
-  onTestFinished(() => at.remove());
-  at.fleets = [planned(), planned(3, 11)];
-  await publish(at.context);
-  const [ofFirst, ofSecond] = at.fleets.map(({ nodes }) => nodes.map(({ id }) => id as Id));
-  const { cosigners } = at;
-  at.cosigners = [at.world.witness];
-  await expect(publish(at.context, { readmit: ofFirst })).rejects.toMatchObject({ code: 'unreachable' });
-  at.cosigners = cosigners;
-  await publish(at.context, { readmit: [...ofFirst!, ...ofSecond!] });
-  expect(at.world.leaves.at(-1)!.entry.fleets.map(({ readmitted }) => readmitted?.entry)).toEqual([2, 3]);
-});
+test.each(isLong ? [undefined, 2] : [undefined])(
+  'a readmission (again: %s) begins once, wherever its command is interrupted',
+  async (again) => {
+    const readmit = planned().nodes.map(({ id }) => id as Id);
+    const expected = again === undefined ? [2] : [2, 3];
+    for (let steps = 0, isDone = false; !isDone; steps += 1) {
+      const at = new TestOperator();
+      onTestFinished(() => at.remove());
+      await publish(at.context);
+      if (again !== undefined) await publish(at.context, { readmit });
+      const command = () => publish(at.context, { readmit, again, renew: true });
+      at.stepsLeft = steps;
+      isDone = await command().then(Boolean, () => false);
+      at.stepsLeft = Number.POSITIVE_INFINITY;
+      await command().catch((error) => expect(error).toMatchObject(existing(expected.at(-1)!)));
+      expect(readmissionsIn(at)).toEqual(expected);
+      expect(servedReadmissions(at)).toEqual(readmit.map(() => expected.at(-1)));
+    }
+  },
+);
 
 test('listing a readmitted node as lost names the node and the next step', async () => {
   const { first, readmit } = await withMajority();
   await publish(first, { readmit });
   await expect(publish(first, { without: readmit.slice(2) })).rejects.toMatchObject({
-    message: expect.stringContaining('with --readmit for the other nodes'),
+    message: expect.stringContaining('readmit the other nodes'),
     evidence: { node: planned().nodes[2]!.name },
   });
-});
-
-test('without a majority of cosigners, a readmission can be continued, and then begun anew', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(1);
-  await refresh(first);
-  at.nowMs += 10 * DAY_MS;
-  await at.signCheckpoint();
-  for (const entry of [2, 4]) {
-    await publish(first, { readmit, renew: true });
-    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry } });
-  }
-});
-
-test("a readmission that never reached the log does not continue another machine's", async () => {
-  const { at, first, second, readmit } = await withMajority();
-  await expect(publish(withoutCards(first), { readmit })).rejects.toThrow('no cards');
-  // Within one second, both machines would draft the very same entry.
-  at.nowMs += 1000;
-  await publish(second, { readmit });
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3 } });
-});
-
-test('readmitting more nodes than an interrupted command begins anew', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit: readmit.slice(0, 2) })).rejects.toMatchObject({
-    code: 'unreachable',
-  });
-  setCosigners(2);
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 3, nodes: readmit } });
-});
-
-test("a readmission that was abandoned after an unfinished renewal does not continue another machine's", async () => {
-  const { at, first, second, setCosigners, readmit } = await withMajority();
-  setCosigners(1);
-  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(2);
-  await expect(publish(withoutCards(first), { readmit })).rejects.toThrow('no cards');
-  // Within one second, both machines would draft the very same entry.
-  at.nowMs += 1000;
-  await publish(second, { readmit });
-  await publish(first, { readmit });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 4 } });
-});
-
-test('a readmission whose renewal had to wait for the cards is continued with one cosigner', async () => {
-  const { at, first, setCosigners, readmit } = await withMajority();
-  setCosigners(0);
-  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
-  setCosigners(1);
-  at.nowMs += 2 * DAY_MS;
-  await at.signCheckpoint();
-  await expect(publish(withoutCards(first), { readmit, renew: true })).rejects.toThrow('no cards');
-  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 3 });
-  expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject({ readmitted: { entry: 2 } });
 });
 
 test('an interrupted readmission reaches the nodes before a readmission of other nodes is signed', async () => {
@@ -237,7 +143,7 @@ test('an interrupted readmission reaches the nodes before a readmission of other
     code: 'unreachable',
   });
   setCosigners(1);
-  await expect(publish(withoutCards(first), { readmit })).rejects.toThrow('no cards');
+  await expect(publish(withoutCards(first), { readmit, again: 2 })).rejects.toThrow('no cards');
   for (const bundle of at.served.values()) expect(parseBundle(bundle).entry).toBe(at.world.leaves[1]!.text);
 });
 
@@ -250,76 +156,7 @@ test('a readmission raises an alarm if the witness admits it but leaves it out o
   });
 });
 
-test('each readmission command begins one readmission, unless it repeats the last command that its machine left unfinished', async () => {
-  const step = fc.record({
-    machine: fc.constantFrom(0, 1),
-    command: fc.constantFrom('readmit', 'readmit', 'renew', 'end'),
-    outcome: fc.constantFrom('succeeds', 'lacks the cards', 'lacks cosigners'),
-  });
-  const steps = (...texts: string[]) =>
-    texts
-      .map((text) => text.split(':'))
-      .map(([machine, command, outcome = 'succeeds']) => ({ machine: Number(machine), command, outcome }));
-  const interrupted = '0:readmit:lacks cosigners';
-  await fc.assert(
-    fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), async (steps) => {
-      const { at, first, second, setCosigners, readmit } = await withMajority();
-      const machines = [first, second];
-      const options = { readmit: { readmit }, renew: {}, end: { endReadmission: [planned().id as Id] } };
-      /** The machine whose unfinished command began the readmission that is in force. */
-      let unfinished: number | undefined;
-      let expected = 0;
-      for (const { machine, command, outcome } of steps) {
-        setCosigners(outcome === 'lacks cosigners' ? 0 : 2);
-        const context = outcome === 'lacks the cards' ? withoutCards(machines[machine]!) : machines[machine]!;
-        const before = at.world.leaves.length;
-        const run = publish(context, { renew: true, ...options[command] });
-        await (outcome === 'succeeds' ? run : expect(run).rejects.toThrow());
-        const isLogged = at.world.leaves.length > before;
-        if (isLogged && command === 'end') unfinished = undefined;
-        if (isLogged && command === 'readmit' && unfinished !== machine) {
-          expected += 1;
-          unfinished = machine;
-        }
-        if (outcome === 'succeeds' && unfinished === machine) unfinished = undefined;
-        expect(readmissionsIn(at)).toHaveLength(expected);
-        setCosigners(2);
-        // After two days, a repeated command needs a new entry too, and therefore the cards.
-        at.nowMs += 2 * DAY_MS;
-        await at.signCheckpoint();
-        await refresh(machines[machine]!);
-      }
-    }),
-    {
-      seed: 1,
-      numRuns: 14,
-      examples: [
-        [steps(interrupted, interrupted, '1:end', '1:readmit', '0:readmit')],
-        [steps(interrupted, '0:renew:lacks the cards', '0:readmit')],
-        [steps(interrupted, '1:renew', '0:readmit', '0:readmit')],
-      ],
-    },
-  );
-});
-
-test('a readmission begins once, at whichever call its command is interrupted before it has succeeded', async () => {
-  const readmit = planned().nodes.map(({ id }) => id as Id);
-  const readmissions: number[] = [];
-  for (let isDone = false; !isDone;) {
-    const at = new TestOperator();
-    onTestFinished(() => at.remove());
-    await publish(at.context);
-    at.stepsLeft = readmissions.length;
-    isDone = await publish(at.context, { readmit, renew: true }).then(Boolean, () => false);
-    at.stepsLeft = Number.POSITIVE_INFINITY;
-    if (!isDone) await publish(at.context, { readmit, renew: true });
-    readmissions.push(readmissionsIn(at).length);
-  }
-  // The last interruption comes after the command's last write, so that the repeat is a new command.
-  expect(readmissions.toSpliced(-2, 1).filter((count) => count !== 1)).toEqual([]);
-});
-
-test('a readmission that the witness admits late is continued, although another draft has replaced it', async () => {
+test('a readmission that the witness admits late is not begun again, although another draft has replaced it', async () => {
   const { at, first, readmit } = await withMajority();
   const submitting = (submit: (text: string) => Promise<void>) => ({
     ...first,
@@ -339,18 +176,8 @@ test('a readmission that the witness admits late is continued, although another 
   await expect(publish({ ...overtaken, fleets }, { readmit })).rejects.toMatchObject({
     code: 'not-admitted',
   });
-  await publish(first, { readmit });
+  await expect(publish(first, { readmit })).rejects.toMatchObject(existing(2));
   expect(readmissionsIn(at)).toEqual([2]);
-});
-
-test("a readmission that was submitted but missed the log does not continue another machine's", async () => {
-  const { at, first, second, readmit } = await withMajority();
-  const witness = { ...first.witness, submit: () => Promise.reject(new Error('timeout')) };
-  await expect(publish({ ...first, witness }, { readmit })).rejects.toThrow('timeout');
-  at.nowMs += 1000;
-  await publish(second, { readmit });
-  await publish(first, { readmit });
-  expect(readmissionsIn(at)).toEqual([2, 3]);
 });
 
 test.each(['an earlier', 'the same'])(
@@ -389,12 +216,4 @@ test('a node of a retiring fleet is readmitted without a warning', async () => {
   await publish(at.context, { readmit: [planned().nodes[0]!.id as Id] });
   expect(readmissionsIn(at)).toEqual([3]);
   expect(at.told.map(({ message }) => message).join()).not.toContain('not readmitted');
-});
-
-test('an unfinished entry that only repeats a readmission is not saved as beginning one', async () => {
-  const { first, setCosigners, readmit } = await withMajority();
-  await publish(first, { readmit });
-  setCosigners(0);
-  await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
-  expect(first.state.readmitting).toEqual([]);
 });

@@ -179,3 +179,14 @@ test('a fleet restore needs an approval when it begins, stays listed in later en
   for (const next of [after(withoutIt), after(withoutIt, 1)])
     expect(checkRestored(next, begun)?.message).toContain('drops, changes or repeats');
 });
+
+test('a restore is refused neither in a fleet that serves, nor during a readmission', async () => {
+  await publish(at.context, { readmit: [idOf(1)] });
+  for (const { url } of fleet.nodes) at.ready.add(url);
+  const fleets = [{ ...fleet, ...mergeSuccessions(fleet, [ceremony(0, 2)]) }];
+  const restore = { fleet: fleet.id, snapshot: NO_ID, tokens: [{ node: idOf(0), incarnation: 1 }] };
+  const release = () => Promise.reject(new Error('it asks for the cards'));
+  await expect(publish({ ...at.context, fleets, release }, { restore })).rejects.toThrow(
+    'asks for the cards',
+  );
+});

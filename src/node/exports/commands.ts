@@ -4,7 +4,7 @@ import type { Commands } from '#platform/output';
 export const nodeCommands: Commands = {
   node: { about: 'run one vault node', load: async () => (await import('../cli/node.ts')).nodeCommands() },
   release: {
-    about: 'check or sign a release',
+    about: 'check a release',
     load: async () => (await import('../cli/release.ts')).releaseCommands(),
   },
   exchange: {

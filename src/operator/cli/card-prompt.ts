@@ -3,7 +3,7 @@ import { isCode, ShareCollector, type UnlockState } from '#hsm/config';
 import { say } from '#platform/output';
 import { readText } from '#platform/system';
 import { HoldfastError, Secret } from '#protocol/base';
-import { cardAmong } from '../ceremony/cards/print.ts';
+import { cardAmong, splitCards } from '../ceremony/cards/print.ts';
 import { identityOn } from '../ceremony/cards/role-card.ts';
 import { openShares } from '../ceremony/cards/share-files.ts';
 import { readCardCode } from './ceremony/card-code.ts';
@@ -24,9 +24,12 @@ export async function withReader<T>(ask: (reader: LineReader) => Promise<T>): Pr
   }
 }
 
-/** Reads a custodian's cards from a file descriptor, or else the code of one card from the keyboard. */
+/** Reads a custodian's cards from a file descriptor. Without one, they type a card, or the path of a file with cards. */
 export async function readCardText(reader: LineReader, cardFd?: number): Promise<Secret<string>> {
-  return cardFd === undefined ? readCardCode(reader) : new Secret(await loadCards(readText(cardFd), reader));
+  const readFile = (file: string | number): Promise<string> => loadCards(readText(file), reader);
+  return cardFd === undefined
+    ? readCardCode(reader, undefined, readFile)
+    : new Secret(await readFile(cardFd));
 }
 
 /** Returns the custodian's share of a token's PIN. @param folders where the share files are */
@@ -49,6 +52,8 @@ export function reportWrongCard(error: unknown): true {
 const isWrongCard = (error: unknown): error is HoldfastError =>
   error instanceof HoldfastError && error.code === 'malformed';
 
+const hasRoleCard = (text: Secret<string>): boolean => splitCards(text.reveal()).some(identityOn);
+
 /** Rebuilds PINs from cards that custodians type in turn. A card for a role is asked for only once. */
 export class CardPrompt {
   readonly #reader: LineReader;
@@ -70,7 +75,7 @@ export class CardPrompt {
       try {
         const card = remembered ?? (await readCardText(this.#reader));
         const pin = await collector.take((await shareOn(card, wanted, this.#folders)).reveal());
-        if (remembered === undefined && identityOn(card.reveal())) this.#roleCards.push(card);
+        if (remembered === undefined && hasRoleCard(card)) this.#roleCards.push(card);
         if (pin !== undefined) return pin;
       } catch (error) {
         // A remembered card may be for another role, which is nobody's mistake.

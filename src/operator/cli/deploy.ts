@@ -40,7 +40,7 @@ import { generateAll, type HoldOptions, hold, type LoadOptions, load } from './d
 import { successionCommands } from './deploy/succeed.ts';
 import { upCommand } from './deploy/up.ts';
 import { upgradeCommand } from './deploy/upgrade.ts';
-import { without } from './operator/publish.ts';
+import { permitDroppedRelease, without } from './operator/publish.ts';
 
 interface Options extends LoadOptions, HoldOptions {
   readonly rehearse?: true;
@@ -133,6 +133,7 @@ export function deployCommands(): Command {
       ).conflicts('newKey'),
     )
     .addOption(without())
+    .addOption(permitDroppedRelease())
     .action(signRelease);
   ceremony('root', "for the level logged: make the operator's keys and sign the first root, or sign the next")
     .option('--renew', 'sign a next root although only its date changes')

@@ -5,7 +5,6 @@
 
 import { writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { type PinLocation, readPinAtOnce, useSoftHsmBeside } from '#hsm/config';
 import {
@@ -22,8 +21,7 @@ import { readConfig } from '#node/config';
 import { EXIT, jsonOf, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { type Cell, printTable } from '#platform/table';
-import { Secret } from '#protocol/base';
-import { CeremonyHistory } from '../deployment/ceremonies/history.ts';
+import { fail, Secret } from '#protocol/base';
 import { pinFromCards } from './card-prompt.ts';
 import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 
@@ -123,7 +121,7 @@ function drill(): Command {
         'in place of a PIN: custodians type their cards for this token, such as node-1-spare-1',
       ).conflicts(['pinFile', 'pinFd']),
     )
-    .option('--ceremony <name>', 'with --cards: the name on them (default: look in the folder "ceremonies")')
+    .option('--ceremony <name>', 'with --cards: the name on them')
     .option('--profile <name>', 'use this profile instead of detecting the HSM')
     .option('--json', 'print JSON')
     .addOption(receiptOption())
@@ -179,7 +177,12 @@ async function openConfigOf({ config, cards, ceremony, ...options }: Options): P
       ? await pinFrom(options.pinFd, place, label ?? 'the token')
       : await pinFromCards({
           token: cards,
-          ceremony: ceremony ?? new CeremonyHistory({ at: resolve }).custodyOf(cards).ceremony,
+          ceremony:
+            ceremony ??
+            fail(
+              'configuration',
+              '--cards needs --ceremony. With a deployment file, run "holdfast deploy drill"',
+            ),
         });
   return { module, label, serial, slot: options.slot, initString, profile, pin };
 }

@@ -38,6 +38,8 @@ export interface NodesPort {
    * @throws `unreachable`
    */
   live(url: string, nonce: Uint8Array): Promise<string>;
+  /** Whether a node says that it is in service. One that does not answer is not. */
+  isReady(url: string): Promise<boolean>;
 }
 
 const JSON_TYPE = 'application/json';
@@ -78,6 +80,7 @@ export function connectNodes({ nodesAuthorityFile }: OperatorConfig): NodesPort 
         (await web.get(`${url}/v1/live?nonce=${toHex(nonce)}`)) ??
           fail('unreachable', `${url} does not answer as a node does`),
       ),
+    isReady: (url) => web.get(`${url}/ready`).then(Boolean, () => false),
     close: () => web.close(),
   };
 }

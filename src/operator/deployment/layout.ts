@@ -39,7 +39,6 @@ export const SNAPSHOT_JOB_CONFIG = `${SNAPSHOT_JOB}/etc/snapshots.json`;
 /** The file with the restore that the witness must approve. */
 export const RESTORE_FILE = 'restore.json';
 export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;
-export const GIVE_TO_PUBLISH = `holdfast custodian give --socket ${OPERATOR}/desk/custodians --shares ${CEREMONIES}`;
 /** The socket at which custodians enter their cards when a release is signed remotely. */
 export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';

@@ -17,6 +17,7 @@ import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCounts } from '../clients/shares.ts';
 import { fetchCertificate, validityOf } from '../clients/tls-certificate.ts';
 import { snapshotDuties } from '../fleet-snapshots/duties.ts';
+import { describeReadmission } from '../publish/readmission.ts';
 import type { Report } from '../report.ts';
 import { FleetMonitor } from '../status-page/monitor.ts';
 import type { Expiry } from '../status-page/overview.ts';
@@ -90,7 +91,8 @@ export async function checkFleet(
     await monitor.poll();
     const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
     for (const node of nodes) reportNode(report, node.name, node);
-    adviseFleet(report, listed, nodes, 'rootFile' in pinned);
+    adviseFleet(report, listed, nodes);
+    checkReadmission(report, listed);
     states.push({ listed, nodes });
     const isOwn = made === undefined || made.fleets.some((own) => own.fleet.id === listed.fleet.id);
     for (const [name, runs] of monitor.measurements)
@@ -108,6 +110,11 @@ export async function checkFleet(
   await client.close();
   await checkSpares(report, [...metrics.values()], (made ?? keys.entry).fleets.at(-1)?.since);
   return states;
+}
+
+export function checkReadmission(report: Report, listed: EntryFleet): void {
+  const active = describeReadmission(listed);
+  if (active !== undefined) report.add('warning', 'readmission', active, 'End it when all sites vote again.');
 }
 
 /** Lists when the nodes' certificates expire. They are a likely cause if no node has served the keys. */

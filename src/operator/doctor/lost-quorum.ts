@@ -9,6 +9,8 @@ export type NamedState = NodeState & { readonly name: string };
 
 export const RESTORE = '"holdfast deploy restore SNAPSHOT --dead NODE..."';
 
+const READMIT = '"holdfast deploy readmit"';
+
 export const hasTrouble = ({ troubles = [] }: NodeState, name: string): boolean =>
   troubles.map(troubleName).includes(name);
 
@@ -29,9 +31,7 @@ export function adviseFleet(
   report: Report,
   { fleet, custody }: EntryFleet,
   nodes: readonly NamedState[],
-  isLogged: boolean,
 ): void {
-  const readmit = isLogged ? '"holdfast operator publish --readmit"' : '"holdfast deploy readmit"';
   const quarantined = nodes.filter(isQuarantined);
   const running = nodes.filter((node) => !isDown(node));
   const waiting = custody
@@ -41,7 +41,7 @@ export function adviseFleet(
     for (const { name } of quarantined)
       report.advise(
         name,
-        `${waiting} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${readmit}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore".`,
+        `${waiting} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${READMIT}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore".`,
       );
   if (running.length < fleet.quorum)
     return report.add(
@@ -56,7 +56,7 @@ export function adviseFleet(
       if (node.membership === 'starting' && !isQuarantined(node))
         report.advise(
           node.name,
-          `Start the nodes that are down. If they are lost for good, readmit the others: ${readmit}.`,
+          `Start the nodes that are down. If they are lost for good, readmit the others: ${READMIT}.`,
         );
 }
 

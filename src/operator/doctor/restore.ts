@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { readText } from '#platform/system';
 import { REMEDIES } from '#protocol/base';
-import { isAbsent } from '#protocol/spares';
 import { weakQuorum } from '#protocol/votes';
 import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
@@ -19,10 +18,10 @@ import {
   spareStep,
 } from '../deployment/restore/next-steps.ts';
 import { type RestoreProgress, unfinishedRestore } from '../deployment/restore/progress.ts';
-import { approvalState, isPinned, pinnedEntryOf } from '../deployment/snapshots/snapshots.ts';
+import { isPinned, pinnedEntryOf } from '../deployment/snapshots/snapshots.ts';
 import { isRecentSuccessor } from '../deployment/spares/replacement-guard.ts';
 import type { Report } from '../report.ts';
-import type { FleetState } from './fleet.ts';
+import { checkReadmission, type FleetState } from './fleet.ts';
 import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './lost-quorum.ts';
 
 interface Examined extends FleetState {
@@ -33,6 +32,7 @@ interface Examined extends FleetState {
 export async function checkRestore(report: Report, examined: Examined): Promise<void> {
   const { unfinished } = examined.ceremonies;
   const progress = unfinishedRestore(examined.deployment);
+  if (progress === undefined) adviseReadmission(report, examined);
   if (unfinished?.plan === TAKE_OVER) {
     const next =
       'Run the command that began the ceremony again. If one of its spares is dead, remove that folder, and go on without that site.';
@@ -129,23 +129,14 @@ function adviseSuccessors(report: Report, { deployment, ceremonies, listed, node
       );
 }
 
-function adviseAfterwards(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
-  const { restored, readmitted } = listed;
-  const hasAllNodes = listed.nodes.every((node) => !isAbsent(listed, node));
-  if (restored !== undefined && restored.entry === readmitted?.entry && hasAllNodes)
-    report.add(
-      'warning',
-      'restore',
-      'its readmission is still active',
-      endReadmissionStep({ deployment, ceremonies }),
-    );
-  if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
-    report.add(
-      'warning',
-      'restore',
-      'all sites are back, and the readmission is still active',
-      'Run "holdfast deploy readmit --end", and install all folders.',
-    );
+/** Shows an active readmission, and how to end it. The entry that clients pin does not have it. */
+function adviseReadmission(report: Report, { deployment, ceremonies, listed }: Examined): void {
+  const [own = listed] = isPinned(deployment) ? pinnedEntryOf(deployment, ceremonies).fleets : [];
+  checkReadmission(report, own);
+  report.advise('readmission', `Wait until all sites vote again. ${endReadmissionStep(deployment)}`);
+}
+
+function adviseAfterwards(report: Report, { deployment, ceremonies, nodes }: Examined): void {
   for (const { name } of nodes.filter(({ ready }) => ready)) {
     const { spare, replaced } = ceremonies.tokensOf(name);
     const isProposed = deployment.sites.some(

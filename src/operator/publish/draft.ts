@@ -309,7 +309,7 @@ function withReadmission(
   if (lost !== undefined)
     fail(
       'configuration',
-      'a lost node cannot be readmitted: run "holdfast operator publish" with --readmit for the other nodes, or with --end-readmission',
+      'a lost node cannot be readmitted: readmit the other nodes without it, or end the readmission',
       { node: lost.name },
     );
   return {

@@ -10,7 +10,7 @@
 
 import { changeIdsIn } from '#protocol/attestation';
 import { DAY_MS, EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/fleet';
+import type { EntryFleet, EntryNode, FleetEntry } from '#protocol/fleet';
 import type { NoteSignature } from '#protocol/notes';
 import { parseProof } from '#protocol/tlog';
 import {
@@ -25,6 +25,7 @@ import {
   signingFleets,
 } from '#protocol/trust';
 import { checkDraft } from '#transparency/admission';
+import { describe } from '../report.ts';
 import { checkAttested } from './attestations.ts';
 import { addSignatures, type Candidate, readCandidate } from './candidate.ts';
 import { type CheckedLog, checkLog } from './check-log.ts';
@@ -33,7 +34,14 @@ import { cosignersNeeded, isRepair } from './cosigners-needed.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
-import { beginsReadmission, reportRetired, stillToReadmit } from './readmission.ts';
+import { requireNoDroppedRelease } from './dropped-releases.ts';
+import {
+  fleetsWith,
+  type ReadmissionFlags,
+  reportRetired,
+  requireOutage,
+  whyNoSecond,
+} from './readmission.ts';
 import { adoptCountersigned, adoptDelivered } from './recover-state.ts';
 import { withRunningReleases } from './running-releases.ts';
 import { signEntry } from './sign-entry.ts';
@@ -54,7 +62,7 @@ export interface PublishResult extends DeliveryResult {
   readonly warnings: readonly string[];
 }
 
-export interface PublishOptions {
+export interface PublishOptions extends ReadmissionFlags {
   readonly change?: Change | undefined;
   /** Makes a new entry although nothing changed, to renew its validity. */
   readonly renew?: boolean | undefined;
@@ -66,6 +74,8 @@ export interface PublishOptions {
   readonly restore?: DraftOptions['restore'];
   /** Permits only the releases of the configuration, whatever an unreachable node runs. */
   readonly dropReleases?: boolean | undefined;
+  /** Permits a release although an earlier entry has dropped it. */
+  readonly permitDroppedRelease?: boolean | undefined;
 }
 
 /**
@@ -76,31 +86,24 @@ export async function publish(
   context: OperatorContext,
   options: PublishOptions = {},
 ): Promise<PublishResult> {
-  const published = await publishEntries(context, options);
-  context.state.dropReadmitting();
-  return published;
-}
-
-async function publishEntries(context: OperatorContext, given: PublishOptions): Promise<PublishResult> {
   const { state, report, witness, roots, clock } = context;
   // Check the root before the custodians come, because no node would accept a bundle under an expired one.
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
-  const options =
-    last && given.readmit ? { ...given, readmit: stillToReadmit(context, last, given.readmit) } : given;
+  if (previous && options.readmit) await requireReadmissible(context, previous, options);
   const keepsRunning = context.keepRunningReleases && !options.dropReleases;
   const fleets = keepsRunning ? await withRunningReleases(context, last) : context.fleets;
   const candidate = draft({ ...context, fleets }, previous, options);
   const wanted = candidate?.entry ?? last;
-  if (wanted && given.readmit) reportRetired(context, wanted, given.readmit);
+  if (wanted && options.readmit) reportRetired(context, wanted, options.readmit);
   if (candidate === undefined)
     return distribute(context, previous ?? fail('missing', 'nothing was published yet'), false);
   if (candidate.entry.digest !== last?.digest) {
+    if (last && !options.permitDroppedRelease) requireNoDroppedRelease(state, last, candidate.entry);
     const { text } = await signEntry(context, candidate);
     // Save before submitting. If the log shows this entry later, the operator must recognise it as its own.
     state.saveSubmitted(text);
-    if (beginsReadmission(candidate.entry)) state.saveReadmitting(text);
     await witness.submit(text);
     report({ step: 'submit', message: `the witness admitted entry ${candidate.entry.sequence}` });
   }
@@ -109,17 +112,37 @@ async function publishEntries(context: OperatorContext, given: PublishOptions): 
     return fail('alarm', 'the witness admitted an entry that is not the last of its log', {
       entry: candidate.entry.digest,
     });
-  // A continued readmission is a repair like a new one. If it waited for a majority, no new one could begin.
-  const isContinued = options.readmit?.length !== given.readmit?.length;
-  const delivering = isContinued ? { ...context, isRepairing: true } : context;
-  const published = await distribute(delivering, now, true);
+  const published = await distribute(context, now, true);
   state.dropCandidate();
   if (candidate.entry.digest !== last?.digest) return published;
   // Publish again if needed: an entry that an earlier command left unfinished, perhaps months ago, may lack
   // what this command asks for.
   return asksForMore({ ...context, fleets }, last, options) || needsRenewal(candidate, options, clock())
-    ? publishEntries(delivering, options)
+    ? publish(context, options)
     : published;
+}
+
+/** @throws `not-allowed` if a fleet has a readmission already, or needs none */
+async function requireReadmissible(
+  context: OperatorContext,
+  checked: CheckedLog,
+  options: PublishOptions,
+): Promise<void> {
+  const fleets = fleetsWith(entryOf(checked), options.readmit ?? []);
+  const [refusal] = fleets.flatMap((listed) => whyNoSecond(listed, options) ?? []);
+  if (refusal !== undefined) {
+    // Deliver the readmission that exists, as the timer would, because its command may have been interrupted.
+    const outcome = await distribute(context, checked, false).then(
+      ({ serving }) => `Nodes that have it: ${serving.join(', ')}`,
+      (error: unknown) => `It could not be delivered now: ${describe(error)}`,
+    );
+    fail('not-allowed', `${refusal}. ${outcome}`);
+  }
+  const planned = context.fleets.flatMap(({ nodes }) => nodes);
+  // Prefer the configured URL, because the node may have moved since the last entry.
+  const isReady = (node: EntryNode) =>
+    context.nodes.isReady((planned.find(({ id }) => id === node.id) ?? node).url);
+  for (const listed of fleets) await requireOutage(listed, isReady, options);
 }
 
 /**

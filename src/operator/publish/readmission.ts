@@ -1,52 +1,56 @@
 /**
- * Makes `publish --readmit` safe to repeat. Each new readmission lets an attacker who rolled a token back guess
- * again, so a command that is run again must continue the one that it began.
- *
- * A machine saves each entry that begins a readmission before it submits it, and forgets them when a publication
- * succeeds. It continues a readmission only if one of those very entries began it.
+ * The rules for beginning a readmission, in pinned and logged fleets alike. Each new one lets an attacker who rolled a
+ * token back guess again, so it must be needed, and must not be a repeated command.
  */
-import type { Id } from '#protocol/base';
+import { fail, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
-import { parseSignedEntry } from '#protocol/trust';
 import type { OperatorContext } from './context.ts';
-import type { OperatorState } from './state.ts';
 
-export const beginsReadmission = ({ fleets, sequence }: FleetEntry): boolean =>
-  fleets.some(({ readmitted }) => readmitted?.entry === sequence);
+export const READMISSION_COST =
+  'A readmission leaves every passcode at most three guesses, until its owner enters it correctly. ' +
+  'An attacker who has rolled a token back gains up to three guesses at each passcode.';
 
-const entryOf = (note: string): FleetEntry => parseSignedEntry(note).entry;
-
-/** Returns the sequences of the logged entries with which unfinished commands of this machine began a readmission. */
-function unfinishedReadmissions(state: OperatorState, last: FleetEntry): readonly number[] {
-  const { readmitting } = state;
-  if (readmitting.length === 0) return [];
-  // A submitted entry may have missed the log. The entry that it follows is always there.
-  const logged = new Set([last.digest, ...state.allSubmitted.map((note) => entryOf(note).previous)]);
-  return readmitting
-    .map(entryOf)
-    .filter(({ digest }) => logged.has(digest))
-    .map(({ sequence }) => sequence);
+export interface ReadmissionFlags {
+  /** The number of the active readmission, which a second one must name. So repeating that command adds no third. */
+  readonly again?: number | undefined;
+  /** Readmits although the fleet serves. */
+  readonly force?: boolean | undefined;
 }
 
-/** Returns `readmit`, without the fleets for which an unfinished command has logged a readmission of the same nodes. */
-export function stillToReadmit(
-  { state, report }: OperatorContext,
-  last: FleetEntry,
-  readmit: readonly Id[],
-): readonly Id[] {
-  const unfinished = unfinishedReadmissions(state, last);
-  const begun = last.fleets.flatMap(({ nodes, readmitted }: EntryFleet) => {
-    if (readmitted === undefined || !unfinished.includes(readmitted.entry)) return [];
-    const isSame = nodes.every(({ id }) => readmit.includes(id) === readmitted.nodes.includes(id));
-    return isSame ? [readmitted] : [];
-  });
-  for (const { entry } of begun)
-    report({
-      step: 'draft',
-      message: `continuing the readmission of entry ${entry}. After a new incident, run this command once more`,
-    });
-  return readmit.filter((id) => !begun.some(({ nodes }) => nodes.includes(id)));
+/** Describes a fleet's active readmission, if it has one. */
+export function describeReadmission({ readmitted, nodes }: EntryFleet): string | undefined {
+  const names = nodes.filter(({ id }) => readmitted?.nodes.includes(id)).map(({ name }) => name);
+  return readmitted && `the readmission ${readmitted.entry} of ${names.join(', ')} is active`;
 }
+
+/** Returns why no readmission begins, if the fleet has one that `again` does not name. */
+export function whyNoSecond(listed: EntryFleet, { again }: ReadmissionFlags): string | undefined {
+  const number = listed.readmitted?.entry;
+  if (number === undefined || number === again) return undefined;
+  return `${describeReadmission(listed)}, so no other has begun. Only if it does not help, or after a new incident, pass --again ${number}`;
+}
+
+/**
+ * Refuses to readmit a fleet that serves. Its other nodes can then return without any cost to users.
+ * @throws `not-allowed`
+ */
+export async function requireOutage(
+  { fleet, nodes }: EntryFleet,
+  isReady: (node: EntryFleet['nodes'][number]) => Promise<boolean>,
+  { force }: ReadmissionFlags,
+): Promise<void> {
+  if (force) return;
+  const ready = (await Promise.all(nodes.map(isReady))).filter(Boolean).length;
+  if (ready >= fleet.quorum)
+    fail(
+      'not-allowed',
+      `${ready} of the ${nodes.length} nodes are in service, so the fleet needs no readmission. "holdfast doctor" says how to repair any other. To readmit anyway, pass --force`,
+    );
+}
+
+/** Returns the fleets of an entry that have one of these nodes. */
+export const fleetsWith = ({ fleets }: FleetEntry, wanted: readonly Id[]): EntryFleet[] =>
+  fleets.filter(({ nodes }) => nodes.some(({ id }) => wanted.includes(id)));
 
 /** Reports the nodes of `readmit` whose fleet is retired, because no entry readmits them. */
 export function reportRetired({ report }: OperatorContext, entry: FleetEntry, readmit: readonly Id[]): void {

@@ -6,7 +6,6 @@
  *   submitted/<leaf hash>.note     every entry that was handed to the log; only these are the operator's own
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
- *   readmitting/<leaf hash>.note   submitted entries that begin a readmission, until a publication succeeds
  *   bundle.json                    the last bundle
  *   waiting/*.checkpoint           the first cosignatures of each entry with a waiting change
  *   evidence/<what>-<time>/        what was refused, for the people who investigate it
@@ -60,18 +59,6 @@ export class OperatorState {
     rmSync(join(this.folder, 'candidate.json'), { force: true });
   }
 
-  get readmitting(): string[] {
-    return this.#readAll('readmitting/*.note');
-  }
-
-  saveReadmitting(note: string): void {
-    this.#write(join('readmitting', noteFile(leafHash(utf8(note)))), note);
-  }
-
-  dropReadmitting(): void {
-    rmSync(join(this.folder, 'readmitting'), { recursive: true, force: true });
-  }
-
   get bundle(): string | undefined {
     return this.#read('bundle.json');
   }
@@ -113,5 +100,4 @@ export class OperatorState {
 }
 
 const seenFile = ({ keyId }: Vkey): string => `seen-${keyId}.checkpoint`;
-const noteFile = (leaf: Uint8Array): string => `${toHex(leaf)}.note`;
-const submittedFile = (leaf: Uint8Array): string => join('submitted', noteFile(leaf));
+const submittedFile = (leaf: Uint8Array): string => join('submitted', `${toHex(leaf)}.note`);

@@ -80,6 +80,7 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
     findings.push(
       ...auditNames(entry),
       ...auditTokens(entry),
+      ...signingFleets(entry).flatMap(auditReadmission),
       ...signingFleets(entry).flatMap((listed) => auditCustody(listed, roots)),
       // Include retired fleets, whose hosts may still have their keys.
       ...entry.fleets.flatMap(auditWaiting),
@@ -216,6 +217,13 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
         },
       );
     });
+}
+
+function auditReadmission({ fleet, nodes, readmitted }: EntryFleet): readonly Finding[] {
+  if (readmitted === undefined) return [];
+  const names = nodes.filter(({ id }) => readmitted.nodes.includes(id)).map(({ name }) => name);
+  const message = `Entry ${readmitted.entry} readmitted ${names.join(', ')}, and that readmission is still active. It left each passcode at most three guesses, and gave up to three more to whoever had rolled a token back.`;
+  return [finding('readmission', 'noted', message, { fleet: fleet.id, entry: readmitted.entry })];
 }
 
 /**

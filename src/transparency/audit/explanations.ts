@@ -203,6 +203,12 @@ const OTHERS = {
       'Each spare was certified by the token before it. A token that counts as destroyed signed that after a ceremony or its host had destroyed its sealing key.',
     provesNot: 'That the ceremony was honest: read its transcript. Nor that a spare still works.',
   },
+  readmission: {
+    means:
+      'The operator let nodes vote again although too few others could vouch for their counts of guesses.',
+    provesNot:
+      'That a token was rolled back. Nor that this is the only readmission: "holdfast log audit" lists all.',
+  },
   mirror: {
     means: 'A copy kept elsewhere shows the same history.',
     provesNot: 'Who keeps the copy.',

@@ -1,82 +1,44 @@
-/**
- * `holdfast release sign` with a key in a SoftHSM token, and `holdfast release verify` as somebody who
- * downloads a release runs it.
- */
-import { spawn, spawnSync } from 'node:child_process';
-import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** `holdfast release verify`, as somebody who downloads a release runs it. */
+import { spawnSync } from 'node:child_process';
+import { createWriteStream, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { CODE_KEY } from '../../../src/hsm/pkcs11/keys/roles.ts';
-import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
+import { signManifest } from '../../../scripts/release/sign.ts';
 import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { CORE_FILE } from '../../../src/node/release/core-files.ts';
-import { signManifest } from '../../../src/node/release/sign.ts';
-import { cardOf } from '../../../src/operator/ceremony/cards/print.ts';
-import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
-import { systemRandom } from '../../../src/protocol/base/ports.ts';
-import { Secret } from '../../../src/protocol/base/secret.ts';
 import { isSignedBy, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
 import { MAIN } from '../../cli/holdfast.ts';
-import { makeSoftHsm, PIN, SOFTHSM } from '../../hsm/pkcs11/softhsm.ts';
 import { FACTS, install, keyOf, layOut, temporary } from './small.ts';
 
 const folder = temporary('holdfast-signing-');
-const hsm = makeSoftHsm(['release']);
 const archive = join(folder, 'holdfast-0.1.0-linux-x64.tar');
 const NAME = 'example.org/holdfast-code';
-const CEREMONY = 'signing keys';
 let whole: Buffer;
 
 beforeAll(async () => {
-  const creation = openCreation(hsm.config('release'));
-  creation.createKey(CODE_KEY);
-  creation.close();
   await pipeline(
     packRelease(layOut(folder), collect(join(folder, 'release'), FACTS)),
     createWriteStream(archive),
   );
   whole = readFileSync(archive);
-  writeFileSync(join(folder, 'pin'), `${PIN}\n`, { mode: 0o600 });
 });
 beforeEach(() => writeFileSync(archive, whole));
 afterAll(() => {
   rmSync(folder, { recursive: true });
-  hsm.remove();
 });
 
-function holdfast(...args: readonly string[]) {
-  const command = ['-c', '"$0" "$@" 3<"$PIN_FILE"', process.execPath, MAIN, ...args];
-  const { status, stdout, stderr } = spawnSync('bash', command, {
-    encoding: 'utf8',
-    env: { ...process.env, PIN_FILE: join(folder, 'pin') },
-  });
-  return { status, stdout, stderr };
-}
+const holdfast = (...args: readonly string[]) =>
+  spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' });
 
-const sign = () =>
-  holdfast(
-    'release',
-    'sign',
-    archive,
-    '--name',
-    NAME,
-    '--module',
-    SOFTHSM,
-    '--label',
-    'release',
-    '--pin-fd',
-    '3',
-  );
-
-describe('a release that is signed with the key in a token', () => {
+describe('a signed release', () => {
   let vkey = '';
-  beforeAll(() => {
-    const { status, stdout, stderr } = sign();
-    expect({ status, stderr }).toMatchObject({ status: 0 });
-    vkey = stdout.trim();
+  beforeAll(async () => {
+    const manifest = readFileSync(join(import.meta.dirname, 'golden/manifest.golden.json'));
+    const signed = await signManifest(manifest, NAME, keyOf('release'));
+    writeFileSync(`${archive}.note`, signed.note);
+    ({ vkey } = signed);
   });
 
   test('verifies with the printed key, and its measurement is the digest of the manifest', () => {
@@ -150,48 +112,6 @@ describe('a release that is signed with the key in a token', () => {
     writeFileSync(`${archive}.note`, before);
   });
 
-  test('can be signed with custodians who each bring the cards of several tokens, and the right cards are used', {
-    timeout: 300_000,
-  }, async () => {
-    const socket = join(folder, 'desk');
-    const cards = await Promise.all(['release', 'another'].map(cardsOf));
-    const command = ['release', 'sign', archive, '--name', NAME, '--module', SOFTHSM, '--label', 'release'];
-    const signing = spawn(
-      process.execPath,
-      [MAIN, ...command, '--custodians', socket, '--ceremony', CEREMONY],
-      { stdio: 'pipe' },
-    );
-    let told = '';
-    signing.stderr.on('data', (chunk) => {
-      told += chunk;
-    });
-    const signed = new Promise<number | null>((resolve) => signing.once('close', resolve));
-    for (let tries = 0; !existsSync(socket) && tries < 300; tries += 1) await setTimeout(100);
-    for (const i of [0, 1]) {
-      writeFileSync(join(folder, 'cards'), cards.map((custodianCards) => custodianCards[i]).join('\n'));
-      const give = [
-        '-c',
-        '"$0" "$@" 3<"$CARDS"',
-        process.execPath,
-        MAIN,
-        'custodian',
-        'give',
-        '--socket',
-        socket,
-        '--card-fd',
-        '3',
-      ];
-      const given = spawnSync('bash', give, {
-        encoding: 'utf8',
-        env: { ...process.env, CARDS: join(folder, 'cards') },
-      });
-      expect(given.stderr).not.toContain('error');
-    }
-    expect(await signed, told).toBe(0);
-    expect(holdfast('release', 'verify', archive, '--key', vkey).status).toBe(0);
-    expect(told).not.toContain(PIN);
-  });
-
   test('is refused without a signature', () => {
     const { status, stderr } = holdfast(
       'release',
@@ -237,13 +157,6 @@ describe('the measurement of the core', () => {
       expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining(FACTS.main) });
   });
 });
-
-async function cardsOf(token: string): Promise<string[]> {
-  const entrusted = { ceremony: CEREMONY, token, pin: 'user' } as const;
-  return (await splitPin(new Secret(PIN), entrusted, ['Eve', 'Fay', 'Gil'], 2, systemRandom)).map((share) =>
-    cardOf(share).reveal(),
-  );
-}
 
 function changed(tar: Buffer, from: string, to: string): Buffer {
   const copy = Buffer.from(tar);

@@ -6,10 +6,10 @@ import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { type ReleaseSigner, signManifest } from '../../../scripts/release/sign.ts';
 import { collect } from '../../../src/node/release/archive.ts';
 import { formatManifest, MANIFEST_FILE, type ReleaseFacts } from '../../../src/node/release/manifest.ts';
 import { NOTE_FILE } from '../../../src/node/release/note.ts';
-import { type ReleaseSigner, signManifest } from '../../../src/node/release/sign.ts';
 
 const NAME = 'example.org/holdfast-code';
 const MAIN = 'src/cli/main.ts';

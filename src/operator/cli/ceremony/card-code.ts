@@ -2,6 +2,7 @@
  * Lets a custodian type the code on a card row by row, so that a typing error costs one row and not all of
  * them.
  */
+import { existsSync } from 'node:fs';
 import { isCode, readRow } from '#hsm/config';
 import { say } from '#platform/output';
 import { HoldfastError, Secret } from '#protocol/base';
@@ -13,9 +14,14 @@ const ROWS_MAX = 5;
 /**
  * Reads a card's code row by row, or from a scanner.
  * @param first an answer that the caller has already asked for
+ * @param readFile reads the cards if the answer is the path of a file
  * @throws `malformed` if no code begins with it
  */
-export async function readCardCode(reader: Pick<LineReader, 'ask'>, first?: string): Promise<Secret<string>> {
+export async function readCardCode(
+  reader: Pick<LineReader, 'ask'>,
+  first?: string,
+  readFile?: (path: string) => Promise<string>,
+): Promise<Secret<string>> {
   if (first === undefined)
     say(
       '  Type the code row by row, or scan the square on the card. The screen does not show it, unless you type "show".',
@@ -26,6 +32,7 @@ export async function readCardCode(reader: Pick<LineReader, 'ask'>, first?: stri
   let code = '';
   for (let row = 1; ;) {
     const typed = given.pop() ?? (await reader.ask(`  Row ${row}> `, hidden));
+    if (readFile && existsSync(typed)) return new Secret(await readFile(typed));
     if (typed === 'show') hidden = false;
     // Accept a complete code at once, because a scanner enters all rows together.
     else if (isCode(typed)) return new Secret(typed);

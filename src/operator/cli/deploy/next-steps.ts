@@ -10,8 +10,9 @@ import type { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
 import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
 import { oldCopySteps } from '../../deployment/custodians/old-copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
+import { fileOption } from '../../deployment/file/read.ts';
 import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
-import { isPublished, publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
+import { isPublished, publisherOf } from '../../deployment/fleet-lineage/links.ts';
 import {
   APPROVE,
   CLIENTS,
@@ -123,8 +124,7 @@ function policySteps({ deployment, ceremonies }: Context): string[] {
 }
 
 export function publishStep(deployment: Deployment): string {
-  const { config, give } = publishingCommands(deployment, '.');
-  return `Run "holdfast operator publish --config ${config}". If it waits, custodians run: ${give}`;
+  return `Run "holdfast operator publish${fileOption(deployment)}", with the cards for "publishing".`;
 }
 
 export function showNext(done: string, steps: readonly string[]): void {

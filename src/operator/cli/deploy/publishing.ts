@@ -13,7 +13,7 @@ import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { readPartners } from '../../deployment/logged/partners.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import { publish } from '../../publish/publish.ts';
-import { runWithCards } from '../operator/publish.ts';
+import { runWithCards } from '../operator/run-publishing.ts';
 
 /** Has custodians put a token's PIN together. @param folders where its shares are */
 export type AskCards = (wanted: ShareFile, folders: readonly string[]) => Promise<Secret<string>>;

@@ -1,95 +1,155 @@
-/** `holdfast deploy readmit`: lets the nodes of a pinned fleet vote again (docs/operate/publishing.md, "Readmit nodes"). */
+/** `holdfast deploy readmit`: lets the nodes of a fleet vote again (docs/operate/publishing.md, "Readmit nodes"). */
 import { Command, Option } from 'commander';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
+import type { EntryNode } from '#protocol/fleet';
 import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
+import { DEPLOYMENT_FILE, fileOption, readDeployment } from '../../deployment/file/read.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { generate } from '../../deployment/generate.ts';
-import { askListeners } from '../../deployment/restore/hosts.ts';
+import { listenersAt, siteNodes } from '../../deployment/hosts/node-access.ts';
+import { isReady } from '../../deployment/hosts/site-state.ts';
+import { askListeners, askRestoreStates } from '../../deployment/restore/hosts.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import {
   approvePinnedReadmission,
   endPinnedReadmission,
   isPinned,
+  pinnedEntryOf,
 } from '../../deployment/snapshots/snapshots.ts';
 import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
+import { publish } from '../../publish/publish.ts';
+import {
+  READMISSION_COST,
+  type ReadmissionFlags,
+  requireOutage,
+  whyNoSecond,
+} from '../../publish/readmission.ts';
+import { readmissionFlags } from '../operator/publish.ts';
+import { publishFrom } from '../operator/run-publishing.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
-import { type AccessOptions, INSTALL, loadForSnapshots, METRICS_HELP, reachNodes } from './snapshot.ts';
+import { type AccessOptions, loadForSnapshots, waitsForSecret } from './snapshot.ts';
 
-interface ReadmitOptions extends AccessOptions {
+interface ReadmitOptions extends AccessOptions, ReadmissionFlags {
   readonly end?: true;
 }
 
+interface Survivors {
+  readonly present: readonly EntryNode[];
+  readonly absent: readonly EntryNode[];
+  readonly listeners: readonly SnapshotNode[];
+}
+
 export function readmitCommand(): Command {
-  return new Command('readmit')
+  const command = new Command('readmit')
     .description(
-      'as a last resort, let the nodes of a pinned fleet vote again: each passcode then has at most three guesses left',
+      'as a last resort, let the nodes vote again: each passcode then has at most three guesses left',
     )
     .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
     .option('--without <node...>', 'nodes that are lost')
-    .option('--metrics <url...>', METRICS_HELP)
-    .addOption(
-      new Option('--end', 'end the readmission, once all sites vote again').conflicts(['without', 'metrics']),
+    .option(
+      '--metrics <url...>',
+      "metrics listeners, each as NODE=URL, to ask in place of the sites' own URLs",
     )
-    .action(readmit);
-}
-
-export function readmit(options: ReadmitOptions): Promise<void> {
-  return withLineageLock(readDeployment(options.file), async () => {
-    const context = await loadForSnapshots(options);
-    const { deployment, ceremonies, release } = context;
-    if (!isPinned(deployment))
-      fail('not-allowed', 'this fleet is logged: run "holdfast operator publish --readmit"');
-    const restore = unfinishedRestore(deployment);
-    if (restore !== undefined)
-      fail('not-allowed', `a restore is under way: finish it with "${restore.command}"`);
-
-    if (options.end) endPinnedReadmission(deployment);
-    else {
-      const listeners = reachNodes(context, options);
-      if (listeners === undefined) return;
-      await approve(context, options, listeners);
-    }
-    generate(deployment, ceremonies, release);
-    print(
-      options.end
-        ? `The nodes' new entry ends the readmission. ${INSTALL}, one at a time.`
-        : `The nodes' new entry readmits them. ${INSTALL}.\nWhen all sites vote again: holdfast deploy readmit --end`,
+    .addOption(
+      new Option('--end', 'end the readmission, once all sites vote again').conflicts([
+        'without',
+        'metrics',
+        'again',
+      ]),
     );
-  });
+  for (const option of readmissionFlags()) command.addOption(option);
+  return command.action(readmit);
 }
 
-async function approve(
-  { deployment, ceremonies }: Context,
-  options: AccessOptions,
-  listeners: readonly SnapshotNode[],
-): Promise<void> {
+export async function readmit(options: ReadmitOptions): Promise<void> {
+  if (!options.end) say(READMISSION_COST);
+  const deployment = readDeployment(options.file);
+  if (!isPinned(deployment)) return readmitLogged(await loadForSnapshots(options), options);
+  return withLineageLock(deployment, async () => readmitPinned(await loadForSnapshots(options), options));
+}
+
+/** A restore under way is no obstacle here: a readmission repairs a fleet that has lost a site after its restore was published. */
+async function readmitLogged(context: Context, options: ReadmitOptions): Promise<void> {
+  const { deployment, ceremonies } = context;
+  if (options.end)
+    return publishFrom(deployment, (operator) => publish(operator, { endReadmission: [ceremonies.fleetId] }));
+  const survivors = await findSurvivors(context, options);
+  if (survivors === undefined) return;
+  const readmit = survivors.present.map(({ id }) => id);
+  const without = survivors.absent.map(({ id }) => id);
+  const { again, force } = options;
+  await publishFrom(deployment, (operator) =>
+    publish(operator, { readmit, counting: readmit, without, again, force }),
+  );
+  print(endingStep(context));
+}
+
+async function readmitPinned(context: Context, options: ReadmitOptions): Promise<void> {
+  const { deployment, ceremonies, release } = context;
+  const restore = unfinishedRestore(deployment);
+  if (restore !== undefined)
+    fail('not-allowed', `a restore is under way: finish it with "${restore.command}"`);
+  const apply = `holdfast deploy apply${fileOption(deployment)}`;
+  if (options.end) {
+    endPinnedReadmission(deployment);
+    generate(deployment, ceremonies, release);
+    return print(`The nodes' new entry ends the readmission. Next: ${apply}`);
+  }
+
+  const listed = selectFleet(pinnedEntryOf(deployment, ceremonies), ceremonies.fleetId);
+  const refusal = whyNoSecond(listed, options);
+  if (refusal !== undefined) {
+    // Write the files of the readmission that exists, because its command may have been interrupted.
+    generate(deployment, ceremonies, release);
+    fail('not-allowed', `${refusal}. If the nodes lack it, run: ${apply} --force`);
+  }
+  await requireOutage(listed, ({ name }) => isReady(deployment, name), options);
+  const survivors = await findSurvivors(context, options);
+  if (survivors === undefined) return;
+  approvePinnedReadmission(deployment, ceremonies.entry, {
+    fleet: ceremonies.fleetId,
+    absent: survivors.absent.map(({ id, name }) => ({ id, name })),
+    // Ask the nodes, because only they know of a readmission that was made by hand.
+    above: await latestReadmission(survivors.listeners),
+  });
+  generate(deployment, ceremonies, release);
+  print(`The nodes' new entry readmits them. Next: ${apply} --force\n${endingStep(context)}`);
+}
+
+const endingStep = ({ deployment }: Context): string =>
+  `When all sites vote again: holdfast deploy readmit --end${fileOption(deployment)}`;
+
+/**
+ * Checks that the nodes to readmit are a quorum, run, and have the accounts.
+ * @returns undefined if they must first get a new secret
+ */
+async function findSurvivors(
+  context: Context,
+  { without = [], metrics }: ReadmitOptions,
+): Promise<Survivors | undefined> {
+  const { deployment, ceremonies } = context;
   const { fleet, nodes } = selectFleet(ceremonies.entry, ceremonies.fleetId);
-  const absent = nodes.filter(({ name }) => options.without?.includes(name));
+  const absent = nodes.filter(({ name }) => without.includes(name));
   const present = nodes.filter((node) => !absent.includes(node));
   if (present.length < fleet.quorum)
     fail('no-quorum', `a readmission needs ${fleet.quorum} nodes: with fewer, run "holdfast deploy restore"`);
+  if (waitsForSecret(context)) return undefined;
 
-  const { states, failures } = await askListeners(listeners);
+  const sites = deployment.sites.filter(({ name }) => !without.includes(name));
+  const { states, failures } = metrics
+    ? await askListeners(listenersAt(deployment, metrics))
+    : await askRestoreStates(await siteNodes(deployment, sites));
   for (const why of failures) say(`warning: ${why}`);
   for (const { id, name } of present) {
-    // Ask the node: only it knows of a readmission that was made by hand, and whether it has any accounts.
     const { isNewSuccessor } =
       states.find(({ node }) => node === id) ??
-      fail(
-        'unreachable',
-        `${name} does not answer at its metrics listener: start and unlock it, or name it in --without`,
-      );
+      fail('unreachable', `${name} does not answer: start and unlock it, or name it in --without`);
     if (isNewSuccessor)
       fail(
         'not-allowed',
         `${name} runs on a spare that lacks the accounts: name it in --without, or restore a snapshot`,
       );
   }
-  approvePinnedReadmission(deployment, ceremonies.entry, {
-    fleet: fleet.id,
-    absent: absent.map(({ id, name }) => ({ id, name })),
-    above: await latestReadmission(states.map(({ listener }) => listener)),
-  });
+  return { present, absent, listeners: states.map(({ listener }) => listener) };
 }

@@ -7,9 +7,7 @@ import { withLockFile } from '#platform/deployment';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { isSameRestore } from '#transparency/admission';
-import { publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
 import { servedEntry } from '../../deployment/hosts/site-state.ts';
-import { OPERATOR_CONFIG } from '../../deployment/layout.ts';
 import { endReadmissionStep, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
 import { abandonRestore, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { endPinnedReadmission, isPinned } from '../../deployment/snapshots/snapshots.ts';
@@ -18,7 +16,7 @@ import { scanSnapshot } from '../../fleet-snapshots/file.ts';
 import { planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
 import { publishRestore } from '../../publish/publish.ts';
-import { runPublishing } from '../operator/publish.ts';
+import { publishFrom } from '../operator/run-publishing.ts';
 import { endRestore, showPlan } from '../operator/snapshot.ts';
 import { isApproved } from './publishing.ts';
 import { type RestoreOptions, RestoreRun } from './restore-run.ts';
@@ -124,8 +122,7 @@ async function getApproval(
     (await isApproved(run.context, proposalOf(plan).change)) ? undefined : SEND_TO_WITNESS,
   );
   run.record(plan, 'sent');
-  say(`If this waits, custodians run: ${publishingCommands(deployment).give}`);
-  await runPublishing({ config: publisherOf(deployment).at(OPERATOR_CONFIG) }, (context) =>
+  await publishFrom(deployment, (context) =>
     publishRestore(context, {
       restore: { fleet: plan.fleet, ...plan.restore },
       without: plan.absent.map(({ id }) => id),
@@ -150,7 +147,7 @@ async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly Snapsh
     run.request.snapshot,
     nodes.map(({ url }) => url),
   );
-  if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(run.context));
+  if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(deployment));
   // Nodes of later releases end the readmission by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);

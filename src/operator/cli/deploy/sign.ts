@@ -5,14 +5,13 @@ import { say, stderrLogger } from '#platform/output';
 import { fail, type Secret } from '#protocol/base';
 import { REMOTE_SIGNING } from '../../ceremony/plans/remote-signing.ts';
 import { readOperatorConfig } from '../../config.ts';
-import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
 import {
   type Context,
   newKeyParameters,
   signParameters,
 } from '../../deployment/ceremonies/later-ceremonies.ts';
 import { remoteSignParameters } from '../../deployment/ceremonies/remote-signing.ts';
-import { type Deployment, LOGGED_ROLES } from '../../deployment/deployment.ts';
+import type { Deployment } from '../../deployment/deployment.ts';
 import { publisherOf } from '../../deployment/fleet-lineage/links.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
 import { OPERATOR_CONFIG, SIGNING_SOCKET } from '../../deployment/layout.ts';
@@ -20,8 +19,8 @@ import { signedRoots } from '../../deployment/logged/roots.ts';
 import { showDowntime } from '../../deployment/plan/plan.ts';
 import { noteOf } from '../../deployment/release/release.ts';
 import { publish } from '../../publish/publish.ts';
-import { pinFromCards } from '../card-prompt.ts';
-import { absenceIn, runWithCards } from '../operator/publish.ts';
+import { absenceIn } from '../operator/publish.ts';
+import { askPublishingCards, runWithCards } from '../operator/run-publishing.ts';
 import { nextSteps, showNext } from './next-steps.ts';
 import { generateAll, type HoldOptions, hold, type LoadOptions, load, perform, writeFiles } from './steps.ts';
 
@@ -29,6 +28,7 @@ export interface SignOptions extends LoadOptions, HoldOptions {
   readonly newKey?: true;
   readonly remote?: readonly string[];
   readonly publish?: true;
+  readonly permitDroppedRelease?: true;
   readonly without?: readonly string[];
 }
 
@@ -43,24 +43,23 @@ export async function signRelease(options: SignOptions): Promise<void> {
   requireSameFleet(loaded.deployment, loaded.ceremonies);
   if (options.without && !options.publish) fail('configuration', '--without needs --publish');
   if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
-  if (options.publish) requirePublishable(loaded.deployment);
+  if (options.publish && loaded.deployment.runtime === 'appliance')
+    fail('not-allowed', 'images of appliances are signed offline: leave out --publish');
+  const publishes = options.publish === true && signedRoots(loaded.deployment).length > 0;
+  if (options.publish && !publishes) say('This fleet has no log, so there is nothing to publish.');
   const signing =
-    noteOf(loaded.release, loaded.ceremonies) === undefined ? signingOf(loaded, options) : undefined;
-  if (options.publish && !options.script && !options.check) return signAndPublish(loaded, signing, options);
+    noteOf(loaded.release, loaded.ceremonies) === undefined
+      ? signingOf(loaded, options, publishes)
+      : undefined;
+  if (publishes && !options.script && !options.check) return signAndPublish(loaded, signing, options);
   return signing ? hold(loaded, signing.kind, signing.parameters, options) : generateAll(loaded);
 }
 
-function signingOf(loaded: Context, { remote, publish: isOnline }: SignOptions): Signing {
+function signingOf(loaded: Context, { remote }: SignOptions, isOnline: boolean): Signing {
   if (remote) return { kind: REMOTE_SIGNING, parameters: remoteSignParameters(loaded, remote) };
   // Declare the network, so that the observer does not confirm as offline a machine that is about to publish.
   const network = isOnline && { network: 'the network over which it publishes the release' };
   return { kind: 'release-signing', parameters: { ...signParameters(loaded, loaded.release), ...network } };
-}
-
-function requirePublishable(deployment: Deployment): void {
-  if (deployment.runtime === 'appliance')
-    fail('not-allowed', 'images of appliances are signed offline: leave out --publish');
-  if (signedRoots(deployment).length === 0) fail('configuration', '--publish: this fleet has no log');
 }
 
 async function signAndPublish(
@@ -80,7 +79,11 @@ async function signAndPublish(
     const { ceremonies, plan } = await writeFiles(loaded);
     await runWithCards(
       { config },
-      (context) => publish(context, absenceIn(context, options)),
+      (context) =>
+        publish(context, {
+          ...absenceIn(context, options),
+          permitDroppedRelease: options.permitDroppedRelease,
+        }),
       () => given ?? askPublishingCards(loaded.deployment),
     );
     showDowntime(plan);
@@ -89,12 +92,6 @@ async function signAndPublish(
   } finally {
     done.abort();
   }
-}
-
-function askPublishingCards(deployment: Deployment): Promise<Secret<string>> {
-  const ceremonies = new CeremonyHistory(publisherOf(deployment));
-  say('Now the cards for the role "publishing".');
-  return pinFromCards(ceremonies.custodyOf(LOGGED_ROLES.publishing[0]), [ceremonies.folder]);
 }
 
 function waitForPublishingCards(

@@ -85,7 +85,7 @@ export function reachNodes(context: Context, options: AccessOptions): SnapshotNo
   return waitsForSecret(context) ? undefined : listenersAt(context.deployment, metrics);
 }
 
-function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
+export function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
   if (!makeSnapshotSecrets(deployment, release)) return false;
   generate(deployment, ceremonies, release);
   exitWaiting(`${snapshotSecretsOf(deployment)} is new, and the nodes must know it. ${INSTALL}.`);

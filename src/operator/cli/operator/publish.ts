@@ -1,30 +1,24 @@
-/**
- * `holdfast operator publish`, `refresh` and `retire`: publish the keys of an operator's fleets, so that
- * clients learn them over the air (docs/spec/transparency.md). Each can be interrupted anywhere and run again.
- */
-import { mkdirSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { useFilesBeside } from '#hsm/config';
-import { withFolderLock } from '#platform/deployment';
-import { print, printJson, say, stderrLogger } from '#platform/output';
+import { say } from '#platform/output';
 import { readConfiguration } from '#platform/system';
 import { proposalsSchema } from '#protocol/attestation';
-import { fail, type Id, type Secret } from '#protocol/base';
-import { renameMembers } from '#protocol/schema';
+import { fail, type Id } from '#protocol/base';
 import { readOperatorConfig } from '../../config.ts';
-import type { OperatorContext, Progress } from '../../publish/context.ts';
-import { type ContextDependencies, withContext } from '../../publish/open-context.ts';
-import { type PublishOptions, type PublishResult, publish, refresh } from '../../publish/publish.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
+import type { OperatorContext } from '../../publish/context.ts';
+import { type PublishOptions, publish, refresh } from '../../publish/publish.ts';
+import { READMISSION_COST, type ReadmissionFlags } from '../../publish/readmission.ts';
 import { recoverState } from '../../publish/recover-state.ts';
 import { pinFromCards } from '../card-prompt.ts';
 import { renewEvidence } from './evidence.ts';
+import { publishFrom, type RunOptions, runPublishing, runWithCards } from './run-publishing.ts';
 
 interface AbsenceOptions {
   readonly without?: readonly string[];
   readonly counting?: readonly string[];
 }
 
-interface ReadmissionOptions {
+interface ReadmissionOptions extends ReadmissionFlags {
   readonly readmit?: readonly string[];
   readonly endReadmission?: true;
   readonly fleet?: string;
@@ -36,6 +30,15 @@ export const without = (): Option =>
     '--without <node...>',
     'nodes that are lost: the entry states that they do not sign it, now and until --counting',
   );
+export const permitDroppedRelease = (): Option =>
+  new Option('--permit-dropped-release', 'go back to a release that the log has stopped permitting');
+export const readmissionFlags = (): Option[] => [
+  new Option(
+    '--again <number>',
+    'begin a second readmission, after the active one with this number',
+  ).argParser(Number),
+  new Option('--force', 'readmit although the fleet is in service'),
+];
 const counting = (): Option => new Option('--counting <node...>', 'nodes that were lost and sign again');
 
 export const absenceIn = (
@@ -63,85 +66,100 @@ function restoreIn(context: OperatorContext, file: string): PublishOptions['rest
     : fail('configuration', `--restore: ${file} is not from "holdfast operator propose-restore"`);
 }
 
-interface Options {
-  readonly config: string;
-  readonly json?: true;
+interface PublishFlags extends Omit<RunOptions, 'config'>, AbsenceOptions, ReadmissionOptions {
+  readonly config?: string;
+  readonly file: string;
+  readonly cards?: string;
+  readonly renew?: true;
+  readonly dropReleases?: true;
+  readonly permitDroppedRelease?: true;
+}
+
+const CONFIG_HELP = "the operator's configuration (docs/reference/operator-configuration.md)";
+
+function publishCommand(): Command {
+  const command = new Command('publish')
+    .description('publish the fleets in the log, countersign it, and hand the bundle to the nodes')
+    .addOption(
+      new Option('--file <file>', 'the deployment file; custodians type their cards at this terminal')
+        .default(DEPLOYMENT_FILE)
+        .conflicts('config'),
+    )
+    .option('--renew', 'publish a new entry even if nothing changed, to extend its validity')
+    .option(
+      '--drop-releases',
+      'permit only the releases of the configuration, although a lost node may run another',
+    )
+    .addOption(permitDroppedRelease())
+    .addOption(without())
+    .addOption(counting())
+    .option('--json', 'print JSON')
+    .optionsGroup('Without a deployment file:')
+    .option('--config <file>', CONFIG_HELP)
+    .option(
+      '--cards <folder>',
+      'custodians type their cards at this terminal; the folder has the shares that those open',
+    )
+    .option('--readmit <node...>', 'as a last resort, let these nodes vote again')
+    .option('--end-readmission', 'end the effect of an earlier --readmit')
+    .option('--fleet <id>', 'the fleet whose readmission ends (default: all)')
+    .addOption(
+      new Option(
+        '--restore <file>',
+        'publish the restore from a snapshot that the witness has approved',
+      ).conflicts(['readmit', 'endReadmission']),
+    );
+  for (const option of readmissionFlags()) command.addOption(option);
+  return command
+    .action(publishFleets)
+    .addHelpText(
+      'after',
+      example(
+        'holdfast operator publish',
+        'holdfast operator publish --renew --without node-3',
+        'holdfast operator publish --config /etc/holdfast/operator.json',
+      ),
+    );
+}
+
+function publishFleets(options: PublishFlags): Promise<void> {
+  const { config, cards, readmit, endReadmission, again, force, dropReleases, permitDroppedRelease } =
+    options;
+  if (config === undefined && (readmit || endReadmission || options.restore || cards))
+    fail(
+      'configuration',
+      'that option needs --config. With a deployment file, run "holdfast deploy readmit" or "holdfast deploy restore"',
+    );
+  if (options.fleet !== undefined && !endReadmission)
+    fail('configuration', '--fleet needs --end-readmission');
+  if (readmit && endReadmission)
+    say('warning: --end-readmission overrides --readmit, so no node is readmitted');
+  else if (readmit) say(READMISSION_COST);
+
+  const renew = options.renew ?? (readmit !== undefined || endReadmission);
+  const flags = { renew, again, force, dropReleases, permitDroppedRelease };
+  const work = (context: OperatorContext) =>
+    publish(context, { ...flags, ...absenceIn(context, options), ...readmission(context, options) });
+  if (config === undefined) return publishFrom(readDeployment(options.file), work, options);
+  if (cards === undefined) return runPublishing({ ...options, config }, work);
+  const wanted = cardsFor(config);
+  return runWithCards({ ...options, config }, work, () => pinFromCards(wanted, [cards]));
 }
 
 export function publishCommands(): readonly Command[] {
   const command = (name: string, description: string): Command =>
     new Command(name)
       .description(description)
-      .requiredOption(
-        '--config <file>',
-        "the operator's configuration (docs/reference/operator-configuration.md)",
-      )
+      .requiredOption('--config <file>', CONFIG_HELP)
       .option('--json', 'print JSON');
   return [
-    command(
-      'publish',
-      'publish the fleets of the configuration in the log, countersign it, and hand the bundle to the nodes',
-    )
-      .option('--renew', 'publish a new entry even if nothing changed, to extend its validity')
-      .option(
-        '--drop-releases',
-        'permit only the releases of the configuration, although a lost node may run another',
-      )
-      .option(
-        '--cards <folder>',
-        'custodians type their cards at this terminal; the folder has the shares that those open',
-      )
-      .addOption(without())
-      .addOption(counting())
-      .option(
-        '--readmit <node...>',
-        'let these nodes vote again, although they are in quarantine or too few vouch for them; allows up to three extra guesses at each passcode',
-      )
-      .option('--end-readmission', 'end the effect of an earlier --readmit')
-      .option('--fleet <id>', 'the fleet whose readmission ends (default: all)')
-      .addOption(
-        new Option(
-          '--restore <file>',
-          'publish the restore from a snapshot that the witness has approved',
-        ).conflicts(['readmit', 'endReadmission']),
-      )
-      .action(
-        (
-          options: Options &
-            AbsenceOptions &
-            ReadmissionOptions & { renew?: true; cards?: string; dropReleases?: true },
-        ) => {
-          if (options.fleet !== undefined && !options.endReadmission)
-            fail('configuration', '--fleet needs --end-readmission');
-          if (options.readmit !== undefined && options.endReadmission)
-            say('warning: --end-readmission overrides --readmit, so no node is readmitted');
-          const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
-          const work = (context: OperatorContext) =>
-            publish(context, {
-              renew,
-              dropReleases: options.dropReleases,
-              ...absenceIn(context, options),
-              ...readmission(context, options),
-            });
-          if (options.cards === undefined) return runPublishing(options, work);
-          const [wanted, folders] = [cardsFor(options.config), [options.cards]];
-          return runWithCards(options, work, () => pinFromCards(wanted, folders));
-        },
-      )
-      .addHelpText(
-        'after',
-        example(
-          'holdfast operator publish --config /etc/holdfast/operator.json',
-          'holdfast operator publish --renew --without node-3 --config operator.json',
-          'holdfast operator publish --without node-3 --readmit node-1 node-2 --config operator.json',
-        ),
-      ),
+    publishCommand(),
     command(
       'refresh',
       'countersign the log again, and hand a bundle with fresh cosignatures to the nodes; run it daily from a timer',
     )
       .option('--evidence <folder>', 'also renew what "holdfast operator evidence" publishes there')
-      .action(async (options: Options & { evidence?: string }) => {
+      .action(async (options: RunOptions & { evidence?: string }) => {
         await runPublishing(options, refresh);
         if (options.evidence !== undefined) await renewEvidence(options.evidence, options.config);
       })
@@ -151,7 +169,7 @@ export function publishCommands(): readonly Command[] {
         '--accept <digest...>',
         'entries that you have submitted, but not countersigned before the loss',
       )
-      .action((options: Options & { accept?: string[] }) =>
+      .action((options: RunOptions & { accept?: string[] }) =>
         runPublishing(options, async (context) => {
           await recoverState(context, options.accept ?? []);
           return refresh(context);
@@ -166,7 +184,7 @@ export function publishCommands(): readonly Command[] {
       )
       .addOption(without())
       .addOption(counting())
-      .action((fleet: string, options: Options & AbsenceOptions & { retired?: true }) =>
+      .action((fleet: string, options: RunOptions & AbsenceOptions & { retired?: true }) =>
         runPublishing(options, (context) => {
           const change = {
             fleet: fleetNamed(context, fleet),
@@ -197,53 +215,8 @@ function cardsFor(file: string): { ceremony: string; token: string } {
     : fail('configuration', `--cards: "release" in ${file} must be one token whose PIN custodians give`);
 }
 
-class CardsNeeded extends Error {}
-
-/**
- * Tries without cards first, so that they are asked for only if there is a new and valid entry. The operator's state is
- * not locked while custodians are awaited, because the timer needs it.
- */
-export async function runWithCards(
-  options: Options,
-  work: (context: OperatorContext) => Promise<PublishResult>,
-  askCards: () => Promise<Secret<string>>,
-): Promise<void> {
-  try {
-    await runPublishing(options, work, () => {
-      throw new CardsNeeded();
-    });
-  } catch (error) {
-    if (!(error instanceof CardsNeeded)) throw error;
-    const pin = await askCards();
-    await runPublishing(options, work, () => pin);
-  }
-}
-
 const example = (...lines: readonly string[]): string =>
   `\nExamples:\n${lines.map((line) => `  ${line}`).join('\n')}`;
-
-export async function runPublishing(
-  { config: file, json }: Options,
-  work: (context: OperatorContext) => Promise<PublishResult>,
-  releasePin?: ContextDependencies['releasePin'],
-): Promise<void> {
-  useFilesBeside(file);
-  const config = readOperatorConfig(file);
-  mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
-  const report = ({ message }: Progress) => say(message);
-  const published = await withFolderLock(config.stateDir, () =>
-    withContext(config, { report, logger: stderrLogger(), releasePin }, work),
-  );
-  for (const warning of published.warnings) say(`warning: ${warning}`);
-  if (json) return printJson(renameMembers({ unreachable: 'silent' }, published));
-  const { sequence, entry, bundle, size, admitted, serving, unreachable, validUntil } = published;
-  print(`${admitted ? 'Published' : 'Handed out again:'} entry ${sequence} of ${size}: ${entry}`);
-  print(`Bundle:  ${bundle}`);
-  print(`Valid until ${validUntil}`);
-  print(`Served by ${serving.join(', ')}`);
-  for (const { node, why } of unreachable)
-    say(`note: ${node} will get the bundle from the other nodes: ${why}`);
-}
 
 /**
  * Finds a fleet by the beginning of its id.

@@ -2,7 +2,7 @@
 import type { ShareFile } from '../../ceremony/cards/share-files.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment.ts';
 import { STORAGE_NOTICES } from '../hosts/pin-store.ts';
-import { type Files, GIVE_TO_PUBLISH, SIGNING_SOCKET } from '../layout.ts';
+import { type Files, SIGNING_SOCKET } from '../layout.ts';
 
 const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
   appliance: 'holdfast custodian give --node NODE',
@@ -21,7 +21,7 @@ const USES = new Map([
   ['root', '  Bring it to the ceremony that signs a new root. Never type it on a machine that is online.'],
   [
     'publishing',
-    `  Each new fleet entry needs it, at least once a year. Type it when the operator's command asks, or run in their folder\n      ${GIVE_TO_PUBLISH}`,
+    `  Each new fleet entry needs it, at least once a year. Type it when the operator's command asks.`,
   ],
 ]);
 

@@ -1,5 +1,5 @@
 /** Reads and validates the deployment file. An error lists all problems, each with its line. */
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument } from 'yaml';
 import { adviceFor, findOldKeys, readText } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -82,4 +82,10 @@ function placeholdersIn(value: unknown, path: Problem['path']): Problem[] {
     return value.startsWith(FILL_IN) ? [{ path, message: 'not filled in yet' }] : [];
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) => placeholdersIn(inner, [...path, key]));
+}
+
+/** Returns the option that names this deployment file in a command, with a space before it. The default needs none. */
+export function fileOption({ file }: Pick<Deployment, 'file'>): string {
+  const path = relative('.', file);
+  return path === DEPLOYMENT_FILE ? '' : ` --file ${path}`;
 }

@@ -7,7 +7,7 @@ import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
 import { readDeployment } from '../file/read.ts';
-import { CEREMONIES, OPERATOR, OPERATOR_CONFIG, withDeploymentLock } from '../layout.ts';
+import { CEREMONIES, OPERATOR, withDeploymentLock } from '../layout.ts';
 
 /**
  * The file that names a fleet's successor. It lies beside the transcripts, so that the operator's copies include
@@ -56,15 +56,6 @@ export const publisherOf = (deployment: Deployment): Deployment =>
 
 export const isPublished = (deployment: Deployment): boolean =>
   existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
-
-/** Returns the config path and the custodians' command for publishing, with paths relative to `from`. */
-export function publishingCommands(deployment: Deployment, from = deployment.folder) {
-  const path = (file: string): string => relative(from, publisherOf(deployment).at(file));
-  return {
-    config: path(OPERATOR_CONFIG),
-    give: `holdfast custodian give --socket ${path(OPERATOR)}/desk/custodians --shares ${path(CEREMONIES)}`,
-  };
-}
 
 /**
  * Runs an action under the lock of the lineage's first deployment, because a command also writes to the other

@@ -59,7 +59,7 @@ const isSignedBy = (note: string, key: string): boolean =>
   tryVerify(() => openNote(note, [parseReleaseKey(key)])) !== undefined;
 
 /**
- * Returns the release's signed note, from a ceremony or from `holdfast release sign`, or undefined if there is
+ * Returns the release's signed note, from a ceremony or from the file beside the release, or undefined if there is
  * none.
  */
 export function noteOf(release: Release, ceremonies: CeremonyHistory): string | undefined {

@@ -50,10 +50,12 @@ export async function inspectHosts(
 
 export async function askListeners(listeners: readonly SnapshotNode[]) {
   const reachable = await reachableListeners(listeners.map(({ url }) => url));
+  return askRestoreStates(listeners.filter(({ url }) => reachable.includes(url)));
+}
+
+export async function askRestoreStates(listeners: readonly SnapshotNode[]) {
   const answers = await Promise.allSettled(
-    listeners
-      .filter(({ url }) => reachable.includes(url))
-      .map(async (listener) => ({ listener, ...(await listener.call('restoreState', {})) })),
+    listeners.map(async (listener) => ({ listener, ...(await listener.call('restoreState', {})) })),
   );
   return {
     states: answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : [])),

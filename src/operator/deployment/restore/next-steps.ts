@@ -1,13 +1,12 @@
 /** Provides the instructions for the manual steps of a restore, which `deploy restore` and `doctor` both print. */
 import { existsSync } from 'node:fs';
 import type { Deployment } from '../deployment.ts';
-import { type Folder, shortId } from '../fleet-lineage/lineage.ts';
-import { publishingCommands } from '../fleet-lineage/links.ts';
+import { fileOption } from '../file/read.ts';
 import { HOSTS, RESTORE_FILE } from '../layout.ts';
 
 export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
-export const endReadmissionStep = (folder: Folder): string =>
-  `End the readmission: holdfast operator publish --end-readmission --fleet ${shortId(folder)} --config ${publishingCommands(folder.deployment).config}`;
+export const endReadmissionStep = (deployment: Deployment): string =>
+  `End the readmission: holdfast deploy readmit --end${fileOption(deployment)}`;
 
 export function installStep({ at, runtime, tls, sites }: Deployment, name: string): string {
   const folder = `${HOSTS}/${name}`;

@@ -99,10 +99,8 @@ export function approvePinnedReadmission(
   first: FleetEntry,
   plan: ReadmissionPlan,
 ): void {
-  const restores = readRestores(deployment);
-  if (restores.isReadmitting && isRepeated(restores, first, plan)) return;
   // Drop abandoned restores from the list, so that this plan does not activate them.
-  const { plans, inForce } = restores;
+  const { plans, inForce } = readRestores(deployment);
   saveRestores(deployment, {
     plans: [...plans.slice(0, inForce), raisedAbove(plan, numberOf(first, plans))],
     isReadmitting: true,

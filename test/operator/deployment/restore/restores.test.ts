@@ -37,7 +37,7 @@ function pinnedFleet() {
 
 test('each restore approval gets a number above those that nodes report and those of earlier approvals', () => {
   const { deployment, approveAndRead } = pinnedFleet();
-  expect([approveAndRead(4, false), approveAndRead(5, false)]).toEqual(Array(2).fill([undefined, 5]));
+  expect(approveAndRead(4, false)).toEqual([undefined, 5]);
   endPinnedReadmission(deployment);
   expect(approveAndRead(0, false)).toEqual([undefined, 6]);
   expect(approveAndRead()).toEqual([7, 7]);

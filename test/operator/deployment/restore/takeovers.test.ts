@@ -279,6 +279,7 @@ test('a readmission and a later restore each get a number above those that the n
 
   await readmit({ file, metrics, without: ['node-3'] });
   expect(listed()).toMatchObject({ readmitted: { entry: 5, nodes: { length: 2 } }, absent: { length: 1 } });
+  await expect(readmit({ file, metrics, without: ['node-3'] })).rejects.toThrow('--again 5');
   await readmit({ file, end: true });
   expect([listed().readmitted, listed().absent]).toEqual([undefined, undefined]);
 

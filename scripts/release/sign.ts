@@ -1,12 +1,8 @@
-/**
- * Signs a release's manifest with a key in a token. `holdfast release sign` calls it where the release key is
- * kept.
- */
+/** Signs a release's manifest, for trials and tests. A real release is signed in a ceremony. */
 import { formatNote, makeVkey, NOTE_KEY, parseNote, signNote } from '#protocol/notes';
-import { measure, parseManifest } from './manifest.ts';
-import { noteText } from './note.ts';
+import { measure, parseManifest } from '../../src/node/release/manifest.ts';
+import { noteText } from '../../src/node/release/note.ts';
 
-/** A key in a token. */
 export interface ReleaseSigner {
   /** Ed25519, 32 bytes. */
   readonly publicKey: Uint8Array;

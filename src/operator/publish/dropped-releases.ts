@@ -1,0 +1,48 @@
+/**
+ * Keeps a release that the log has stopped permitting from coming back. An outdated configuration still names it,
+ * and the release may have been dropped for a flaw. Only the log decides, so a rebuilt machine refuses it too.
+ */
+import { fail, type Id } from '#protocol/base';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
+import { tryVerify } from '#protocol/statements';
+import { parseSignedEntry, signingFleets } from '#protocol/trust';
+import type { OperatorState } from './state.ts';
+
+/**
+ * Returns the log's entries, newest first. `checkLog` has found each among the submitted ones, and their chain of
+ * digests leaves out those that missed the log.
+ */
+function loggedEntries(state: OperatorState, last: FleetEntry): FleetEntry[] {
+  const submitted = state.allSubmitted.flatMap((note) => tryVerify(() => parseSignedEntry(note).entry) ?? []);
+  const byDigest = new Map(submitted.map((entry) => [entry.digest, entry]));
+  const entries: FleetEntry[] = [];
+  for (let entry: FleetEntry | undefined = last; entry; entry = byDigest.get(entry.previous))
+    entries.push(entry);
+  return entries;
+}
+
+const permits = (fleets: readonly EntryFleet[], release: Id): boolean =>
+  fleets.some(({ measurements }) => measurements.some(({ digest }) => digest === release));
+
+/**
+ * Refuses an entry that permits a dropped release again.
+ * @param last the last entry of the log, which `checkLog` has verified
+ * @throws `not-allowed`
+ */
+export function requireNoDroppedRelease(state: OperatorState, last: FleetEntry, next: FleetEntry): void {
+  const entries = loggedEntries(state, last);
+  for (const { fleet, measurements } of signingFleets(next)) {
+    const own = (entry: FleetEntry) => entry.fleets.filter((listed) => listed.fleet.id === fleet.id);
+    for (const { digest } of measurements) {
+      // Judge by the other fleets if this one never had the release, so that a new fleet does not bring it back.
+      const newest =
+        entries.find((entry) => permits(own(entry), digest)) ??
+        entries.find((entry) => permits(entry.fleets, digest));
+      if (newest !== undefined && newest.sequence < last.sequence)
+        fail(
+          'not-allowed',
+          `entry ${newest.sequence + 1} stopped permitting the release ${digest.slice(0, 12)}, which this configuration names. If the configuration is outdated, install the current one. To go back to that release, pass --permit-dropped-release`,
+        );
+    }
+  }
+}
