@@ -10,6 +10,7 @@ import { publish, publishRestore, refresh } from '../../src/operator/publish/pub
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
+import { parseBundle } from '../../src/protocol/trust/bundle.ts';
 import { parseSignedEntry } from '../../src/protocol/trust/signed-entry.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
@@ -76,7 +77,8 @@ describe('under a root with a threshold of cosigners', () => {
     await expect(publish(at.context, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
     setCosigners(1);
     await expect(publish(at.context, { readmit })).rejects.toThrow(/readmission 2 .*Nodes that have it/);
-    expect([at.world.leaves.length, trusted().entry.sequence]).toEqual([2, 2]);
+    expect(at.world.leaves).toHaveLength(2);
+    for (const bundle of at.served.values()) expect(parseBundle(bundle).entry).toBe(at.world.leaves[1]!.text);
   });
 
   test('isRepair is true only for the first entry that lists a replaced token or a restore', () => {
