@@ -93,7 +93,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     await fetchSnapshot();
     const withFile = indentedCommand(PAGE, 'holdfast deploy drill node-1');
     expectShown(
-      PAGE,
+      GUIDE,
       'This token',
       await operator.type(withFile, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')),
     );

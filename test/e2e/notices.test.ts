@@ -14,10 +14,7 @@ import { end } from '../end.ts';
 import { PYTHON } from '../python.ts';
 import { QUICK, TestFleet, waitingForAll, withTenant } from './fleet.ts';
 
-const PROGRAM =
-  /```python\n([\s\S]*?)```/.exec(
-    readFileSync(join(import.meta.dirname, '../../docs/integrate/notifications.md'), 'utf8'),
-  )?.[1] ?? '';
+const PROGRAM = readFileSync(join(import.meta.dirname, '../../examples/notice_receiver.py'), 'utf8');
 
 let fleet: TestFleet;
 let port: number;

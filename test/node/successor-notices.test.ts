@@ -44,8 +44,8 @@ const headersOf = (incarnation: number, node = 0) => {
 const sent = await Promise.all([headersOf(0), headersOf(1), headersOf(2), headersOf(2, 1)]);
 
 test("the manual's Python notice receiver accepts a successor's chain, for that node only", () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/integrate/notifications.md'), 'utf8');
-  const program = `${/```python\n([\s\S]*?)class Receiver/.exec(page)?.[1]}
+  const source = readFileSync(join(import.meta.dirname, '../../examples/notice_receiver.py'), 'utf8');
+  const program = `${source.split('class Receiver')[0]}
 for headers in json.load(sys.stdin):
     try:
         print(signer(headers, b'${body}'))

@@ -1,5 +1,5 @@
 /**
- * An operator and a witness as docs/operate/publishing.md and docs/operate/witness.md describe them. A ceremony makes their
+ * An operator and a witness as docs/reference/manual-operation.md and docs/operate/witness.md describe them. A ceremony makes their
  * tokens, nobody has a PIN alone, and every command and start waits for custodians in processes of their own.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';

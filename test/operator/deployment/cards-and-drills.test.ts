@@ -59,6 +59,9 @@ describe('cards and drills', { timeout: 300_000 }, () => {
     expect(await fleet.type('holdfast custodian check', room.custodian('Eve', 'nodes'))).toMatch(
       /The card of Eve for the role "nodes" works.*node-3-spare-1/,
     );
+    writeFileSync(fleet.at('eve.cards'), room.cards.get('Eve: release')!);
+    const byPath: Person = (shown) => (shown.endsWith('Row 1> ') ? 'eve.cards' : undefined);
+    expect(await fleet.type('holdfast custodian check', byPath)).toContain('"release" works');
     expect(await fleet.try('holdfast custodian check --card-fd 3 3<other.cards')).toEqual({
       code: 1,
       screen: expect.stringContaining('none of these share files is for it'),
