@@ -45,6 +45,11 @@ const OPERATOR_ORDER = [
 /** Rules and formats that lie beside their only user. Like the protocol, they reach no I/O. */
 const PURE = ['client/passcode', 'client/attachments', 'transparency/rules', 'transparency/tiles'];
 
+/** The lower layer of src/client/account. */
+const VAULT_FOLDERS = ['vault', 'reading', 'changes', 'rotation', 'deletion', 'move'].map(
+  (name) => `client/account/${name}`,
+);
+
 /** npm packages that only these folders may import. */
 const IMPORTERS = {
   pkcs11js: ['hsm/pkcs11'],
@@ -125,6 +130,12 @@ export default {
         path: entryPoints('protocol'),
         pathNot: files(['base', 'schema', 'fingerprints', 'proxy'].map((name) => `protocol/exports/${name}`)),
       },
+    ),
+    rule(
+      'vault-below-backup-account',
+      'BackupAccount calls the Vault and its operations, and never the other way round',
+      { path: folders(VAULT_FOLDERS) },
+      { path: folders(['client/account']), pathNot: folders(VAULT_FOLDERS) },
     ),
     rule(
       'entry-by-name',

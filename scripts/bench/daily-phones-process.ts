@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { Agent, fetch as undiciFetch } from 'undici';
-import { isReadingOld } from '../../src/client/backup-account/state/refresh-due.ts';
+import { isReadingOld } from '../../src/client/account/state/refresh-due.ts';
 import * as sdk from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';

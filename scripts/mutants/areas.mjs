@@ -29,6 +29,10 @@ export const AREAS = {
     ],
     tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],
   },
+  'account-state': {
+    mutate: ['src/client/account/state/*.ts', 'src/client/account/device/baseline.ts'],
+    tests: ['test/client/backup-account/{state,baseline}.test.ts'],
+  },
   'fleet-snapshots': {
     mutate: ['src/node/core/fleet-snapshots/*.ts', '!src/node/core/fleet-snapshots/api.ts'],
     tests: ['test/node/snapshot/rules/*.test.ts', 'test/node/snapshot/deferred-records.test.ts'],

@@ -62,10 +62,18 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
-export type { OwnerKey } from './backup-account/actions/owner-keys.ts';
-export type { PreparedBackup } from './backup-account/actions/prepare-backup.ts';
-export type { AccountOverview } from './backup-account/advanced-actions.ts';
-export { BackupAccount, openBackupAccount } from './backup-account/backup-account.ts';
+export type { OwnerKey } from './account/actions/owner-keys.ts';
+export type { PreparedBackup } from './account/actions/prepare-backup.ts';
+export type { AccountOverview } from './account/advanced-actions.ts';
+export { BackupAccount, openBackupAccount } from './account/backup-account.ts';
+export type { CancelOptions, CancelResult, SkippedChange } from './account/changes/announcements.ts';
+export type { ContactRules, Contacts, RecoveredByContacts } from './account/changes/contacts.ts';
+export type { Interrupted } from './account/changes/interrupted.ts';
+export type { Resumed } from './account/changes/resume.ts';
+export type { AnnouncedDeletion, DeletionState } from './account/deletion/by-handle.ts';
+export type { DeleteOptions, Deletion } from './account/deletion/delete.ts';
+export type { Moved } from './account/move/move.ts';
+export type { MovePlan } from './account/move/move-plan.ts';
 export type {
   BackupAccountOptions,
   ConfirmOptions,
@@ -83,9 +91,23 @@ export type {
   TurnOnOptions,
   UnlockInput,
   UnlockMethod,
-} from './backup-account/options.ts';
-export type { ActionResult, Loss, ResultDetails } from './backup-account/results.ts';
-export { accountState } from './backup-account/state/account-state.ts';
+} from './account/options.ts';
+export type { AccountHealth, KeyAccess } from './account/reading/health.ts';
+export type { AccountItem } from './account/reading/items.ts';
+export type { Overview, RecoveryMethod } from './account/reading/overview.ts';
+export type { ReadOptions } from './account/reading/read-options.ts';
+export type {
+  AccountMethod,
+  AccountReading,
+  ContactRecovery,
+  MethodKind,
+  MethodSlot,
+  PasscodeReading,
+  RequestReading,
+} from './account/reading/reading.ts';
+export type { ActionResult, Loss, ResultDetails } from './account/results.ts';
+export type { Rotated } from './account/rotation/rotate.ts';
+export { accountState } from './account/state/account-state.ts';
 export type {
   AccountAction,
   AccountAlert,
@@ -96,7 +118,32 @@ export type {
   DeviceFacts,
   DeviceKey,
   MethodChange,
-} from './backup-account/state/types.ts';
+} from './account/state/types.ts';
+export type { Key, VaultPolicy } from './account/vault/account.ts';
+export { AccountManager } from './account/vault/account-manager.ts';
+export { checkPlatform } from './account/vault/check-platform.ts';
+export { type ConnectOptions, connect } from './account/vault/connect.ts';
+export type {
+  CallOptions,
+  CheckKeyOptions,
+  CodeOptions,
+  ContactOptions,
+  FinishStartOverOptions,
+  KeyState,
+  MoveOptions,
+  RemoveContactOptions,
+  RemoveMethodOptions,
+  ResetHandleOptions,
+  RotateOptions,
+  RotationState,
+  StartOver,
+  StartOverWithHandle,
+  StoreOptions,
+  UnfinishedFleet,
+  VaultStatus,
+  WithKey,
+} from './account/vault/results.ts';
+export { generateKey, Vault } from './account/vault/vault.ts';
 export {
   memoryPendingStore,
   type PendingStore,
@@ -148,50 +195,3 @@ export {
 export type { Authenticators } from './passkeys/webauthn.ts';
 export type { Fetch, FetchResponse } from './transport/fleet-http.ts';
 export { isRetryable } from './transport/retryable.ts';
-export type { Key, VaultPolicy } from './vault/account/account.ts';
-export { AccountManager } from './vault/account/account-manager.ts';
-export type { CancelOptions, CancelResult, SkippedChange } from './vault/account/announcements.ts';
-export type { AccountHealth, KeyAccess } from './vault/account/health.ts';
-export type { AccountItem } from './vault/account/items.ts';
-export type { Overview, RecoveryMethod } from './vault/account/overview.ts';
-export type { ReadOptions } from './vault/account/read-options.ts';
-export type {
-  AccountMethod,
-  AccountReading,
-  ContactRecovery,
-  MethodKind,
-  MethodSlot,
-  PasscodeReading,
-  RequestReading,
-} from './vault/account/reading.ts';
-export type { Resumed } from './vault/account/resume.ts';
-export { checkPlatform } from './vault/check-platform.ts';
-export { type ConnectOptions, connect } from './vault/connect.ts';
-export type { ContactRules, Contacts, RecoveredByContacts } from './vault/contacts.ts';
-export type { AnnouncedDeletion, DeletionState } from './vault/deletion/by-handle.ts';
-export type { DeleteOptions, Deletion } from './vault/deletion/delete.ts';
-export type { Interrupted } from './vault/interrupted.ts';
-export type { Moved } from './vault/move/move.ts';
-export type { MovePlan } from './vault/move/move-plan.ts';
-export type {
-  CallOptions,
-  CheckKeyOptions,
-  CodeOptions,
-  ContactOptions,
-  FinishStartOverOptions,
-  KeyState,
-  MoveOptions,
-  RemoveContactOptions,
-  RemoveMethodOptions,
-  ResetHandleOptions,
-  RotateOptions,
-  RotationState,
-  StartOver,
-  StartOverWithHandle,
-  StoreOptions,
-  UnfinishedFleet,
-  VaultStatus,
-  WithKey,
-} from './vault/results.ts';
-export type { Rotated } from './vault/rotation/rotate.ts';
-export { generateKey, Vault } from './vault/vault.ts';

@@ -1,4 +1,6 @@
 /** Puts another key under the passcode with the low-level client, as `store` did up to release 0.8. */
+
+import { requireDeposited } from '../../src/client/account/vault/account.ts';
 import {
   type DepositOptions,
   type Key,
@@ -7,7 +9,6 @@ import {
   PASSCODE,
   type Vault,
 } from '../../src/client/index.ts';
-import { requireDeposited } from '../../src/client/vault/account/account.ts';
 
 /**
  * Replaces the passcode's key, and leaves the other recovery methods with the old key.

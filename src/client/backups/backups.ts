@@ -1,15 +1,15 @@
 /** Provides `Backups`, which backs up an app's folder and database: one state to show, and a few calls. */
 import { fail } from '#protocol/base';
-import { BackupAccount } from '../backup-account/backup-account.ts';
-import type { ConfirmOptions } from '../backup-account/options.ts';
-import { type RequirePerson, refuseUnverified } from '../backup-account/person-check.ts';
-import type { ActionResult } from '../backup-account/results.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { ConfirmOptions } from '../account/options.ts';
+import { type RequirePerson, refuseUnverified } from '../account/person-check.ts';
+import type { ActionResult } from '../account/results.ts';
+import { once } from '../account/vault/call-queue.ts';
+import type { CallOptions } from '../account/vault/results.ts';
 import { explainFileError } from '../history/files/file-system.ts';
 import { digestOfIds } from '../history/format/epoch.ts';
 import type { Snapshot } from '../history/snapshot.ts';
 import type { SnapshotInfo } from '../history/types.ts';
-import { once } from '../vault/call-queue.ts';
-import type { CallOptions } from '../vault/results.ts';
 import { answer, DELETING_ANSWERS } from './actions/answer.ts';
 import { backUp, FOREIGN_RESULT, type RunResult, resultOf } from './actions/back-up.ts';
 import { deleteBackup, deleteEverything } from './actions/delete.ts';

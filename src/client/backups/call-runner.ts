@@ -1,14 +1,14 @@
 /** Runs the calls of `Backups` on one folder one at a time, and follows the account's changes. */
 import { fail } from '#protocol/base';
-import { HAS_SIGNED_OUT } from '../backup-account/actions/leave.ts';
-import { BackupAccount } from '../backup-account/backup-account.ts';
-import type { OpenFolder } from '../backup-account/open-backups.ts';
-import type { ConfirmOptions } from '../backup-account/options.ts';
-import { type ActionResult, Outcome } from '../backup-account/results.ts';
-import type { Runner } from '../backup-account/runner.ts';
+import { HAS_SIGNED_OUT } from '../account/actions/leave.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { OpenFolder } from '../account/open-backups.ts';
+import type { ConfirmOptions } from '../account/options.ts';
+import { type ActionResult, Outcome } from '../account/results.ts';
+import type { Runner } from '../account/runner.ts';
+import { once } from '../account/vault/call-queue.ts';
 import { inBackground } from '../history/concurrency.ts';
 import { explainFileError } from '../history/files/file-system.ts';
-import { once } from '../vault/call-queue.ts';
 import { markKey, markTurnedOff } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';

@@ -3,12 +3,12 @@
  * history under each key.
  */
 import { fail } from '#protocol/base';
-import { BackupAccount } from '../backup-account/backup-account.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { CallOptions } from '../account/vault/results.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import type { Primitives } from '../history/primitives.ts';
 import { RETRY_DELAYS_MS } from '../history/retry.ts';
 import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
-import type { CallOptions } from '../vault/results.ts';
 import { Database } from './local/database.ts';
 import type { Layout } from './local/layout.ts';
 import type { RecordStore } from './local/record-store.ts';

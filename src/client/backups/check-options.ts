@@ -1,6 +1,6 @@
 /** Validates what an app passes to `Backups`. A misspelt option must not silently get its default. */
 import { fail } from '#protocol/base';
-import { BackupAccount } from '../backup-account/backup-account.ts';
+import { BackupAccount } from '../account/backup-account.ts';
 import { DEVICE_LENGTH_MAX } from '../history/format/record.ts';
 import type { BackupsOptions, BackupsRestoreOptions } from './options.ts';
 

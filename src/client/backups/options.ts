@@ -1,9 +1,9 @@
 /** Defines the options that an app passes to `Backups`. */
-import type { BackupAccount } from '../backup-account/backup-account.ts';
-import type { ConfirmOptions } from '../backup-account/options.ts';
+import type { BackupAccount } from '../account/backup-account.ts';
+import type { ConfirmOptions } from '../account/options.ts';
+import type { CallOptions } from '../account/vault/results.ts';
 import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { HistoryOptions } from '../history/types.ts';
-import type { CallOptions } from '../vault/results.ts';
 import type { BackupsProgress } from './state/types.ts';
 
 /** Runs one SQL statement, and returns its rows: each as an array, or as an object with the columns in their order. */

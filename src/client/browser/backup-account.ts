@@ -1,6 +1,6 @@
 /** `openBackupAccount` with the defaults of a browser. */
-import { BackupAccount } from '../backup-account/backup-account.ts';
-import type { BackupAccountOptions } from '../backup-account/options.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { BackupAccountOptions } from '../account/options.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { connect } from './connect.ts';
 import { Database } from './stores.ts';

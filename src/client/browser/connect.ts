@@ -1,10 +1,10 @@
 /** `connect` with the defaults of a browser. */
 import { type Id, requireGlobal } from '#protocol/base';
+import { fetchUnder } from '../account/vault/authority.ts';
+import { type ConnectOptions, connectOn } from '../account/vault/connect.ts';
+import type { Vault } from '../account/vault/vault.ts';
 import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
 import type { DeviceStores } from '../device-state/stores.ts';
-import { fetchUnder } from '../vault/authority.ts';
-import { type ConnectOptions, connectOn } from '../vault/connect.ts';
-import type { Vault } from '../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
 import { Database, storesInDatabase } from './stores.ts';
 

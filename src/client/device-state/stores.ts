@@ -2,8 +2,8 @@
 
 import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
+import { inTurn } from '../account/vault/call-queue.ts';
 import { type ClientKey, clientKeyFrom, generateClientScalar } from '../login/client-key.ts';
-import { inTurn } from '../vault/call-queue.ts';
 import { type PendingStore, pendingStoreIn } from './pending-store.ts';
 import { type TrustStore, trustStoreIn } from './trust-store.ts';
 import type { TextStorage } from './versioned-json.ts';

@@ -1,6 +1,7 @@
 /** A `BackupAccount` with the files, the key store and the passkeys of a host. */
-import type { BackupAccountOptions } from '../backup-account/options.ts';
-import type { AccountState } from '../backup-account/state/types.ts';
+import type { BackupAccountOptions } from '../account/options.ts';
+import type { AccountState } from '../account/state/types.ts';
+import { inTurn } from '../account/vault/call-queue.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { parseProfile } from '../fleet-keys/profile.ts';
 import {
@@ -11,7 +12,6 @@ import {
 import { type ClosableStorage, closable } from '../mobile/closable-storage.ts';
 import { connectMobile, vaultStorageIn } from '../mobile/connect.ts';
 import type { MobilePlatform } from '../mobile/platform.ts';
-import { inTurn } from '../vault/call-queue.ts';
 import { StateReporter } from './state-reporter.ts';
 
 export interface HostedAccountOptions extends Omit<MobileAccountOptions, 'passkeys'> {

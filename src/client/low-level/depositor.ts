@@ -30,6 +30,7 @@ import {
   type SlotAddress,
 } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
+import { fleetForClosing } from '../account/move/tombstones.ts';
 import {
   dropDeposit,
   forgetUnacknowledged,
@@ -41,7 +42,6 @@ import { noteOwnWrite } from '../device-state/own-writes.ts';
 import { memoryPendingStore, type PendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { passcodeSalt, standInSalt } from '../passcode/encoding.ts';
-import { fleetForClosing } from '../vault/move/tombstones.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions, type SwapOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 

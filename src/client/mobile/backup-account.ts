@@ -1,11 +1,11 @@
 /** `openBackupAccount` for a phone, which also opens backups and histories. */
-import { BackupAccount } from '../backup-account/backup-account.ts';
-import type { AccountPlatform } from '../backup-account/context.ts';
-import type { BackupAccountOptions } from '../backup-account/options.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { AccountPlatform } from '../account/context.ts';
+import type { BackupAccountOptions } from '../account/options.ts';
+import type { ConnectOptions } from '../account/vault/connect.ts';
+import { changes } from '../account/vault/connection.ts';
+import type { CallOptions } from '../account/vault/results.ts';
 import type { Backups } from '../backups/backups.ts';
-import type { ConnectOptions } from '../vault/connect.ts';
-import { changes } from '../vault/connection.ts';
-import type { CallOptions } from '../vault/results.ts';
 import { type MobileBackupsOptions, openMobileBackups } from './backups.ts';
 import { type MobileVault, rootIn } from './connect.ts';
 import type { MobilePlatform } from './platform.ts';

@@ -1,5 +1,5 @@
 /** `Backups` with the files of a phone, and the app's server as its storage. */
-import type { BackupAccount } from '../backup-account/backup-account.ts';
+import type { BackupAccount } from '../account/backup-account.ts';
 import { Backups } from '../backups/backups.ts';
 import type { BackupsOptions } from '../backups/options.ts';
 import { absolutePath, fileSystemOf } from './files.ts';

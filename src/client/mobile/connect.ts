@@ -1,11 +1,11 @@
 /** `connect` for a phone, which gives a folder and its native code. */
 
+import { fetchUnder } from '../account/vault/authority.ts';
+import { type ConnectOptions, connect } from '../account/vault/connect.ts';
+import type { Vault } from '../account/vault/vault.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
 import { STATE_FOLDER } from '../history/files/list-files.ts';
-import { fetchUnder } from '../vault/authority.ts';
-import { type ConnectOptions, connect } from '../vault/connect.ts';
-import type { Vault } from '../vault/vault.ts';
 import { closable } from './closable-storage.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
 import { absolutePath, type DeviceFiles } from './files.ts';

@@ -1,5 +1,7 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
+import type { CallOptions } from '../account/vault/results.ts';
+import type { Vault } from '../account/vault/vault.ts';
 import { knownAsNew } from '../history/backup/single-use.ts';
 import { explainFileError, type FileSystem } from '../history/files/file-system.ts';
 import { type BackupItem, FileList } from '../history/files/list-files.ts';
@@ -15,8 +17,6 @@ import type {
   OpenOptions,
   SnapshotInfo,
 } from '../history/types.ts';
-import type { CallOptions } from '../vault/results.ts';
-import type { Vault } from '../vault/vault.ts';
 import { absolutePath, fileSystemOf } from './files.ts';
 import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';

@@ -1,9 +1,9 @@
 /** Keeps the state of a phone, and the cache of a history, as files. */
 import { fromUtf8, utf8 } from '#protocol/base';
+import { inTurn } from '../account/vault/call-queue.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { parentOf } from '../history/files/restore-files.ts';
 import type { HistoryStorage } from '../history/storage/storage.ts';
-import { inTurn } from '../vault/call-queue.ts';
 import { type DeviceFiles, makeFolders, syncFolder, unlessMissing } from './files.ts';
 
 function writeNew(files: DeviceFiles, path: string, bytes: Uint8Array): void {

@@ -1,8 +1,8 @@
 /** `openBackupAccount` with the defaults of Node. */
 import { join } from 'node:path';
-import { BackupAccount } from '../backup-account/backup-account.ts';
-import type { BackupAccountOptions } from '../backup-account/options.ts';
-import { SharedStore } from '../backup-account/shared-store.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import { SharedStore } from '../account/device/shared-store.ts';
+import type { BackupAccountOptions } from '../account/options.ts';
 import { connect, readProfile } from './connect.ts';
 import { defaultFolder, fileStorage } from './files.ts';
 

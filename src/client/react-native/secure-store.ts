@@ -6,8 +6,8 @@
  * use, and the head names that bank and the number of parts.
  */
 import { fail } from '#protocol/base';
+import { inTurn } from '../account/vault/call-queue.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
-import { inTurn } from '../vault/call-queue.ts';
 
 interface ItemOptions {
   readonly keychainService: string;

@@ -24,14 +24,14 @@ import { type Fleet, makeEntry, makeFleet } from '#protocol/fleet';
 import type { Caller } from '#protocol/member';
 import { accountId, clientKeyId, DEFAULT_COOLING_OFF } from '#protocol/registration';
 import { hash, type Verify, verifyP256 } from '#protocol/statements';
-import { type BackupAccount, openBackupAccount } from '../backup-account/backup-account.ts';
-import type { BackupAccountOptions } from '../backup-account/options.ts';
+import { type BackupAccount, openBackupAccount } from '../account/backup-account.ts';
+import type { BackupAccountOptions } from '../account/options.ts';
+import { type ConnectOptions, connect } from '../account/vault/connect.ts';
+import type { Vault } from '../account/vault/vault.ts';
 import { memoryTexts } from '../device-state/versioned-json.ts';
 import { payloadOf } from '../login/access-token.ts';
 import { nonceFor } from '../login/id-token.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
-import { type ConnectOptions, connect } from '../vault/connect.ts';
-import type { Vault } from '../vault/vault.ts';
 import { Coordinator, type PublicRequest } from './coordinator.ts';
 import { MemoryNode, type Surroundings } from './node.ts';
 

@@ -1,6 +1,6 @@
 /** Tests which differences between two readings count as a change by another device. */
 import { expect, it } from 'vitest';
-import { baselineOf, compare } from '../../../src/client/backup-account/baseline.ts';
+import { baselineOf, compare } from '../../../src/client/account/device/baseline.ts';
 import { turnedOn } from './world.ts';
 
 it('reports no method as removed that an outage, a lost record or a restored fleet hides', async () => {

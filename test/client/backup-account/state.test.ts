@@ -1,8 +1,8 @@
 /** Tests `accountState` on generated readings, including those of a restored fleet and of lost records. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { reconcile } from '../../../src/client/backup-account/key-list.ts';
-import { isReadingOld } from '../../../src/client/backup-account/state/refresh-due.ts';
+import { reconcile } from '../../../src/client/account/device/key-list.ts';
+import { isReadingOld } from '../../../src/client/account/state/refresh-due.ts';
 import { type AccountReading, accountState, type DeviceFacts } from '../../../src/client/index.ts';
 import { expectConsistent } from './consistency.ts';
 

@@ -11,8 +11,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { NotesRecord } from '../../../src/client/backup-account/records.ts';
-import { SharedStore } from '../../../src/client/backup-account/shared-store.ts';
+import { NotesRecord } from '../../../src/client/account/device/records.ts';
+import { SharedStore } from '../../../src/client/account/device/shared-store.ts';
 import {
   type BackupAccount,
   generateKey,

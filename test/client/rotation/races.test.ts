@@ -6,6 +6,7 @@
 import '../fast-signatures.ts';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { isMadeWith } from '../../../src/client/account/reading/slots.ts';
 import {
   ALL_METHODS,
   CONTACTS,
@@ -22,7 +23,6 @@ import {
 } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { isMadeWith } from '../../../src/client/vault/account/slots.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';

@@ -1,6 +1,6 @@
 /** Keys that nobody has renewed are refused as out of date. Keys that could be an attack never are. */
 import { expect, test } from 'vitest';
-import { problemOf } from '../../../src/client/backup-account/results.ts';
+import { problemOf } from '../../../src/client/account/results.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { requireTrusted, type VerifyBundleOptions } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';

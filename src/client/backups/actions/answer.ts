@@ -1,6 +1,6 @@
 /** Carries out the person's answer to an alert about their data. */
-import { type ActionResult, STATE_CHANGED } from '../../backup-account/results.ts';
-import { formatDay } from '../../backup-account/state/messages.ts';
+import { type ActionResult, STATE_CHANGED } from '../../account/results.ts';
+import { formatDay } from '../../account/state/messages.ts';
 import { union } from '../../history/device-state.ts';
 import type { Call } from '../call.ts';
 import { removeAside } from '../local/aside.ts';

@@ -3,7 +3,7 @@
  * decision.
  */
 import { HoldfastError } from '#protocol/base';
-import { Outcome } from '../../backup-account/results.ts';
+import { Outcome } from '../../account/results.ts';
 import { BEYOND_LIMITS } from '../../history/backup/limits.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
 import { unlessFailed } from '../../history/session.ts';

@@ -1,5 +1,5 @@
 /** Chooses the snapshot for a restore. It never guesses: among several backups, the person chooses. */
-import type { Loss } from '../../backup-account/results.ts';
+import type { Loss } from '../../account/results.ts';
 import { markOf } from '../../history/entry.ts';
 import type { Call } from '../call.ts';
 import { findSource, listBackups, type Source } from '../remote/sources.ts';

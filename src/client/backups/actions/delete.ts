@@ -1,9 +1,9 @@
 /** Deletes one device's backup, or turns backups off and deletes everything. */
 import { fail, systemRandom, toHex } from '#protocol/base';
-import { turnOff } from '../../backup-account/actions/leave.ts';
-import { BackupAccount } from '../../backup-account/backup-account.ts';
-import { type ActionResult, Outcome, STATE_CHANGED } from '../../backup-account/results.ts';
-import { betweenReadings } from '../../backup-account/runner.ts';
+import { turnOff } from '../../account/actions/leave.ts';
+import { BackupAccount } from '../../account/backup-account.ts';
+import { type ActionResult, Outcome, STATE_CHANGED } from '../../account/results.ts';
+import { betweenReadings } from '../../account/runner.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { heldBy } from '../../history/entry.ts';
 import { deleteAll } from '../../history/prune/collector.ts';

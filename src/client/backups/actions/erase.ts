@@ -1,5 +1,5 @@
 /** Removes deleted data from the storage: it uploads everything anew, verifies that, and deletes all else. */
-import type { ActionResult, Loss } from '../../backup-account/results.ts';
+import type { ActionResult, Loss } from '../../account/results.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { heldBy } from '../../history/entry.ts';
 import { keyIdOf } from '../../history/format/epoch.ts';

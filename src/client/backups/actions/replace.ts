@@ -1,6 +1,6 @@
 /** Replaces the app's database with a downloaded one, and moves the old one aside. It sends no request. */
 import { fail } from '#protocol/base';
-import type { Loss } from '../../backup-account/results.ts';
+import type { Loss } from '../../account/results.ts';
 import { union } from '../../history/device-state.ts';
 import { lineageOf, markOf } from '../../history/entry.ts';
 import { waitForNextTick } from '../../history/files/file-item.ts';

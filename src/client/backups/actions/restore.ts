@@ -2,7 +2,7 @@
  * Restores a snapshot: downloads the database to a staging folder, puts it in place, uploads what that has
  * replaced, and then fetches the files.
  */
-import { type ActionResult, type Loss, Outcome } from '../../backup-account/results.ts';
+import { type ActionResult, type Loss, Outcome } from '../../account/results.ts';
 import { union } from '../../history/device-state.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
 import { restoreFiles } from '../../history/files/restore-files.ts';

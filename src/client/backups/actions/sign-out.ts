@@ -1,6 +1,6 @@
 /** Backs up before a sign-out, after which the app deletes its data. */
-import type { Loss } from '../../backup-account/results.ts';
-import { formatTime } from '../../backup-account/state/messages.ts';
+import type { Loss } from '../../account/results.ts';
+import { formatTime } from '../../account/state/messages.ts';
 import type { Call } from '../call.ts';
 import { hasAnything, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
 import { filesOf } from '../state/messages.ts';

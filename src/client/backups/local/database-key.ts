@@ -3,10 +3,10 @@
  * encrypted under the backup key.
  */
 import { fail, fromBase64url, fromUtf8, toBase64url, utf8 } from '#protocol/base';
+import { secretOf } from '../../account/vault/account.ts';
 import { ObjectCipher } from '../../history/format/cipher.ts';
 import { Epoch } from '../../history/format/epoch.ts';
 import { DATABASE_KEY_LENGTH_MAX } from '../../history/format/record.ts';
-import { secretOf } from '../../vault/account/account.ts';
 import type { Call } from '../call.ts';
 import type { DatabaseKey } from '../options.ts';
 import type { Aside } from '../state/record.ts';

@@ -1,6 +1,7 @@
 /** Keeps one account's `Backups` away from the folder of another, as after a login that ended without `signOut`. */
+
+import { secretOf } from '../../account/vault/account.ts';
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
-import { secretOf } from '../../vault/account/account.ts';
 import type { Call } from '../call.ts';
 import { asOwnedBy, clearedFor } from '../state/record.ts';
 import { hasAnything } from './app-data.ts';

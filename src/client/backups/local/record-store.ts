@@ -1,7 +1,7 @@
 /** Keeps the record of one folder on the disk, and in memory for all objects that use that folder. */
 import { fail, propertiesOf } from '#protocol/base';
+import { inTurn } from '../../account/vault/call-queue.ts';
 import type { FileSystem } from '../../history/files/file-system.ts';
-import { inTurn } from '../../vault/call-queue.ts';
 import { type BackupRecord, type Change, EMPTY_RECORD, withDeleted } from '../state/record.ts';
 import type { BackupsProgress } from '../state/types.ts';
 import { appendJsonLines, readJsonLines, writeJsonLines } from './text-files.ts';

@@ -1,10 +1,11 @@
 /** Compares the device's data with snapshots, for cases in which no backup has reported the result. */
+
+import type { CallOptions } from '../../account/vault/results.ts';
 import type { ReportedLoss } from '../../history/backup/policy.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import { renamedSince } from '../../history/lineage/contents.ts';
 import { measureLoss } from '../../history/lineage/gone.ts';
 import { Collector } from '../../history/prune/collector.ts';
-import type { CallOptions } from '../../vault/results.ts';
 import { SQLITE_HEADER } from '../local/database-key.ts';
 import type { Remote } from './remote.ts';
 

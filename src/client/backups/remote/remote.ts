@@ -1,6 +1,7 @@
 /** A history as `Backups` uses it: under the account's key, with pins, and within one call. */
 import { fail } from '#protocol/base';
-import type { BackupAccount } from '../../backup-account/backup-account.ts';
+import type { BackupAccount } from '../../account/backup-account.ts';
+import type { CallOptions } from '../../account/vault/results.ts';
 import { backUp } from '../../history/backup/backup.ts';
 import type { BackupPolicy } from '../../history/backup/policy.ts';
 import { type Catalogue, nextSequence, readCatalogue } from '../../history/catalogue.ts';
@@ -10,7 +11,6 @@ import { pinName } from '../../history/prune/pins.ts';
 import { deleteSnapshots, readForDeletion } from '../../history/prune/prune.ts';
 import { Session } from '../../history/session.ts';
 import type { BackedUp, BackupOptions, HistoryOptions, Item, Pruned } from '../../history/types.ts';
-import type { CallOptions } from '../../vault/results.ts';
 
 /** Answers a history's questions through the account, so that its state and alerts learn of a rotation too. */
 function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOptions['vault']> {

@@ -1,12 +1,12 @@
 /** Finds snapshots to restore from, under every key that the device has. */
 
+import { secretOf } from '../../account/vault/account.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { type Entry, lineageOf } from '../../history/entry.ts';
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
 import { refuseUnknownKey } from '../../history/key-check.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
-import { secretOf } from '../../vault/account/account.ts';
 import type { Call } from '../call.ts';
 import { hasCode, refuse } from '../state/problems.ts';
 import type { Remote } from './remote.ts';

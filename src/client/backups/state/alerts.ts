@@ -1,6 +1,6 @@
 /** Lists what the person must decide or know about their data, the most urgent first. Pure. */
 import { DAY_MS } from '#protocol/base';
-import type { AccountState } from '../../backup-account/state/types.ts';
+import type { AccountState } from '../../account/state/types.ts';
 import { digestOfIds } from '../../history/format/epoch.ts';
 import { describeAlert, labelOf } from './messages.ts';
 import {

@@ -1,5 +1,5 @@
 /** The English texts of alerts about the data, and of their answers. Pure. */
-import { counted, formatDay, formatTime } from '../../backup-account/state/messages.ts';
+import { counted, formatDay, formatTime } from '../../account/state/messages.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
 import type { BackupRecord } from './record.ts';
 import type { AnswerId, DataAlertDetails, SpaceHolder } from './types.ts';

@@ -1,15 +1,9 @@
 /** Turns the errors of a backup or a restore into what the person is told. Pure. */
 import { type Code, HoldfastError } from '#protocol/base';
-import type { ConfirmOptions } from '../../backup-account/options.ts';
-import type { RequirePerson } from '../../backup-account/person-check.ts';
-import {
-  type ActionResult,
-  type DataLoss,
-  type Loss,
-  Outcome,
-  problemOf,
-} from '../../backup-account/results.ts';
-import type { AccountProblem } from '../../backup-account/state/types.ts';
+import type { ConfirmOptions } from '../../account/options.ts';
+import type { RequirePerson } from '../../account/person-check.ts';
+import { type ActionResult, type DataLoss, type Loss, Outcome, problemOf } from '../../account/results.ts';
+import type { AccountProblem } from '../../account/state/types.ts';
 import { NoRoom } from '../../history/files/room.ts';
 import { isRetryable } from '../../transport/retryable.ts';
 import { formatBytes } from './messages.ts';

@@ -1,5 +1,5 @@
 /** What a device remembers about its backups, and the rules by which that changes. Pure. */
-import type { AccountProblem } from '../../backup-account/state/types.ts';
+import type { AccountProblem } from '../../account/state/types.ts';
 import type { ReportedLoss, Vacuumed } from '../../history/backup/policy.ts';
 import { digestOfIds } from '../../history/format/epoch.ts';
 import { foldersOf } from '../../history/format/manifest.ts';

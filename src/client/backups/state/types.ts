@@ -1,5 +1,5 @@
 /** The state and the results of `Backups`. A later release may add kinds of alerts, answers and members. */
-import type { AccountAlert, AccountProblem } from '../../backup-account/state/types.ts';
+import type { AccountAlert, AccountProblem } from '../../account/state/types.ts';
 import type { HistoryProgress } from '../../history/types.ts';
 
 /** What the person can answer to an alert about their data. */

@@ -2,13 +2,13 @@
 import { fail, toHex } from '#protocol/base';
 import { medianTimeMs, type Owner, ownerOf } from '#protocol/client';
 import { parseResetOrder } from '#protocol/registration';
+import type { KeyAccess } from '../../account/reading/health.ts';
+import type { Overview, RecoveryMethod } from '../../account/reading/overview.ts';
+import { secretOf } from '../../account/vault/account.ts';
+import type { AccountManager } from '../../account/vault/account-manager.ts';
+import type { Vault } from '../../account/vault/vault.ts';
 import { groupChanges } from '../../low-level/group-changes.ts';
 import type { PendingChange } from '../../low-level/pending-changes.ts';
-import { secretOf } from '../../vault/account/account.ts';
-import type { AccountManager } from '../../vault/account/account-manager.ts';
-import type { KeyAccess } from '../../vault/account/health.ts';
-import type { Overview, RecoveryMethod } from '../../vault/account/overview.ts';
-import type { Vault } from '../../vault/vault.ts';
 import {
   boolean,
   enumOf,

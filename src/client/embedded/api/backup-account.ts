@@ -1,6 +1,6 @@
 /** The calls of a `BackupAccount`, for native apps. Each kind of recovery method has a call of its own. */
-import type { AdvancedActions } from '../../backup-account/advanced-actions.ts';
-import type { BackupAccount } from '../../backup-account/backup-account.ts';
+import type { AdvancedActions } from '../../account/advanced-actions.ts';
+import type { BackupAccount } from '../../account/backup-account.ts';
 import type { HostedAccount, Passkeys } from '../hosted-account.ts';
 import { accountState, actionResult, losses, preparedBackup } from './backup-account-types.ts';
 import { key, list, type Method, methodsOf, nullable, type ObjectOf, optional, string } from './describe.ts';

@@ -1,12 +1,12 @@
 /** All that a native app can call, by class (docs/spec/embedded.md). */
 import { fail, toId } from '#protocol/base';
+import type { CallOptions } from '../../account/vault/results.ts';
+import type { Vault } from '../../account/vault/vault.ts';
 import type { Backups } from '../../backups/backups.ts';
 import { inBackground } from '../../history/concurrency.ts';
 import type { MobileConnectOptions } from '../../mobile/connect.ts';
 import type { FileHistory, FileHistoryOptions } from '../../mobile/file-history.ts';
 import { nextReminder } from '../../passcode/reminders.ts';
-import type { CallOptions } from '../../vault/results.ts';
-import type { Vault } from '../../vault/vault.ts';
 import type { HostedAccount, HostedAccountOptions } from '../hosted-account.ts';
 import type { HostedBackupsOptions } from '../hosted-backups.ts';
 import { accountMethods } from './account.ts';

@@ -2,11 +2,11 @@
 import { fail } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import { parseResetOrder, type RecoveryMethodId } from '#protocol/registration';
+import { secretOf } from '../../account/vault/account.ts';
+import type { Vault } from '../../account/vault/vault.ts';
 import { jsonAuthenticators } from '../../passkeys/json-authenticators.ts';
 import type { Authenticators } from '../../passkeys/webauthn.ts';
 import { abortable } from '../../transport/abort.ts';
-import { secretOf } from '../../vault/account/account.ts';
-import type { Vault } from '../../vault/vault.ts';
 import {
   boolean,
   bytes,

@@ -3,9 +3,9 @@
  * overwritten.
  */
 import { fail, HoldfastError, toHex } from '#protocol/base';
+import { inTurn } from '../../account/vault/call-queue.ts';
 import { throwIfAborted } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
-import { inTurn } from '../../vault/call-queue.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
 import { streamOf } from '../source.ts';

@@ -7,10 +7,10 @@
  */
 import { fail, propertiesOf, systemClock, systemRandom, toHex } from '#protocol/base';
 import * as v from '#protocol/schema';
+import type { DeletionState } from '../../account/deletion/by-handle.ts';
+import type { AccountManager } from '../../account/vault/account-manager.ts';
+import { type ConnectOptions, connect } from '../../account/vault/connect.ts';
 import { memoryTexts } from '../../device-state/versioned-json.ts';
-import type { AccountManager } from '../../vault/account/account-manager.ts';
-import { type ConnectOptions, connect } from '../../vault/connect.ts';
-import type { DeletionState } from '../../vault/deletion/by-handle.ts';
 import type { HistoryHandler } from './handler.ts';
 
 /**

@@ -1,0 +1,102 @@
+/** Asks for the passcode as a reminder. `BackupAccount` documents this action. */
+import { DAY_MS } from '#protocol/base';
+import { nextReminder } from '../../passcode/reminders.ts';
+import type { Device } from '../device/device.ts';
+import { ownerKeyOf, withKey } from '../device/key-list.ts';
+import type { MethodKind } from '../reading/reading.ts';
+import type { Look } from '../refresh.ts';
+import { type ActionResult, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
+import { isReminderDue } from '../state/facts.ts';
+import { textOf } from '../vault/account.ts';
+import { requireCurrentKey } from './guards.ts';
+
+/**
+ * After so many wrong answers, each further one must wait for a day. The nodes do not count these, so whoever holds
+ * the device could otherwise find the passcode by trying.
+ */
+const WRONG_ANSWERS_MAX = 10;
+
+const WRONG: ActionResult = {
+  kind: 'wrong',
+  message:
+    'This is not your current passcode. Try again, or choose a new one while this device has your key.',
+};
+
+/** Notes that the person has just shown a recovery method of this key. A passcode also answers the reminder. */
+export async function noteProof(device: Device, method: MethodKind, key: string): Promise<void> {
+  const nowMs = device.context.clock();
+  const { reminder } = device.notes;
+  await device.note({ proof: { method, owner: ownerKeyOf(key), atMs: nowMs } });
+  if (method !== 'passcode' || reminder === undefined) return;
+  // An early answer does not lengthen the pause: it does not show that the person remembers for that long.
+  const next = isReminderDue(reminder, nowMs)
+    ? nextReminder(nowMs, reminder, reminder.wrongAnswers === 0)
+    : { dueMs: nowMs + reminder.days * DAY_MS, days: reminder.days };
+  await device.note({ reminder: { ...next, passcode: reminder.passcode, wrongAnswers: 0 } });
+}
+
+/**
+ * Tests a passcode without the nodes, and counts a wrong answer. Every test that needs no `verifyPerson` uses this.
+ * @throws the result `wait` after too many wrong answers
+ */
+async function countingWrong<T>(device: Device, test: () => Promise<T>): Promise<T> {
+  const { reminder, proof } = device.notes;
+  const nowMs = device.context.clock();
+  const { wrongAnswers = 0, wrongAtMs = 0 } = reminder ?? {};
+  if (wrongAnswers >= WRONG_ANSWERS_MAX && nowMs < wrongAtMs + DAY_MS)
+    throw new Outcome(waitUntil(wrongAtMs + DAY_MS));
+
+  const answer = await test();
+  if (answer) return answer;
+  await device.note({
+    reminder: reminder && { ...reminder, dueMs: nowMs, wrongAnswers: wrongAnswers + 1, wrongAtMs: nowMs },
+    ...(proof?.method === 'passcode' && { proof: undefined }),
+  });
+  return answer;
+}
+
+export const isCurrentPasscode = (
+  { device, vault, signal }: Look,
+  passcode: string,
+  key: string,
+): Promise<boolean> => countingWrong(device, () => vault.checkPasscode(textOf(passcode), key, { signal }));
+
+/**
+ * Gets the key of an interrupted rotation back from this device's encrypted copy. That needs no guess, so it works with
+ * a locked passcode too.
+ * @returns undefined if the device has none that this passcode opens
+ */
+export async function openSealedKey({ device, vault }: Look, passcode: string): Promise<string | undefined> {
+  // Of several tries with one passcode, the one that has taken effect comes first.
+  const sealed = [
+    device.currentKey ?? [],
+    device.keys?.filter(({ status }) => status !== 'pending') ?? [],
+  ].flat();
+  const texts = new Set(sealed.flatMap(({ sealedKey }) => sealedKey ?? []));
+  if (texts.size === 0) return undefined;
+  return countingWrong(device, async () => {
+    for (const text of texts) {
+      const key = await vault.account.unsealKey(text, textOf(passcode));
+      if (key !== undefined) return device.updateKeys((keys) => withKey(keys, key)).then(() => key);
+    }
+    return undefined;
+  });
+}
+
+export async function checkPasscode(look: Look, passcode: string): Promise<ActionResult> {
+  const { device, reading } = look;
+  const key = requireCurrentKey(look);
+  if (reading.passcode?.state !== 'usable' || device.notes.reminder === undefined) return STATE_CHANGED;
+  if (!(await isCurrentPasscode(look, passcode, key))) return WRONG;
+  await noteProof(device, 'passcode', key);
+  return { kind: 'done', message: 'That is your passcode.' };
+}
+
+/** Says what a failure means for a reminder: another device may have changed the passcode. */
+export const explainUnchecked = (result: ActionResult): ActionResult =>
+  result.kind === 'unavailable'
+    ? {
+        ...result,
+        message: `This device cannot tell now whether that is your current passcode. ${result.message}`,
+      }
+    : result;

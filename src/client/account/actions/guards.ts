@@ -1,0 +1,102 @@
+/** Checks and preparations that the actions share before they change an account. */
+import { HoldfastError } from '#protocol/base';
+import { InDoubt, RefusedInput } from '#protocol/client';
+import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
+import type { Notes } from '../device/records.ts';
+import type { MethodKind } from '../reading/reading.ts';
+import type { Look } from '../refresh.ts';
+import { type ActionResult, Outcome, STATE_CHANGED } from '../results.ts';
+import { ConsentNeeded } from '../rotation/consent.ts';
+import { generateKey } from '../vault/vault.ts';
+
+const NEEDS_UNLOCK: ActionResult = {
+  kind: 'refused',
+  reason: 'needs-unlock',
+  message: 'Unlock your backups first.',
+};
+
+const MUST_MOVE: ActionResult = {
+  kind: 'refused',
+  reason: 'must-move',
+  message: 'Your key is on servers that will be shut down. Move it first.',
+};
+
+/**
+ * Returns what the device has of the account's current key.
+ * @throws the result `state-changed` unless this device has at least its owner key
+ */
+export function requireCurrent({ device }: Look): StoredKey {
+  device.requireKeys();
+  const current = device.currentKey;
+  if (current === undefined) throw new Outcome(STATE_CHANGED);
+  return current;
+}
+
+/**
+ * Returns the account's current backup key.
+ * @throws the result `refused` if the device has only its owner key; otherwise as `requireCurrent`
+ */
+export function requireCurrentKey(look: Look): string {
+  const { key } = requireCurrent(look);
+  if (key === undefined) throw new Outcome(NEEDS_UNLOCK);
+  return key;
+}
+
+/**
+ * Returns the current key like `requireCurrentKey`, after moving the account out of a retiring fleet, which
+ * would refuse the change. It throws if the move fails, or if only the person may ask for it.
+ */
+export async function requireMoved(look: Look): Promise<string> {
+  const { device, vault, reading, signal } = look;
+  const key = requireCurrentKey(look);
+  if (reading.unmoved !== 'passcode') return key;
+  if (device.context.memory !== undefined) throw new Outcome(MUST_MOVE);
+  await vault.move(key, { signal });
+  return key;
+}
+
+/**
+ * Returns a key for the account's next passcode. It reuses the key of an interrupted try, because the nodes
+ * may hold votes for it. It never reuses a key that may have been in use, and so may have been stolen.
+ */
+export function nextKey({ device, reading }: Look): string {
+  const unused = device.requireKeys().filter((stored) => isUnused(stored, reading));
+  return backupKeysIn(unused)[0] ?? generateKey();
+}
+
+/** If a lost device was reported, returns the note that exempts this new key: that device cannot have it. */
+export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'report'> => ({
+  report: device.notes.report && { safeOwner: ownerKeyOf(key) },
+});
+
+/** Tells whether the lower layer has refused an input before it wrote anything. */
+export const isRefusedInput = (error: unknown): boolean =>
+  error instanceof RefusedInput || error instanceof ConsentNeeded;
+
+/**
+ * Runs a change of one recovery method. If its outcome is uncertain, the alert `interrupted-change` remains.
+ */
+export async function changing(
+  look: Look,
+  method: MethodKind,
+  change: () => Promise<unknown>,
+): Promise<void> {
+  const { device } = look;
+  const before = device.notes.interrupted ?? [];
+  const others = before.filter((kind) => kind !== method);
+  const { proof } = device.notes;
+  // A new passcode or code ends the one that the person has shown, even if its outcome stays unknown.
+  const endsProof = method === proof?.method && method !== 'passkey';
+  await device.noteBeforeChange({ interrupted: [...others, method], ...(endsProof && { proof: undefined }) });
+  try {
+    await change();
+  } catch (error) {
+    const hasNoEffect =
+      error instanceof HoldfastError &&
+      ['cooling-off', 'passkey-refused', 'passkey-unsuitable'].includes(error.code) &&
+      !(error instanceof InDoubt);
+    if (hasNoEffect || isRefusedInput(error)) await device.note({ interrupted: before, proof });
+    throw error;
+  }
+  await device.note({ interrupted: others });
+}

@@ -1,0 +1,144 @@
+/** Adds, changes and removes recovery methods. `BackupAccount` documents these actions. */
+import { fail, propertiesOf } from '#protocol/base';
+import { readRecoveryCode, refuseInput } from '#protocol/client';
+import type { NewPasskey } from '../../passkeys/passkey-client.ts';
+import { ownerIn } from '../device/key-list.ts';
+import type { ConfirmOptions, ExtraMethod, NewMethod } from '../options.ts';
+import type { RequirePerson } from '../person-check.ts';
+import type { MethodKind } from '../reading/reading.ts';
+import { type Look, refresh } from '../refresh.ts';
+import { type ActionResult, requireAccepted, STATE_CHANGED } from '../results.ts';
+import { textOf } from '../vault/account.ts';
+import { noteProof } from './check-passcode.ts';
+import { changing, requireCurrent, requireCurrentKey, requireMoved } from './guards.ts';
+
+const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
+  passcode: 'Your passcode is saved.',
+  'recovery-code': 'Your recovery code is saved.',
+  passkey: 'Your passkey is saved.',
+};
+
+/**
+ * Validates a recovery method that the app has passed, and returns its kind.
+ * @throws `configuration` for an invalid method; `malformed` for a mistyped recovery code
+ */
+export function kindOf(method: NewMethod): MethodKind {
+  const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
+  const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
+  // Refuse extra members even if they are undefined, because the actions choose their branch by a member's
+  // name.
+  if (Object.keys(propertiesOf(method)).length !== 1 || typeof given[0] !== 'string')
+    fail(
+      'configuration',
+      'expected one of { passcode }, { recoveryCode } and { passkeyName }, with a string',
+    );
+  if (typeof recoveryCode === 'string') readRecoveryCode(recoveryCode);
+  return passcode !== undefined ? 'passcode' : recoveryCode !== undefined ? 'recovery-code' : 'passkey';
+}
+
+/**
+ * Returns the options for a new passkey. It may be the only method: the device has the key, so a passkey is
+ * never worse than none.
+ */
+export function passkeyOptions({ device }: Look, name: string): NewPasskey {
+  const given =
+    device.context.options.passkeys ??
+    fail('configuration', 'to add a passkey, pass "passkeys" with your domain to openBackupAccount');
+  return { ...given, name, evenAsOnlyMethod: true };
+}
+
+/** Stores the key under one more method, or under a new one of its kind. */
+export async function storeMethod(
+  look: Look,
+  key: string,
+  method: NewMethod,
+  created?: NewPasskey['created'],
+): Promise<void> {
+  const { device, vault, reading, signal } = look;
+  if ('recoveryCode' in method)
+    await vault.addRecoveryCode(key, {
+      code: method.recoveryCode,
+      replaces: reading.recoveryCodeId ?? 'none',
+      signal,
+    });
+  else if ('passkeyName' in method)
+    await vault.addPasskey(key, {
+      ...passkeyOptions(look, method.passkeyName),
+      ...(created && { created }),
+      signal,
+    });
+  else {
+    // Pass `replace` to overwrite a lost record. The nodes still know its owner key, and make any other key
+    // wait.
+    const overLost = reading.passcode?.isRecordLost && { replace: true };
+    await vault.store(textOf(method.passcode), key, {
+      about: device.context.options.about ?? [],
+      ...overLost,
+      signal,
+    });
+  }
+}
+
+/** Notes a new method as a proof. A recovery code is none: the app shows it, and the person has not entered it. */
+export async function noteChosen({ device }: Look, kind: MethodKind, key: string): Promise<void> {
+  if (kind !== 'recovery-code') await noteProof(device, kind, key);
+}
+
+export async function setMethod(look: Look, method: NewMethod): Promise<ActionResult> {
+  const kind = kindOf(method);
+  const key = await requireMoved(look);
+  await changing(look, kind, () => storeMethod(look, key, method));
+  await look.device.note({ settingUp: undefined });
+  await noteChosen(look, kind, key);
+  return { kind: 'done', message: SAVED[kind] ?? '' };
+}
+
+/** Tells whether another device has stored the account's code since the person agreed to replace the one before. */
+function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: Look): boolean {
+  const isOwn = slots.some(({ method, isWrittenHere }) => isWrittenHere && method?.id === recoveryCodeId);
+  // An app may ask the person itself, from the state that it shows.
+  const agreed = device.notes.questionedCode ?? (shown?.slots ? shown.recoveryCodeId : recoveryCodeId);
+  return agreed !== recoveryCodeId && !isOwn;
+}
+
+export async function addMethod(
+  look: Look,
+  method: ExtraMethod,
+  { accept }: ConfirmOptions,
+  requirePerson: RequirePerson,
+): Promise<ActionResult> {
+  const { device, reading } = look;
+  const replacesCode = kindOf(method) === 'recovery-code' && reading.hasRecoveryCode;
+  requireCurrentKey(look);
+  if (replacesCode) {
+    if (!accept?.includes('recovery-code')) await device.note({ questionedCode: reading.recoveryCodeId });
+    requireAccepted('recovery-code', accept);
+  }
+  const isUnseen = replacesCode && hasUnseenCode(look);
+  if (!isUnseen) requirePerson();
+  await device.note({ questionedCode: undefined });
+  return isUnseen ? STATE_CHANGED : setMethod(look, method);
+}
+
+export async function removeMethod(look: Look, id: string): Promise<ActionResult> {
+  const { device, vault, reading, signal } = look;
+  const current = requireCurrent(look);
+  // Removing works in a retiring fleet too, so a device that never moves by itself need not move first.
+  const key = device.context.memory ? (current.key ?? ownerIn(current)) : await requireMoved(look);
+  const { kind } = reading.methods.find((method) => method.id === id) ?? {};
+  if (kind === 'passcode')
+    refuseInput('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });
+  // A method of an earlier key is not in the reading, but the overview names it.
+  const methods =
+    kind === undefined && reading.otherOwners.length === 0 ? [] : await vault.account.methods({ signal });
+  const found = methods.find(
+    (method) => method.id === id && ['recovery-code', 'passkey', 'contacts'].includes(method.method.kind),
+  );
+  if (found !== undefined) await vault.account.remove(found, key, { keepsOneOf: key, signal });
+  // Check that the method is gone. The lower layer skips an unavailable retiring fleet, which may still have
+  // it.
+  const { reading: after } = await refresh(device, { signal });
+  if (!after.isComplete || after.methods.some((method) => method.id === id))
+    fail('unreachable', 'an earlier fleet does not answer, and may still have this recovery method');
+  return { kind: 'done', message: 'The recovery method is removed.' };
+}

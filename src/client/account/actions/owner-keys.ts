@@ -1,0 +1,118 @@
+/** Manages the keys of a device that saves only owner keys. `BackupAccount` documents these calls. */
+import { PASSCODE, type RecoveryMethodId } from '#protocol/registration';
+import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
+import type { Resumed } from '../changes/resume.ts';
+import type { Device } from '../device/device.ts';
+import {
+  isSameKey,
+  type KeyList,
+  publicKeyIn,
+  type StoredKey,
+  scalarOf,
+  withKey,
+} from '../device/key-list.ts';
+import type { ConfirmOptions } from '../options.ts';
+import { refresh } from '../refresh.ts';
+import { type ActionResult, requireAccepted } from '../results.ts';
+import { noteTurnedOff } from './leave.ts';
+
+/** What a device has of one key, without the backup key. */
+export interface OwnerKey {
+  /** The public owner key, in hex, as in `AccountState.owner`. */
+  readonly owner: string;
+  /** The private owner key, in hex, for `ownerFrom`. It controls the account, and opens no backup. */
+  readonly ownerScalar: string;
+  /** As in `DeviceKey`, or `earlier` for a key that only opens backups. */
+  readonly status: 'pending' | 'active' | 'replaced' | 'earlier';
+  /** What the option `recipientOf` has derived. */
+  readonly recipient?: string;
+  /** Whether the backup key is in the key store. */
+  readonly isSaved: boolean;
+  /** Whether the person has reported a lost device that may have this key, or a rotation has replaced it. */
+  readonly isExposed: boolean;
+  /** Whether the key store has the backup key encrypted under the passcode of an unfinished rotation. */
+  readonly hasSealedKey: boolean;
+}
+
+export function describeKey(stored: StoredKey): OwnerKey {
+  const { key, status, recipient, isInMemory, isExposed = false, sealedKey } = stored;
+  return {
+    ...{ owner: publicKeyIn(stored), ownerScalar: scalarOf(stored), status, isExposed },
+    ...(recipient && { recipient }),
+    isSaved: key !== undefined && !isInMemory,
+    hasSealedKey: sealedKey !== undefined,
+  };
+}
+
+/** Drops the backup keys from memory. The current one stays if nothing else would give it back. */
+export async function lock(device: Device): Promise<void> {
+  const isOnlyCopy = device.state.methods.length === 0;
+  device.context.memory?.clear(isOnlyCopy ? device.currentKey : undefined);
+  await device.reload();
+}
+
+/** Removes the backup keys from the key store, and keeps their owner keys. */
+export async function forgetKeys(device: Device, { accept }: ConfirmOptions): Promise<ActionResult> {
+  // Derive any missing recipient while the keys are still there.
+  await device.updateKeys((keys) => keys);
+  const saved = await device.context.keys.load();
+  if (saved.some(({ key }) => key !== undefined)) {
+    requireAccepted('keys-on-device', accept);
+    await device.context.keys.save(
+      saved.map(({ key, hasEarlierKeys, ...rest }) => ({ ...rest, ownerScalar: scalarOf({ key, ...rest }) })),
+    );
+    await device.reload();
+  }
+  return { kind: 'done', message: 'This device keeps no backup key.' };
+}
+
+/** Adds the keys that the device lacks, as they are. A known key keeps its status, so a repeated import changes nothing. */
+export async function importKeys(device: Device, imported: KeyList): Promise<void> {
+  device.requireKeys();
+  const saved = await device.context.keys.load();
+  const isFirstActive = !saved.some(({ status }) => status === 'active');
+  const completed = saved.map((stored) => ({
+    ...stored,
+    key: stored.key ?? imported.find((found) => isSameKey(found, stored))?.key,
+  }));
+  const added = imported
+    .filter((found) => !saved.some((stored) => isSameKey(found, stored)))
+    .map(
+      (found): StoredKey =>
+        found.status === 'active' && !isFirstActive ? { ...found, status: 'pending' } : found,
+    );
+  await device.context.keys.save([...completed, ...added]);
+  await device.note({ isDue: true });
+  await device.reload();
+}
+
+/** Continues the changes that this device has begun or announced, and follows their outcome. */
+export async function resumeChanges(
+  device: Device,
+  signal: AbortSignal | undefined,
+): Promise<readonly Resumed[]> {
+  const { settingUp, interrupted = [] } = device.notes;
+  // Leave a stand-in passcode unfinished: without the backup key, no method can follow it.
+  if (settingUp !== undefined && interrupted.length > 0 && !interrupted.includes('passcode')) return [];
+  const vault = await device.context.vault(signal);
+  // A passcode or a deletion that takes effect may change which key is current.
+  const beforeChange = (method: RecoveryMethodId): Promise<void> =>
+    method === PASSCODE ? device.noteBeforeChange({ isInDoubt: true }) : device.note({ isDue: true });
+  const resumed = await vault.account.resume({ beforeChange, signal });
+  if (resumed.length === 0) return resumed;
+  const finished = resumed.filter(({ outcome }) => outcome.kind === 'deposited').map(({ method }) => method);
+  await device.note({
+    interrupted: interrupted.filter((kind) => !finished.some((method) => method.kind === kind)),
+  });
+  const { reading } = (await refresh(device, { signal }).catch(ignoreFleetFailure)) ?? {};
+  if (!finished.includes(PASSCODE) || reading === undefined) return resumed;
+  if (reading.isEmpty) await noteTurnedOff(device);
+  // This device has announced a passcode for a key of its own, and has given that key up during the wait.
+  const made = device.keys?.find(
+    (stored) => stored.unusedAt && stored.status === 'earlier' && publicKeyIn(stored) === reading.owner,
+  );
+  if (made === undefined) return resumed;
+  await device.updateKeys((keys) => withKey(keys, made, { status: 'pending' }));
+  await refresh(device, { signal }).catch(ignoreFleetFailure);
+  return resumed;
+}

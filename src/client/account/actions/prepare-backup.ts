@@ -1,0 +1,45 @@
+/** Gives an app the keys for a backup or a restore. `BackupAccount` documents these calls. */
+import type { Id } from '#protocol/base';
+import type { Device } from '../device/device.ts';
+import { backupKeysIn, isUnused } from '../device/key-list.ts';
+import type { PrepareOptions } from '../options.ts';
+import type { Runner } from '../runner.ts';
+import type { AccountAlert } from '../state/types.ts';
+import { describeKey, type OwnerKey } from './owner-keys.ts';
+
+/** The result of `BackupAccount.prepareBackup`. */
+export interface PreparedBackup {
+  /** The backup key, as 64 hex digits. If it is undefined and there is no `ownerKey`, make no backup. */
+  readonly key: string | undefined;
+  /** The urgent alerts. Show each as a system notification, even if there is a key. */
+  readonly urgentAlerts: readonly AccountAlert[];
+  /** With the option `recipientOf`, and if backups may be made: the key's recipient and its owner key. */
+  readonly ownerKey?: OwnerKey;
+  /** With `ownerKey`: the ids of the key's fleet, of the fleet entry and of the account, to store with the backup. */
+  readonly place?: { readonly fleet: Id; readonly entry: Id; readonly slot: Id };
+}
+
+export async function prepareBackup(
+  runner: Runner,
+  { signal, skipRefresh }: PrepareOptions,
+): Promise<PreparedBackup> {
+  const device = await runner.refresh(signal, skipRefresh ? 'never' : 'if due', async (refreshed) => {
+    // A backup ends the setup. Otherwise a later `turnOn` could change the passcode without `verifyPerson`.
+    if (refreshed.state.canBackUp)
+      await refreshed.note({ backedUpAtMs: refreshed.context.clock(), settingUp: undefined });
+  });
+  const { canBackUp, alerts } = device.state;
+  const { reading, entry } = device.notes;
+  const current = canBackUp ? device.currentKey : undefined;
+  const prepared = { key: current?.key, urgentAlerts: alerts.filter(({ isUrgent }) => isUrgent) };
+  if (current?.recipient === undefined || reading === undefined || entry === undefined) return prepared;
+  const place = { fleet: reading.home.fleet, entry, slot: reading.account };
+  return { ...prepared, ownerKey: describeKey(current), place };
+}
+
+export async function keysForRestore(device: Device): Promise<readonly string[]> {
+  const { reading, isDue } = device.notes;
+  const used = device.requireKeys().filter((stored) => isDue || !reading || !isUnused(stored, reading));
+  const unassigned = (await device.context.shared?.unassignedKeys()) ?? [];
+  return [...new Set(backupKeysIn([device.currentKey ?? [], used, unassigned].flat()))];
+}

@@ -1,0 +1,37 @@
+/** Provides the owner key that an organisation's reset order names. `BackupAccount` documents `resetClaim`. */
+import { toHex } from '#protocol/base';
+import type { Owner } from '#protocol/client';
+import { refuseInput } from '#protocol/client';
+import { claimOf, type ResetOrder } from '#protocol/registration';
+import { decodeMessage } from '#protocol/statements';
+import type { Device } from '../device/device.ts';
+import { ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
+import type { Look } from '../refresh.ts';
+import { generateKey } from '../vault/vault.ts';
+
+/** The claim has a key of its own, because a thief may have the owner key of any backup key. */
+export async function resetClaim(device: Device): Promise<string> {
+  const claim = device.requireKeys().find(({ isClaim }) => isClaim) ?? {
+    ownerScalar: scalarOf({ key: generateKey() }),
+  };
+  await device.updateKeys((keys) => withKey(keys, claim, { isClaim: true }));
+  return claimOf(ownerIn(claim));
+}
+
+/**
+ * Finds the owner key that an order names.
+ * @param given a backup key that the person has
+ * @throws `not-allowed` if the order is for another device, or lacks a signature
+ */
+export function claimantOf({ device, vault }: Look, order: ResetOrder, given?: string): Owner {
+  const named = order
+    .statementsFor(vault.fleet.fleet.id)
+    .map(({ bytes }) => toHex(decodeMessage('tenant/free', bytes).owner));
+  const keys = [...device.requireKeys(), ...(given === undefined ? [] : [{ key: given }])];
+  return ownerIn(
+    keys.find((key) => named.includes(publicKeyIn(key))) ??
+      refuseInput('not-allowed', 'this reset order names the claim of another device', {
+        reason: 'other-claim',
+      }),
+  );
+}

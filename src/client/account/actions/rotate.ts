@@ -1,0 +1,250 @@
+/** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
+import { HoldfastError } from '#protocol/base';
+import { RefusedInput } from '#protocol/client';
+import type { Device } from '../device/device.ts';
+import {
+  backupKeysIn,
+  isCandidate,
+  isSameKey,
+  type KeyList,
+  type LossReport,
+  ownerKeyOf,
+  restored,
+  type StoredKey,
+  underReport,
+  withKey,
+} from '../device/key-list.ts';
+import type { LostDeviceOptions, RotationOptions } from '../options.ts';
+import type { AccountItem } from '../reading/items.ts';
+import { type Look, refresh } from '../refresh.ts';
+import { type ActionResult, askFor, Outcome, resultOf, STATE_CHANGED, waitUntil } from '../results.ts';
+import { ConsentNeeded } from '../rotation/consent.ts';
+import { accountState } from '../state/account-state.ts';
+import { textOf } from '../vault/account.ts';
+import type { UnfinishedFleet } from '../vault/results.ts';
+import { generateKey } from '../vault/vault.ts';
+import { isCurrentPasscode, noteProof, openSealedKey } from './check-passcode.ts';
+import { isRefusedInput, nextKey, requireCurrent, requireCurrentKey, safeFromReport } from './guards.ts';
+
+const IS_UNFINISHED: ActionResult = {
+  kind: 'state-changed',
+  message:
+    'This passcode is set already, but replacing your key is not finished. Finish it, or choose another passcode if you have lost a device since.',
+};
+
+/** What `noteReport` has changed. */
+interface NotedReport {
+  readonly earlier: LossReport | undefined;
+  /** The keys that were not marked as exposed before. */
+  readonly marked: KeyList;
+}
+
+/**
+ * Notes that a device was reported lost, which stops backups. This comes before any request, so that an
+ * outage does not undo the report.
+ */
+export async function noteReport(device: Device, report: LossReport = {}): Promise<NotedReport> {
+  const earlier = device.notes.report;
+  await device.note({ report });
+  // Mark the keys in the key store too, because notes that cannot be read once are lost. A failure is
+  // reported by the rotation, which writes there again.
+  const marked = underReport(device.keys ?? [], earlier).filter(
+    (stored) => isCandidate(stored) && !stored.isExposed,
+  );
+  await device.updateKeys((keys) => underReport(keys, {})).catch(() => undefined);
+  return { earlier, marked };
+}
+
+/**
+ * Notes a report ahead of the rotation, unless an alert shows an earlier one already.
+ * @returns a function that takes it back, unless a rotation or another report has followed
+ */
+export async function noteEarlyReport(device: Device): Promise<(later: Device) => Promise<void>> {
+  const [before, id, { report }] = [device.requireKeys(), generateKey(), device.notes];
+  if (report !== undefined) await device.note({ report: { ...report, id: undefined } });
+  else if (!device.currentKey?.isUnfinished) await noteReport(device, { id });
+  return async (later) => (later.notes.report?.id === id ? withdrawReport(later, before) : undefined);
+}
+
+/** Without an earlier report, only this one can have marked the keys that were unlocked since. */
+async function withdrawReport(device: Device, before: KeyList): Promise<void> {
+  const wasExposed = (stored: StoredKey): boolean =>
+    before.some((known) => known.isExposed && isSameKey(known, stored));
+  const marked = device.requireKeys().filter((stored) => isCandidate(stored) && !wasExposed(stored));
+  await takeReportBack(device, { earlier: undefined, marked });
+}
+
+async function takeReportBack(device: Device, { earlier, marked }: NotedReport): Promise<void> {
+  await device.updateKeys((keys) =>
+    keys.map((stored) =>
+      marked.some((key) => isSameKey(key, stored)) ? { ...stored, isExposed: undefined } : stored,
+    ),
+  );
+  await device.note({ report: earlier });
+}
+
+/**
+ * Rotates to a new key. It never finishes an earlier rotation instead, because only the person knows whether
+ * a device was lost since.
+ * @param noted from `noteReport`. A refused passcode takes the report back, because the person may give up then.
+ */
+export async function reportLostDevice(
+  look: Look,
+  newPasscode: string,
+  options: LostDeviceOptions,
+  noted: NotedReport,
+): Promise<ActionResult> {
+  const { device } = look;
+  try {
+    const old = requireCurrentKey(look);
+    const ended = await rotate(look, { old, newKey: nextKey(look), passcode: newPasscode }, options);
+    const message =
+      'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.';
+    return { kind: 'done', ended, message };
+  } catch (error) {
+    if (!isRefusedInput(error)) throw error;
+    await takeReportBack(device, noted);
+    if (error instanceof RefusedInput && error.reason === 'old-passcode' && isInterrupted(device))
+      return IS_UNFINISHED;
+    throw error;
+  }
+}
+
+/**
+ * Tells whether an interrupted rotation can be finished. It judges by the reading from the start of the
+ * action, which has changed nothing yet.
+ */
+const isInterrupted = (device: Device): boolean =>
+  accountState(device.notes.reading, { ...device.facts, isInDoubt: false }, 0).actions.includes(
+    'finishRotation',
+  );
+
+export async function finishRotation(
+  look: Look,
+  passcode: string,
+  options: RotationOptions,
+): Promise<ActionResult> {
+  const { vault, signal } = look;
+  // Allow it after any rotation, because an older fleet that does not answer now may still have the old key.
+  if (requireCurrent(look).isExposed || look.reading.rotation === 'none') return STATE_CHANGED;
+  if (requireCurrent(look).key === undefined) await openSealedKey(look, passcode);
+  const newKey = requireCurrentKey(look);
+  // Check the passcode first. The rotation stores it again, so a typing error would become the passcode.
+  if (!(await isCurrentPasscode(look, passcode, newKey)))
+    return {
+      kind: 'wrong',
+      message: 'This is not your current passcode. If you have forgotten it, report the lost device again.',
+    };
+  const [old] = await vault.earlierKeys(newKey, { signal });
+  if (old === undefined) return STATE_CHANGED;
+  const ended = await rotate(look, { old, newKey, passcode }, { ...options, recoveryCode: undefined });
+  return {
+    kind: 'done',
+    ended,
+    message: 'The interrupted replacement is finished. Devices that were unlocked since keep the key.',
+  };
+}
+
+/**
+ * Saves the old and the new key on the device, and rotates.
+ * @returns the recovery methods that have ended
+ */
+async function rotate(
+  look: Look,
+  { old, newKey, passcode }: { readonly old: string; readonly newKey: string; readonly passcode: string },
+  { accept = [], oldPasscode, saveKey, recoveryCode }: LostDeviceOptions,
+): Promise<readonly AccountItem[]> {
+  const { device, vault, reading, signal } = look;
+  const current = requireCurrentKey(look);
+  await saveKey?.(newKey, old);
+  const sealedKey = device.context.memory && (await vault.account.sealKey(newKey, textOf(passcode)));
+
+  const before = device.requireKeys();
+  const { interrupted } = device.notes;
+  // Note the code as interrupted from the start. The person has saved it, and must learn if it does not work.
+  const unsaved = recoveryCode === undefined ? [] : (['recovery-code'] as const);
+  await device.noteBeforeChange({
+    isInDoubt: true,
+    interrupted: [...new Set([...(interrupted ?? []), ...unsaved])],
+    ...safeFromReport(look, newKey),
+  });
+  await device.updateKeys((keys) => {
+    // The report may have marked the key of an interrupted try, but no other device can have an unused key.
+    const status =
+      newKey !== current &&
+      ({ status: 'pending', unusedAt: [reading.version], isExposed: undefined } as const);
+    return withKey(withKey(keys, old, { isExposed: true }), newKey, {
+      ...status,
+      isUnfinished: true,
+      sealedKey,
+    });
+  });
+  const { ended, unfinished } = await vault
+    .rotate(old, passcode, {
+      newKey,
+      oldPasscode,
+      earlierKeys: backupKeysIn(before).filter(
+        (key) => key !== current && reading.otherOwners.includes(ownerKeyOf(key)),
+      ),
+      about: device.context.options.about ?? [],
+      deleteUnopened: accept.includes('other-key'),
+      dropOldestKeys: accept.includes('oldest-keys'),
+      signal,
+    })
+    .catch(async (error: unknown) => {
+      if (isRefusedInput(error)) {
+        await device.updateKeys((keys) => restored(keys, before, [old, newKey]));
+        await device.note({ interrupted });
+      }
+      const { unopened } = ConsentNeeded.in(error) ?? {};
+      if (unopened === undefined) throw error;
+      throw new Outcome(
+        unopened.length > 0 ? { ...askFor('other-key', accept), unopened } : askFor('oldest-keys', accept),
+      );
+    });
+  if (recoveryCode !== undefined) {
+    const after = await refresh(device, { signal });
+    // Replace no code that another device has added since the rotation.
+    const replaces =
+      after.reading.recoveryCodeId === reading.recoveryCodeId ? reading.recoveryCodeId : undefined;
+    await after.vault.addRecoveryCode(newKey, { code: recoveryCode, replaces: replaces ?? 'none', signal });
+  }
+  // Other interrupted changes have ended with the old key. But the code of an interrupted report is still missing.
+  await device.note({
+    interrupted: interrupted?.filter((kind) => newKey === current && kind === 'recovery-code'),
+  });
+  await noteProof(device, 'passcode', newKey);
+  if (unfinished.some(({ secondsLeft }) => secondsLeft !== undefined)) await noteOwnDeletions(look);
+  // The home fleet is done, so neither this sealed key nor that of an earlier try is needed any more.
+  await device.updateKeys((keys) =>
+    keys.map((stored) => (isCandidate(stored) ? { ...stored, sealedKey: undefined } : stored)),
+  );
+  if (unfinished.length > 0)
+    throw new Outcome({ ...describeUnfinished(unfinished, device.context.clock()), ended, unfinished });
+  await device.updateKeys((keys) => withKey(keys, newKey, { isUnfinished: undefined }));
+  return ended;
+}
+
+/** Notes the deletions that the rotation has just announced in an older fleet, so that they raise no urgent alert. */
+async function noteOwnDeletions({ device, reading: before, signal }: Look): Promise<void> {
+  const { reading } = await refresh(device, { signal });
+  const known = before.requests.flatMap(({ digests }) => digests);
+  const added = reading.requests
+    .filter(({ change, methods }) => change === 'deletion' && !methods.includes('passcode'))
+    .flatMap(({ digests }) => digests.filter((digest) => !known.includes(digest)));
+  await device.note({ ownChanges: [...(device.notes.ownChanges ?? []), ...added] });
+}
+
+/** Describes a rotation that has not emptied every other fleet: `wait` if only a waiting time is left. */
+function describeUnfinished(unfinished: readonly UnfinishedFleet[], nowMs: number): ActionResult {
+  const failure = unfinished.find(({ secondsLeft }) => secondsLeft === undefined);
+  if (failure !== undefined) {
+    const message = `the old key may still have power in another fleet: ${failure.message}`;
+    return resultOf(new HoldfastError('unreachable', message), nowMs);
+  }
+  const wait = waitUntil(nowMs + 1000 * Math.max(...unfinished.map(({ secondsLeft = 0 }) => secondsLeft)));
+  return {
+    ...wait,
+    message: `Your new key and passcode are active, but a removal on older servers has to wait. ${wait.message}`,
+  };
+}

@@ -1,0 +1,16 @@
+/** Refuses a change with a key that the passcode does not open. Nodes would obey it while it has a method. */
+import { PASSCODE, type Policy } from '#protocol/registration';
+import { readSlot } from '../reading/slots.ts';
+import { type Account, type BackupKey, keeps, refuseKey } from '../vault/account.ts';
+
+/**
+ * Checks that the account's passcode protects this key. It reads the slot from a quorum, because a coordinator
+ * that lags would still show the replaced key.
+ * @returns the policy of the passcode. Throws `not-allowed` for another key.
+ */
+export async function requireKey(account: Account, key: BackupKey): Promise<Policy> {
+  const slot = await readSlot(account, PASSCODE);
+  // If the latest record is lost, use the record of an earlier passcode, if the nodes still show one.
+  const registration = slot.isLost ? await account.client.registration(PASSCODE) : slot.registration;
+  return registration !== undefined && keeps(registration, key) ? registration.core.policy : refuseKey();
+}

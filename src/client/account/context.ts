@@ -1,0 +1,124 @@
+/**
+ * Holds what a `BackupAccount` keeps between its calls: the device's records, the connection, and the last
+ * failure.
+ */
+import { fail, type Id, systemClock, utf8 } from '#protocol/base';
+import { hash } from '#protocol/statements';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import { parseProfile } from '../fleet-keys/profile.ts';
+import { KeyMemory } from './device/key-memory.ts';
+import { KeyRecord, type Notes, NotesRecord, type Records } from './device/records.ts';
+import type { SharedStore, SharedStoreOptions } from './device/shared-store.ts';
+import type { BackupAccountOptions } from './options.ts';
+import type { AccountProblem } from './state/types.ts';
+import type { ConnectOptions } from './vault/connect.ts';
+import type { Vault } from './vault/vault.ts';
+
+/** What a platform adds to the app's options. */
+export interface AccountPlatform {
+  /** The profile, with the contents of any files that it names. */
+  readonly profile: string | object;
+  readonly storage: TextStorage | undefined;
+  readonly keyStore: TextStorage | undefined;
+  /** Set where other apps use the same default stores. */
+  readonly share?: (options: SharedStoreOptions) => SharedStore;
+  connect(options: ConnectOptions): Promise<Vault>;
+}
+
+/**
+ * How long a connection is reused. It is limited, because a connection verifies the fleet's keys only when it
+ * opens.
+ */
+const CONNECTION_LIFETIME_MS = 600_000;
+
+export class AccountContext {
+  readonly options: BackupAccountOptions;
+  /** A hash of the profile. It changes when the app ships other fleet keys. */
+  readonly profile: Id;
+  /** Set if other apps use the same key store. */
+  readonly shared: SharedStore | undefined;
+  /** Set if the device saves only owner keys. */
+  readonly memory: KeyMemory | undefined;
+  readonly clock: () => number;
+  /** Why the last try to read the account failed. */
+  problem: AccountProblem | undefined;
+  /** The notes to work with while the storage cannot be read. They are never saved. */
+  provisionalNotes: Notes = {};
+  readonly #platform: AccountPlatform;
+  readonly #records: Records;
+  #connection: { readonly vault: Vault; readonly sinceMs: number; readonly hasKeptKeys: boolean } | undefined;
+  #account: Id | undefined;
+
+  /** @throws `configuration` */
+  private constructor(options: BackupAccountOptions, platform: AccountPlatform) {
+    const profile = parseProfile(platform.profile);
+    const { tenant, entry, root } = profile;
+    const lacks = (name: string): never =>
+      fail('configuration', `this platform has no "${name}" of its own: pass one to openBackupAccount`);
+    this.options = options;
+    const person = hash(utf8(JSON.stringify([tenant, options.userId])));
+    this.profile = hash(utf8(JSON.stringify([entry, root])));
+    const keyStore = options.keyStore ?? platform.keyStore ?? lacks('keyStore');
+    const storage = options.storage ?? platform.storage ?? lacks('storage');
+    this.shared = options.keyStore
+      ? undefined
+      : platform.share?.({ profile, person, keyStore, storage, isStorageShared: !options.storage });
+    this.#records = this.shared ?? {
+      keys: new KeyRecord(keyStore, person),
+      notes: new NotesRecord(storage, person),
+    };
+    this.memory = options.keep === 'owner-key' ? new KeyMemory() : undefined;
+    this.clock = options.clock ?? systemClock;
+    this.#platform = platform;
+  }
+
+  static async open(options: BackupAccountOptions, platform: AccountPlatform): Promise<AccountContext> {
+    const context = new AccountContext(options, platform);
+    // A key store that fails is reported when the keys are loaded. The next reading takes over those of 0.8.
+    await context.shared?.open(context.profile).catch(() => undefined);
+    return context;
+  }
+
+  get keys(): Records['keys'] {
+    return this.#records.keys;
+  }
+
+  get notes(): Records['notes'] {
+    return this.#records.notes;
+  }
+
+  /**
+   * Returns the last connection if it is still usable, and otherwise connects.
+   * @param mayKeepKeys lets a refresh use the saved fleet keys, which saves requests. A change must first
+   *   compare the keys of several nodes.
+   */
+  async vault(signal: AbortSignal | undefined, mayKeepKeys = false): Promise<Vault> {
+    const last = this.#connection;
+    const ageMs = this.clock() - (last?.sinceMs ?? 0);
+    const isRecent = ageMs >= 0 && ageMs < CONNECTION_LIFETIME_MS;
+    if (last && isRecent && (mayKeepKeys || !last.hasKeptKeys)) return last.vault;
+    const { userId, keyStore, keep, recipientOf, about, passkeys, verifyPerson, ...options } = this.options;
+    const vault = await this.#platform.connect({
+      ...options,
+      keptKeys: mayKeepKeys,
+      ...(signal && { signal }),
+    });
+    this.#account ??= vault.account.id;
+    if (vault.account.id !== this.#account)
+      fail(
+        'configuration',
+        '"login" gave the token of another person: open a new account object for each person',
+      );
+    this.#connection = {
+      vault,
+      sinceMs: this.clock(),
+      hasKeptKeys: mayKeepKeys && vault.learned !== undefined,
+    };
+    return vault;
+  }
+
+  /** Makes the next call verify the fleet's keys again, and look for the account's fleet. */
+  disconnect(): void {
+    this.#connection = undefined;
+  }
+}

@@ -1,0 +1,109 @@
+/** Compares each reading with what the device knew of its key before, to find what other devices have done. Pure. */
+import type { Id } from '#protocol/base';
+import type { AccountMethod, AccountReading, MethodKind } from '../reading/reading.ts';
+import type { MethodChange } from '../state/types.ts';
+
+/** How many unanswered changes are kept. Each further one takes the place of the oldest. */
+const CHANGES_MAX = 16;
+
+interface KnownMethod extends AccountMethod {
+  readonly slot: Id;
+}
+
+/** What a device last saw of the account under one key. */
+export interface Baseline {
+  /** The key's public owner key. */
+  readonly owner: string;
+  readonly methods: readonly KnownMethod[];
+  readonly home: AccountReading['home'];
+  readonly hasLeftSoftware: boolean;
+  /** The changes by other devices that the person has not dismissed. */
+  readonly changes: readonly MethodChange[];
+}
+
+export interface FoundChange extends MethodChange {
+  /** Whether this device has made the change. */
+  readonly isOwn: boolean;
+}
+
+function methodsIn({ slots }: AccountReading): KnownMethod[] {
+  const methods = slots.flatMap(({ slot, method }) => (method ? [{ ...method, slot }] : []));
+  return methods.filter((method, at) => methods.findIndex(({ id }) => id === method.id) === at);
+}
+
+export const baselineOf = (owner: string, reading: AccountReading): Baseline => ({
+  owner,
+  methods: methodsIn(reading),
+  home: reading.home,
+  hasLeftSoftware: false,
+  changes: [],
+});
+
+/** Tells whether a restore of the fleet explains why a method differs. The alert `fleet-restored` reports that. */
+const isRestored = ({ conflicts, passcode }: AccountReading, kind: MethodKind): boolean =>
+  conflicts.some((conflict) => conflict.kind === kind) ||
+  (kind === 'passcode' && passcode?.fromSnapshot !== undefined);
+
+/**
+ * Finds what has changed since the baseline.
+ * @param reading of the baseline's key
+ * @returns the next baseline, and the changes, including this device's own
+ */
+export function compare(
+  before: Baseline,
+  reading: AccountReading,
+): { readonly baseline: Baseline; readonly found: readonly FoundChange[] } {
+  const { slots, isComplete, home, readAtMs } = reading;
+  const present = methodsIn(reading);
+  const added = present.filter(({ id }) => !before.methods.some((known) => known.id === id));
+  const absent = before.methods.filter(({ id }) => !present.some((method) => method.id === id));
+  // An account has several passkeys, and one method of each other kind.
+  const replaces = (method: KnownMethod, old: KnownMethod): boolean =>
+    method.kind === old.kind && method.kind !== 'passkey';
+  const unreplaced = absent.filter((old) => !added.some((method) => replaces(method, old)));
+  // A method has not been removed just because its record is lost, or its fleet does not answer.
+  const unknown = unreplaced.filter(
+    (old) => !isComplete || slots.some(({ slot, isLost }) => isLost && slot === old.slot),
+  );
+
+  const describe = (
+    { id, kind, name }: KnownMethod,
+    change: MethodChange['change'],
+    isOwn: boolean,
+  ): FoundChange => ({
+    ...{ id: `${change} ${id}`, change, method: kind, noticedAtMs: readAtMs, isOwn },
+    ...(name !== undefined && { name }),
+  });
+  const writtenHere = slots.filter(({ isWrittenHere }) => isWrittenHere);
+  const stored = added.map((method) =>
+    describe(
+      method,
+      absent.some((old) => replaces(method, old)) ? 'changed' : 'added',
+      writtenHere.some((written) => written.method?.id === method.id),
+    ),
+  );
+  const removed = unreplaced
+    .filter((old) => !unknown.includes(old))
+    .map((old) =>
+      describe(
+        old,
+        'removed',
+        writtenHere.some(({ slot }) => slot === old.slot),
+      ),
+    );
+  const found = [...stored, ...removed];
+  const toReport = found
+    .filter(({ isOwn, method }) => !isOwn && !isRestored(reading, method))
+    .map(({ isOwn: _, ...change }) => change);
+  const unanswered = before.changes.filter(({ id }) => !toReport.some((change) => change.id === id));
+  return {
+    found,
+    baseline: {
+      owner: before.owner,
+      methods: [...present, ...unknown],
+      home,
+      hasLeftSoftware: before.hasLeftSoftware || (before.home.isSoftware && before.home.fleet !== home.fleet),
+      changes: [...unanswered, ...toReport].slice(-CHANGES_MAX),
+    },
+  };
+}

@@ -1,0 +1,173 @@
+/** The keys that a device keeps for one account, and the rules by which their status changes. Pure. */
+import { type Id, idToBytes, Secret, toHex } from '#protocol/base';
+import { type Owner, ownerFrom, ownerOf, ownerScalar } from '#protocol/client';
+import type { AccountReading } from '../reading/reading.ts';
+import { isPasscodeLocked } from '../state/facts.ts';
+import type { DeviceKey } from '../state/types.ts';
+import { secretOf } from '../vault/account.ts';
+
+/** Identifies a backup key. At least one member is set. */
+export interface KeyName {
+  /** The backup key, as 64 hex digits. Absent if the device has only its owner key. */
+  readonly key?: string | undefined;
+  /** The private part of its owner key, as 64 hex digits. */
+  readonly ownerScalar?: string | undefined;
+}
+
+export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnfinished'> {
+  /** The key's status. An `earlier` key is used only to open backups. */
+  readonly status: DeviceKey['status'] | 'earlier';
+  /**
+   * For a key that this device has made: the versions of the passcode's slot which show that it has never
+   * been in use.
+   */
+  readonly unusedAt?: readonly string[] | undefined;
+  /** True once this key's earlier keys have been copied from the fleet. */
+  readonly hasEarlierKeys?: boolean | undefined;
+  /** What the option `recipientOf` has derived from the key. */
+  readonly recipient?: string | undefined;
+  /** The key of an unfinished rotation, encrypted under the new passcode, if the device must not save it in clear. */
+  readonly sealedKey?: string | undefined;
+  /** True for an owner key that only a reset order names. It has no backup key. */
+  readonly isClaim?: boolean | undefined;
+  /** True if the backup key is only in memory, and must not be saved. */
+  readonly isInMemory?: boolean | undefined;
+}
+
+/**
+ * A report of a lost device. That device may have any key except `safeOwner`, which this device has made
+ * since.
+ */
+export interface LossReport {
+  readonly safeOwner?: string;
+  /** Set while the caller of `noteLostDevice` may take the report back. */
+  readonly id?: string | undefined;
+}
+
+export type KeyList = readonly StoredKey[];
+
+export const ownerKeyOf = (key: string): string => toHex(ownerOf(secretOf(key)).publicKey);
+
+export const scalarOf = (name: KeyName): string =>
+  name.ownerScalar ?? toHex(ownerScalar(name.key as string).reveal());
+
+export const ownerIn = (name: KeyName): Owner => ownerFrom(new Secret(idToBytes(scalarOf(name) as Id)));
+
+/** Returns the public owner key, as a reading has it. */
+export const publicKeyIn = (name: KeyName): string => toHex(ownerIn(name).publicKey);
+
+/** Compares the backup keys if both are known, because deriving an owner key is slow on phones. */
+export const isSameKey = (first: KeyName, second: KeyName): boolean =>
+  first.key !== undefined && second.key !== undefined
+    ? first.key === second.key
+    : scalarOf(first) === scalarOf(second);
+
+/** Returns the backup keys that are at hand. */
+export const backupKeysIn = (keys: readonly KeyName[]): readonly string[] =>
+  keys.flatMap(({ key }) => key ?? []);
+
+/** Tells whether this key can become the active one without an unlock. */
+export const isCandidate = ({ status }: StoredKey): boolean => status === 'pending' || status === 'active';
+
+export const currentIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
+  keys.find((stored) => isCandidate(stored) && publicKeyIn(stored) === owner);
+
+/** Tells whether this device has made the key, and no passcode has opened it yet. */
+export const isUnused = ({ status, unusedAt }: StoredKey, { version }: AccountReading): boolean =>
+  status === 'pending' && unusedAt !== undefined && unusedAt.includes(version);
+
+export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
+  keys.flatMap((stored) => {
+    const { key, status, isExposed, isUnfinished, isInMemory, recipient } = stored;
+    if (status === 'earlier') return [];
+    return {
+      owner: publicKeyIn(stored),
+      status,
+      isExposed,
+      isUnfinished,
+      needsUnlock: key === undefined,
+      isInMemory,
+      hasRecipient: recipient !== undefined,
+    };
+  });
+
+/**
+ * Marks all keys that a lost device may have as exposed. This device may not even have seen the latest one
+ * yet.
+ */
+export function underReport(keys: KeyList, report: LossReport | undefined): KeyList {
+  if (report === undefined) return keys;
+  return keys.map((stored) =>
+    isCandidate(stored) && publicKeyIn(stored) !== report.safeOwner ? { ...stored, isExposed: true } : stored,
+  );
+}
+
+/** Changes one key. A new one is added in front, as an earlier key unless the change says otherwise. */
+export function withKey(keys: KeyList, which: string | KeyName, change: Partial<StoredKey> = {}): KeyList {
+  const key = typeof which === 'string' ? which : which.key;
+  const name = key === undefined ? { ownerScalar: scalarOf(which as KeyName) } : { key };
+  if (!keys.some((stored) => isSameKey(stored, name)))
+    return [{ ...name, status: 'earlier', ...change }, ...keys];
+  // Releases up to 0.8 used the owner key of a deleted backup key as the claim.
+  const known = { ...name, ...(key && { isClaim: undefined }), ...change };
+  return keys.map((stored) => (isSameKey(stored, name) ? { ...stored, ...known } : stored));
+}
+
+/** Gives these keys their previous state back. A key that was not there before has never been sent, and is dropped. */
+export const restored = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
+  keys.flatMap((stored) =>
+    changed.some((key) => isSameKey(stored, { key }))
+      ? before.filter((known) => isSameKey(known, stored))
+      : stored,
+  );
+
+/** Makes this key the active one, or none. The key that was used before becomes an earlier one. */
+export function activate(keys: KeyList, key: string | KeyName | undefined): KeyList {
+  const others = keys.map(
+    (stored): StoredKey => (stored.status === 'pending' ? stored : { ...stored, status: 'earlier' }),
+  );
+  return key === undefined ? others : withKey(others, key, { status: 'active', unusedAt: undefined });
+}
+
+/** Adds the keys that rotations have replaced. A thief may have each of them, so none is ever backed up with again. */
+export function withEarlierKeys(keys: KeyList, key: string, earlier: readonly string[]): KeyList {
+  const replaced = earlier.filter((candidate) => candidate !== key);
+  const missing = replaced.filter((found) => !keys.some((stored) => isSameKey(stored, { key: found })));
+  const all = [...keys, ...missing.map((found): StoredKey => ({ key: found, status: 'earlier' }))];
+  const marked = replaced.reduce(
+    (list: KeyList, found) => withKey(list, found, { isExposed: true, sealedKey: undefined }),
+    all,
+  );
+  return withKey(marked, key, { hasEarlierKeys: true });
+}
+
+/**
+ * Updates the status of each key from a fresh reading.
+ * @param isVerified whether the fleet's keys are known to be up to date. Otherwise an attacker may know the key.
+ */
+export function reconcile(keys: KeyList, reading: AccountReading, isVerified: boolean): KeyList {
+  const current = currentIn(keys, reading);
+  const isRecoverable = reading.methods.length > 0 || current?.sealedKey !== undefined;
+  if (current?.status === 'pending' && isRecoverable && isVerified) return activate(keys, current);
+  // Change nothing yet: a restored fleet may get this device's key back, and a lost record may return.
+  if (reading.conflicts.length > 0 || (!reading.isEmpty && reading.owner === undefined)) return keys;
+  const statusOf = (stored: StoredKey): StoredKey['status'] => {
+    if (stored.status === 'active' && stored !== current) return 'replaced';
+    if (stored.status !== 'pending') return stored.status;
+    // The setup cannot be finished without the backup key, and the passcode no longer gives that.
+    if (stored === current)
+      return !stored.key && !isRecoverable && isPasscodeLocked(reading) ? 'earlier' : 'pending';
+    // Retire a pending key that may have been in use unnoticed, and so stolen. Keep it if the device has the
+    // current key, because a rotation may still activate it.
+    return current === undefined && !isUnused(stored, reading) ? 'earlier' : 'pending';
+  };
+  // Whoever copies a sealed key can test passcodes without a limit. So it stays only while it may be the only copy of a
+  // key that has been in use.
+  const isSecured = (stored: StoredKey): boolean =>
+    stored === current && reading.rotation === 'rotated' && reading.methods.length > 1;
+  return keys.map((stored) => {
+    const status = statusOf(stored);
+    const isNeedless = isSecured(stored) || (stored.status === 'pending' && status === 'earlier');
+    return { ...stored, status, ...(isNeedless && stored.sealedKey && { sealedKey: undefined }) };
+  });
+}

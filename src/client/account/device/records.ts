@@ -1,0 +1,186 @@
+/** The two records that a device keeps for one account: its keys in the key store, and its notes in the storage. */
+import { fail, HoldfastError, type Id, propertiesOf } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { parseRecord, serialiseRecord, type TextStorage } from '../../device-state/versioned-json.ts';
+import type { Reminder } from '../../passcode/reminders.ts';
+import type { AccountReading, MethodKind } from '../reading/reading.ts';
+import { inTurn } from '../vault/call-queue.ts';
+import type { Baseline } from './baseline.ts';
+import type { KeyList, LossReport } from './key-list.ts';
+
+const flag = v.optional(v.boolean());
+const secret = v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)));
+const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
+  keys: v.array(
+    v.object({
+      key: secret,
+      ownerScalar: secret,
+      status: v.picklist(['pending', 'active', 'replaced', 'earlier']),
+      unusedAt: v.optional(v.array(v.string())),
+      isExposed: flag,
+      isUnfinished: flag,
+      hasEarlierKeys: flag,
+      recipient: v.optional(v.string()),
+      sealedKey: v.optional(v.string()),
+      isClaim: flag,
+    }),
+  ),
+});
+
+export interface Records {
+  readonly keys: Pick<KeyRecord, 'load' | 'save' | 'inTurn'>;
+  readonly notes: Pick<NotesRecord, 'load' | 'save'>;
+}
+
+/** Calls the key store. The error has a fixed message, because that of a store may quote a key. */
+export async function useKeyStore<T>(verb: 'read' | 'written', use: () => T): Promise<Awaited<T>> {
+  try {
+    return await use();
+  } catch (error) {
+    if (error instanceof HoldfastError) throw error;
+    return fail('device-storage', `the key store cannot be ${verb}`, {}, error);
+  }
+}
+
+/** Reads and writes the device's keys. No error quotes the record. */
+export class KeyRecord {
+  readonly #store: TextStorage;
+  readonly #name: string;
+  readonly #lock: string;
+
+  /** @param lockId the id of the record whose lock guards this one */
+  constructor(store: TextStorage, id: Id, lockId: Id = id) {
+    this.#store = store;
+    this.#name = `holdfast.keys.${id}`;
+    this.#lock = `holdfast.keys.${lockId}`;
+  }
+
+  /**
+   * Loads the keys. The list is empty if there is no record.
+   * @throws `device-storage`, `device-storage-damaged`, `unrecognised`
+   */
+  async load(): Promise<KeyList> {
+    const text = await useKeyStore('read', () => this.#store.getItem(this.#name));
+    if (text === undefined || text === null) return [];
+    try {
+      const { keys } = parseRecord(keysSchema, text, 'the key store');
+      if (keys.every(({ key, ownerScalar }) => key ?? ownerScalar)) return keys;
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'unrecognised') throw error;
+    }
+    return fail('device-storage-damaged', 'the record in the key store is damaged');
+  }
+
+  /** Tells whether keys were ever saved here, if only an empty list. */
+  async exists(): Promise<boolean> {
+    return typeof (await useKeyStore('read', () => this.#store.getItem(this.#name))) === 'string';
+  }
+
+  async save(keys: KeyList): Promise<void> {
+    await useKeyStore('written', () =>
+      this.#store.setItem(this.#name, serialiseRecord(keysSchema, { keys })),
+    );
+  }
+
+  /** Runs the work while no other call, tab or process works with this record. */
+  inTurn<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    return inTurn(this.#lock, () => this.#store.withLock?.(this.#lock, work, signal) ?? work(), signal);
+  }
+}
+
+interface PasscodeReminder extends Reminder {
+  /** The id of the passcode that it asks for. */
+  readonly passcode: string;
+  /** The wrong answers since the last right one. */
+  readonly wrongAnswers: number;
+  readonly wrongAtMs?: number;
+}
+
+/** What a device remembers besides its keys. Without them it asks the fleet, and may show an alert again. */
+export interface Notes {
+  readonly reading?: AccountReading | undefined;
+  /** The hash of the profile under which the account was read. */
+  readonly profile?: Id | undefined;
+  /** The digest of the fleet entry under which the account was read. */
+  readonly entry?: Id | undefined;
+  /** True if a refresh or an action has begun since the reading, and has not ended with a new one. */
+  readonly isDue?: boolean | undefined;
+  /** True if that unfinished action changes which key is current. */
+  readonly isInDoubt?: boolean | undefined;
+  /** The latest time that the clock has shown. */
+  readonly seenMs?: number | undefined;
+  /** How many guesses were left after each wrong one on this device. */
+  readonly ownGuesses?: { readonly run: string; readonly left: readonly number[] } | undefined;
+  readonly ownChanges?: readonly Id[] | undefined;
+  readonly resetHandle?: string | undefined;
+  /** The key that this device has asked to reset, and when that was due. */
+  readonly ownReset?: { readonly owner: string | undefined; readonly atMs: number } | undefined;
+  readonly interrupted?: readonly MethodKind[] | undefined;
+  /** The owner key of a `turnOn` or `finishReset` that has not returned `done`. */
+  readonly settingUp?: string | undefined;
+  /** When `prepareBackup` last gave a key. */
+  readonly backedUpAtMs?: number | undefined;
+  readonly report?: LossReport | undefined;
+  readonly givenOut?: string | undefined;
+  readonly dismissed?: readonly string[] | undefined;
+  readonly baseline?: Baseline | undefined;
+  /** The ids of the recoveries by contacts that this device has made or reported. */
+  readonly knownRecoveries?: readonly string[] | undefined;
+  readonly reminder?: PasscodeReminder | undefined;
+  /** When the person last entered a passcode or a code, or used a passkey, and for which owner key. */
+  readonly proof?: { readonly method: MethodKind; readonly owner: string; readonly atMs: number } | undefined;
+  readonly secondMethodPutOffAtMs?: number | undefined;
+  /** The id of the recovery code that the person was last asked to give up. */
+  readonly questionedCode?: string | undefined;
+}
+
+const NOTES_VERSION = 1;
+
+export class NotesRecord {
+  readonly #storage: TextStorage;
+  readonly #name: string;
+  /** Holds the notes in memory while the storage fails, so that a full disk hides no alert. */
+  #unsaved: Notes | undefined;
+
+  constructor(storage: TextStorage, id: Id) {
+    this.#storage = storage;
+    this.#name = `holdfast.notes.${id}`;
+  }
+
+  /**
+   * Loads the notes. Damaged notes count as empty.
+   * @returns undefined if the storage fails. It may still have notes, so do not save over them.
+   */
+  async load(): Promise<Notes | undefined> {
+    if (this.#unsaved !== undefined) return this.#unsaved;
+    let text: string | null | undefined;
+    try {
+      text = await this.#storage.getItem(this.#name);
+    } catch {
+      return undefined;
+    }
+    try {
+      const { version, ...notes } = propertiesOf(JSON.parse(text ?? '{}'));
+      return version === NOTES_VERSION ? notes : {};
+    } catch {
+      return {};
+    }
+  }
+
+  /**
+   * Saves the notes, or keeps them in memory if the storage fails.
+   * @returns the error of the storage, if it fails
+   */
+  async save(notes: Notes): Promise<HoldfastError | undefined> {
+    try {
+      await this.#storage.setItem(this.#name, JSON.stringify({ version: NOTES_VERSION, ...notes }));
+      this.#unsaved = undefined;
+      return undefined;
+    } catch (error) {
+      this.#unsaved = notes;
+      // A phone's storage throws `aborted` once the app has closed the account.
+      if (error instanceof HoldfastError && error.code === 'aborted') return error;
+      return new HoldfastError('device-storage', 'the storage of this device fails', {}, error);
+    }
+  }
+}

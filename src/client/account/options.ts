@@ -1,0 +1,146 @@
+/** Defines the options and arguments that an app passes to a `BackupAccount`. */
+import type { Secret } from '#protocol/base';
+import type { ResetOrder } from '#protocol/registration';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import type { NewPasskey } from '../passkeys/passkey-client.ts';
+import type { ContactRules } from './changes/contacts.ts';
+import type { Loss } from './results.ts';
+import type { ConnectOptions } from './vault/connect.ts';
+import type { CallOptions } from './vault/results.ts';
+
+/** Options of `openBackupAccount`. */
+export interface BackupAccountOptions
+  extends Omit<ConnectOptions, 'stores' | 'fleet' | 'keptKeys' | 'signal'> {
+  /** Your app's id of the person who is signed in. The device keeps keys under it, and finds them without a network. */
+  readonly userId: string;
+  /**
+   * Where the device keeps backup keys. Node and browsers have a default. A store that cannot be read must throw, and
+   * never report that it is empty. With `memoryTexts()`, the keys are gone when the program ends.
+   */
+  readonly keyStore?: TextStorage;
+  /**
+   * What the device saves of a key. With `owner-key`, a backup key stays only in this object's memory, from an unlock
+   * until `lock`, and the account moves to another fleet only by `move`. Default: `backup-key`.
+   */
+  readonly keep?: 'backup-key' | 'owner-key';
+  /**
+   * Derives a public key from a backup key, for a device that encrypts its backups without that. The result is saved
+   * before the key is used, and `prepareBackup` returns it.
+   */
+  readonly recipientOf?: (key: string) => string | Promise<string>;
+  /**
+   * Verifies that the owner holds the device, by its screen lock or a fresh sign-in, and returns true only then.
+   * The actions of `GuardedAction` call it, unless this object was unlocked or set up in the last five minutes.
+   * Without it they throw `configuration`.
+   */
+  readonly verifyPerson?: (request: { readonly action: GuardedAction }) => boolean | Promise<boolean>;
+  /**
+   * Strings that an attacker knows about the person, such as the name. A passcode based on them is refused as
+   * weak.
+   */
+  readonly about?: readonly string[];
+  /** Your domain, and the person's name. Adding a passkey needs them. */
+  readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'>;
+}
+
+/** An action that needs a verified person. `deleteBackups` is `erase` of `Backups`, or an answer that gives up data. */
+export type GuardedAction =
+  | 'changePasscode'
+  | 'addMethod'
+  | 'removeMethod'
+  | 'exportKey'
+  | 'reportLostDevice'
+  | 'turnOff'
+  | 'deleteBackups';
+
+/** A recovery method other than the passcode. */
+export type ExtraMethod =
+  /** A code from `newRecoveryCode`. Pass it only after the person has confirmed that they saved it. */
+  | { readonly recoveryCode: string }
+  /** The person's name for a new passkey, such as "Work laptop". */
+  | { readonly passkeyName: string };
+
+/** One recovery method to store. */
+export type NewMethod = { readonly passcode: string } | ExtraMethod;
+
+/** The first recovery methods of a new key: best a passcode together with a recovery code. */
+export type FirstMethod = NewMethod | { readonly passcode: string; readonly recoveryCode: string };
+
+/** What a person unlocks with. */
+export type UnlockMethod =
+  | { readonly passcode: string }
+  | { readonly recoveryCode: string }
+  | { readonly passkey: true }
+  /** The key from `exportKey`, typed or scanned. Spaces and dashes do not matter. */
+  | { readonly key: string }
+  /** The codes of recovery contacts. The first call begins a waiting time. */
+  | { readonly contactCodes: readonly string[] };
+
+/** What `unlock` takes. A passcode that has come as bytes may also be a result of `passcodeInputs`. */
+export type UnlockInput = UnlockMethod | { readonly passcode: Secret<Uint8Array> };
+
+/** Options of the actions that can lose something. */
+export interface ConfirmOptions extends CallOptions {
+  /** The `losses` that a `confirm` result listed. Pass them once the person has agreed to its message. */
+  readonly accept?: readonly Loss[] | undefined;
+}
+
+/** Options of `turnOn`. */
+export interface TurnOnOptions extends CallOptions {
+  /** A backup key that the person has, instead of a new one, as 64 hex digits. */
+  readonly key?: string | undefined;
+}
+
+/** Options of `finishReset`. */
+export interface FinishResetOptions extends ConfirmOptions, TurnOnOptions {
+  /**
+   * Your organisation's order, which names this device's `resetClaim`. It takes the place of `requestReset`: the first
+   * call begins its waiting time, and nobody can cancel it.
+   */
+  readonly resetOrder?: ResetOrder | undefined;
+  /**
+   * Replaces a passcode whose record the nodes have lost, without `requestReset`. It waits unless this device or `key`
+   * has that passcode's owner key.
+   */
+  readonly replaceLostRecord?: boolean | undefined;
+}
+
+/** Options of `requestDeletion`. */
+export interface DeletionOptions extends ConfirmOptions, Pick<FinishResetOptions, 'resetOrder'> {}
+
+/** Options of `removeContact`. */
+export interface ContactChangeOptions extends ConfirmOptions, ContactRules {}
+
+/** Options of `addContact`. Pass `code` or `show`, so that no code becomes active that nobody has seen. */
+export interface NewContactOptions extends ContactChangeOptions {
+  /** A code from `newRecoveryCode` that the contact has got already. */
+  readonly code?: string | undefined;
+  /** Gives a new code to the contact. All other calls wait until it returns. */
+  readonly show?: ((code: string) => unknown) | undefined;
+}
+
+/** Options of `prepareBackup`. */
+export interface PrepareOptions extends CallOptions {
+  /** Sends no request, for an app that has just called `refresh`. */
+  readonly skipRefresh?: boolean | undefined;
+}
+
+/** Options of the actions that replace the key. */
+export interface RotationOptions extends ConfirmOptions {
+  /** The old passcode, if the person has typed it. Then the new one may not be another spelling of it. */
+  readonly oldPasscode?: string | undefined;
+  /**
+   * Called with both keys before the new one is used; if it throws, nothing is sent. With a key store of
+   * `memoryTexts()`, save the new key here: after an interruption, a thief can lock the only passcode that opens it.
+   */
+  readonly saveKey?: ((newKey: string, oldKey: string) => Promise<void>) | undefined;
+}
+
+/** Options of `reportLostDevice`. */
+export interface LostDeviceOptions extends RotationOptions {
+  /**
+   * A code from `newRecoveryCode` that the person has saved. Without it, the new passcode is the only recovery
+   * method, and a thief who still has the login can lock it.
+   */
+  readonly recoveryCode?: string | undefined;
+}

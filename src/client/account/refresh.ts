@@ -1,0 +1,176 @@
+/** Reads the account afresh, and does the upkeep that needs no decision by the person. */
+import { unlessLost } from '#protocol/base';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import type { Device } from './device/device.ts';
+import {
+  backupKeysIn,
+  currentIn,
+  isCandidate,
+  publicKeyIn,
+  reconcile,
+  underReport,
+  withEarlierKeys,
+} from './device/key-list.ts';
+import { observe } from './device/observe.ts';
+import type { Notes } from './device/records.ts';
+import type { ReadOptions } from './reading/read-options.ts';
+import type { AccountReading } from './reading/reading.ts';
+import { isForDeveloper, problemOf } from './results.ts';
+import type { Vault } from './vault/vault.ts';
+
+/** A fresh reading, and the connection that took it. */
+export interface Look {
+  readonly device: Device;
+  readonly vault: Vault;
+  readonly reading: AccountReading;
+  /** The previous reading, which the person saw when choosing the action. */
+  readonly shown: AccountReading | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+interface RefreshOptions {
+  readonly signal: AbortSignal | undefined;
+  readonly isThorough?: boolean;
+  /** Allows the saved fleet keys to be used. Set it only if no change follows. */
+  readonly mayKeepKeys?: boolean;
+  readonly onOverview?: ReadOptions['onOverview'];
+}
+
+/**
+ * Reads the account, and moves it out of retiring fleets if that is safe.
+ * @throws the error of the reading. That becomes the state's problem, unless the app has aborted the call.
+ */
+export async function refresh(device: Device, options: RefreshOptions): Promise<Look> {
+  // Mark the refresh as due first, so that it is repeated after a crash. A push message arrives only once.
+  if (!device.notes.isDue) await device.note({ isDue: true });
+  try {
+    const look = await read(device, options);
+    return (await moveIfSafe(look)) ? await read(device, options) : look;
+  } catch (error) {
+    if (!options.signal?.aborted) noteFailure(device, error);
+    throw error;
+  }
+}
+
+export function noteFailure({ context }: Device, error: unknown): void {
+  context.problem = problemOf(error);
+  context.disconnect();
+}
+
+async function read(device: Device, options: RefreshOptions): Promise<Look> {
+  const { context } = device;
+  const look = await readWithOwnRecords(device, options);
+  const { vault, reading } = look;
+  const isVerified = !vault.learned?.stale.length;
+  if (!isVerified || vault.fleet.state !== 'active') context.disconnect();
+  const hasKey = device.keys !== undefined && currentIn(device.keys, reading) !== undefined;
+  await device.note({
+    ...observe(device.notes, reading, hasKey),
+    ...{ reading, profile: context.profile, entry: vault.entry.digest },
+    ...{ seenMs: reading.readAtMs, isInDoubt: false },
+  });
+  context.problem = undefined;
+  if (device.keys === undefined) return look;
+
+  try {
+    // Save a report's marks too: it also covers keys that the device could not read then, or has unlocked since.
+    await device.updateKeys((keys) => reconcile(underReport(keys, device.notes.report), reading, isVerified));
+    const hasAllKeys = await copyEarlierKeys(look);
+    const isPaused = !isVerified && device.currentKey?.status === 'pending';
+    await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(look) });
+  } catch (error) {
+    // A key store that cannot be written must not keep the owner from cancelling a reset.
+    if (isForDeveloper(error)) throw error;
+    context.problem = problemOf(error);
+  }
+  return look;
+}
+
+/** Clears the notes that the new reading has made obsolete. */
+function settledNotes({ device, reading, shown }: Look): Notes {
+  const isReplaced =
+    device.currentKey?.status === 'active' && device.notes.report?.safeOwner === reading.owner;
+  const hasLaterPasscode = shown?.owner === reading.owner && shown?.version !== reading.version;
+  return { ...(isReplaced && { report: undefined }), ...(hasLaterPasscode && { settingUp: undefined }) };
+}
+
+/** Reads the account, and reads again if the answer shows that a shared key store has more of this service's keys. */
+async function readWithOwnRecords(device: Device, options: RefreshOptions): Promise<Look> {
+  const look = await readWithCurrentFleets(device, options);
+  // A key store that fails must not keep the owner from cancelling a reset. The next reading tries again.
+  const hasChanged = await device.context.shared?.link(look.vault.entry, look.reading).catch(() => true);
+  if (!hasChanged) return look;
+  await device.reload();
+  return readWithCurrentFleets(device, options);
+}
+
+/**
+ * Reads the account, and reads again if the answer brought newer fleet keys. The account may be in a fleet
+ * that only those list.
+ */
+async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<Look> {
+  const vault = await device.context.vault(options.signal, options.mayKeepKeys);
+  try {
+    const look = await readThrough(vault, device, options);
+    if (!vault.learned?.isOutdated) return look;
+  } catch (error) {
+    if (!vault.learned?.isOutdated) throw error;
+  }
+  device.context.disconnect();
+  return readThrough(await device.context.vault(options.signal), device, options);
+}
+
+async function readThrough(
+  vault: Vault,
+  device: Device,
+  { signal, isThorough, onOverview }: RefreshOptions,
+): Promise<Look> {
+  const { reading: last, ownChanges, resetHandle, interrupted = [] } = device.notes;
+  // First finish a change that only some nodes have activated, so that the reading shows the final state.
+  if (interrupted.length > 0) await vault.status({ signal }).catch(unlessLost);
+  const isSameAccount = last?.account === vault.account.id;
+  const active = last ? undefined : device.keys?.find(({ status }) => status === 'active');
+  const reading = await vault.account.read({
+    ...(isSameAccount && { previous: last, ownChanges, resetHandle }),
+    keys: backupKeysIn(device.keys?.filter(isCandidate) ?? []),
+    knownOwner: active && publicKeyIn(active),
+    isThorough,
+    onOverview,
+    signal,
+  });
+  return { device, vault, reading, shown: last, signal };
+}
+
+/**
+ * Copies the earlier keys to the device once, so that they outlive a reset, and open backups without the
+ * fleet.
+ * @returns false if it must be tried again
+ */
+async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promise<boolean> {
+  const { key, hasEarlierKeys } = device.currentKey ?? {};
+  if (key === undefined || hasEarlierKeys || reading.rotation === 'none') return true;
+  const earlier = await vault.earlierKeys(key, { signal }).catch(ignoreFleetFailure);
+  if (earlier === undefined) return false;
+  await device.updateKeys((keys) => withEarlierKeys(keys, key, earlier));
+  // Keys that are only in memory here must stay in 0.8's list.
+  if (device.context.memory === undefined) await device.context.shared?.release(earlier);
+  return true;
+}
+
+/**
+ * Moves the account out of retiring fleets. It waits while a change is pending, because the move would end that
+ * change before the owner has seen it. If it fails, the next refresh tries again. A device that saves only the
+ * owner key moves only when the person asks.
+ * @returns whether it has tried
+ */
+async function moveIfSafe({ device, vault, reading, signal }: Look): Promise<boolean> {
+  const { key, status } = device.currentKey ?? {};
+  if (device.context.memory !== undefined || key === undefined) return false;
+  if (status !== 'active' || reading.unmoved === 'nothing' || reading.requests.length > 0) return false;
+  await device.note({ isDue: true });
+  await vault.move(key, { signal }).catch((error: unknown) => {
+    if (isForDeveloper(error)) throw error;
+  });
+  device.context.disconnect();
+  return true;
+}

@@ -1,0 +1,243 @@
+/** Runs the calls of a `BackupAccount` one at a time, and publishes the state after each. */
+import { fail, Secret } from '#protocol/base';
+import { isRemoteFault } from '../transport/retryable.ts';
+import type { AccountContext } from './context.ts';
+import { Device } from './device/device.ts';
+import { OpenBackups } from './open-backups.ts';
+import type { GuardedAction } from './options.ts';
+import type { Holder, PersonCheck, RequirePerson } from './person-check.ts';
+import { type Look, noteFailure, refresh } from './refresh.ts';
+import { type ActionResult, isForDeveloper, Outcome, problemOf, resultOf } from './results.ts';
+import { accountState } from './state/account-state.ts';
+import type { AccountState } from './state/types.ts';
+import { StatePublisher } from './state-publisher.ts';
+import { once } from './vault/call-queue.ts';
+
+/** How often the clock's time is saved, so that the device notices if the clock is set back. */
+const CLOCK_NOTE_MS = 600_000;
+
+const SIGNED_OUT: AccountState = {
+  screen: 'signed-out',
+  alerts: [],
+  actions: [],
+  canBackUp: false,
+  methods: [],
+  isBusy: false,
+};
+
+let lastId = 0;
+
+/** Lets a call's text tell two secrets apart. */
+function revealSecrets(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  const original = this[name];
+  return original instanceof Secret ? original.reveal() : value;
+}
+
+/**
+ * Ignores the error of a refresh, which the state already shows, unless it is for the developer. Pass it to
+ * `catch`.
+ */
+function unlessForDeveloper(error: unknown): void {
+  if (isForDeveloper(error)) throw error;
+}
+
+export class Runner {
+  readonly publisher: StatePublisher;
+  readonly clock: () => number;
+  readonly person: PersonCheck;
+  readonly userId: string;
+  readonly backups = new OpenBackups();
+  readonly #open: () => Promise<AccountContext>;
+  #lastCall: { readonly text: string; readonly name: string } | undefined;
+  #context: Promise<AccountContext> | undefined;
+
+  constructor(open: () => Promise<AccountContext>, clock: () => number, person: PersonCheck, userId: string) {
+    this.userId = userId;
+    this.person = person;
+    this.#open = open;
+    this.clock = clock;
+    const first = accountState(undefined, { keys: [] }, 0);
+    this.publisher = new StatePublisher(first, clock, (mayRetry, signal) =>
+      this.refresh(signal, mayRetry ? 'if due' : 'unless failed'),
+    );
+  }
+
+  /** Loads the device without waiting for a running call. Use it only to read. */
+  async peek(): Promise<Device> {
+    if (this.publisher.state.screen === 'signed-out')
+      fail('configuration', 'this account object is signed out: open a new one for the next person');
+    this.person.expireUnlock();
+    this.#context ??= this.#open();
+    try {
+      return await Device.load(await this.#context);
+    } catch (error) {
+      this.#context = undefined;
+      this.publisher.publish(accountState(undefined, { keys: [], problem: problemOf(error) }, 0));
+      throw error;
+    }
+  }
+
+  /** Loads the device as `peek` does, and publishes its saved state if there is none yet. */
+  async load(): Promise<Device> {
+    const device = await this.peek();
+    if (this.publisher.state.screen === 'loading') this.publisher.publish(savedStateOf(device));
+    return device;
+  }
+
+  /**
+   * Refreshes the account in the call queue, and returns the device afterwards.
+   * @param then runs after the refresh, before any other call
+   */
+  refresh(
+    signal: AbortSignal | undefined,
+    when: 'always' | 'if due' | 'unless failed' | 'never',
+    then?: (device: Device) => Promise<void>,
+  ): Promise<Device> {
+    const work = async (device: Device): Promise<Device> => {
+      const { clock, problem } = device.context;
+      const isDue = device.isRefreshDue && (when === 'if due' || (when === 'unless failed' && !problem));
+      if (when === 'always' || isDue)
+        await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
+      else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
+      await then?.(device);
+      return device;
+    };
+    return when === 'always'
+      ? this.publisher.whileBusy(() => this.inTurn(work, signal))
+      : this.inTurn(work, signal);
+  }
+
+  /** Runs an action between two readings. */
+  act(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    action: (look: Look) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    return this.run(call, signal, (device) => betweenReadings(device, signal, action));
+  }
+
+  /**
+   * Runs a call, and turns expected errors into results. Identical concurrent calls run once, so a double
+   * click costs one guess.
+   */
+  run(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    work: (device: Device) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    return this.#merged(call, signal, () => this.#attempt(work, signal));
+  }
+
+  /** Runs a call like `run`, and has the person verified if it calls `requirePerson`. */
+  runGuarded(
+    call: readonly [GuardedAction, ...unknown[]],
+    signal: AbortSignal | undefined,
+    work: (device: Device, requirePerson: RequirePerson) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    return this.#merged(call, signal, () =>
+      this.person.guard(call[0], signal, (requirePerson) =>
+        this.#attempt((device) => work(device, requirePerson), signal),
+      ),
+    );
+  }
+
+  /** Runs a setup between two readings, and has the person verified if it would change an account that works. */
+  setUp(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    action: (look: Look, holder: Holder) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    const noteSetup = (mayDelete: boolean): void => this.person.noteUnlock(mayDelete);
+    return this.#merged(call, signal, () =>
+      this.person.guardIfAble('changePasscode', signal, (requirePerson) =>
+        this.#attempt(
+          (device) => betweenReadings(device, signal, (look) => action(look, { requirePerson, noteSetup })),
+          signal,
+        ),
+      ),
+    );
+  }
+
+  #attempt(
+    work: (device: Device) => Promise<ActionResult>,
+    signal: AbortSignal | undefined,
+  ): Promise<ActionResult> {
+    return this.inTurn(
+      (device) => work(device).catch((error: unknown) => resultOf(error, this.clock())),
+      signal,
+    );
+  }
+
+  #merged(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    work: () => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    const text = JSON.stringify(call, revealSecrets);
+    // Merge only with the latest call. Once a different call has followed, an earlier one must not stand in
+    // for this one.
+    if (this.#lastCall?.text !== text) this.#lastCall = { text, name: `backup account call ${++lastId}` };
+    const own = this.#lastCall;
+    return once(own.name, () => this.publisher.whileBusy(work), signal).finally(() => {
+      // Forget the call, because its arguments may include a passcode.
+      if (this.#lastCall === own) this.#lastCall = undefined;
+    });
+  }
+
+  /** Returns the key for new backups without a request, or undefined if the device may not back up. */
+  async keyForBackups(): Promise<string | undefined> {
+    const { state, currentKey } = await this.peek();
+    return state.canBackUp ? currentKey?.key : undefined;
+  }
+
+  /** Publishes the final state. Call it from the queued call that has signed out. */
+  end(): void {
+    this.publisher.end(SIGNED_OUT);
+  }
+
+  /** Runs work in the call queue, and publishes the state afterwards. */
+  async inTurn<T>(work: (device: Device) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const first = await this.load();
+    const turn = async (): Promise<T> => {
+      const device = await this.peek();
+      try {
+        return await work(device);
+      } finally {
+        this.publisher.publish(signal?.aborted ? savedStateOf(device) : device.state);
+      }
+    };
+    return first.context.keys.inTurn(turn, signal);
+  }
+}
+
+/** Reads the account, runs an action, and reads the account again. */
+export async function betweenReadings(
+  device: Device,
+  signal: AbortSignal | undefined,
+  action: (look: Look) => Promise<ActionResult>,
+): Promise<ActionResult> {
+  const look = await refresh(device, { signal });
+  // Mark a refresh as due, so that the next start asks the fleet whatever becomes of the action.
+  await device.note({ isDue: true });
+  const readAgain = (isThorough: boolean): Promise<unknown> =>
+    refresh(device, { signal, isThorough }).catch(() => undefined);
+  try {
+    const result = await action(look);
+    await readAgain(false);
+    return result;
+  } catch (error) {
+    // Do not read again if the fleet is down: a second timeout would tell nothing new.
+    if (isRemoteFault(error)) noteFailure(device, error);
+    else await readAgain(!(error instanceof Outcome));
+    throw error;
+  }
+}
+
+/**
+ * Returns the state according to the saved reading. An outdated "off" is not shown, because the person would
+ * begin a setup that the fleet then refuses.
+ */
+function savedStateOf(device: Device): AccountState {
+  const { state } = device;
+  return state.screen === 'off' && device.isRefreshDue ? device.stateBy(undefined) : state;
+}

@@ -1,0 +1,111 @@
+/** Computes the screen and its actions from a reading of the account, and from what the device knows. Pure. */
+import type { AccountReading } from '../reading/reading.ts';
+import { alertsOf } from './alerts.ts';
+import { currentKeyOf, isPasscodeLocked, usedKeyOf } from './facts.ts';
+import type {
+  AccountAction,
+  AccountAlert,
+  AccountScreen,
+  AccountState,
+  DeviceFacts,
+  DeviceKey,
+} from './types.ts';
+
+const ACTIONS: Readonly<Record<AccountScreen, readonly AccountAction[]>> = {
+  loading: [],
+  unavailable: [],
+  off: ['turnOn'],
+  on: ['changePasscode', 'addMethod', 'reportLostDevice', 'turnOff'],
+  'needs-unlock': ['unlock', 'requestReset'],
+  locked: ['unlock', 'requestReset'],
+  'reset-pending': ['unlock'],
+  'reset-ready': ['finishReset', 'unlock'],
+  'signed-out': [],
+};
+
+/**
+ * Computes the state of a `BackupAccount`. Call it yourself only in a program that keeps its keys in its own way.
+ * @param reading from `AccountManager.read`; undefined if there is none yet
+ * @param device the public part of this device's keys, and its notes
+ * @param nowMs the time in milliseconds since 1970
+ * @returns the screen, the alerts and the actions
+ * @throws nothing
+ * @example
+ * const { screen, alerts } = accountState(await vault.account.read(), { keys: [] }, Date.now());
+ */
+export function accountState(
+  reading: AccountReading | undefined,
+  device: DeviceFacts,
+  nowMs: number,
+): AccountState {
+  const { problem } = device;
+  const screen = screenOf(reading, device, nowMs);
+  const alerts = reading ? alertsOf(reading, device, screen, nowMs) : [];
+  const { methods = [], passcode, resetAtMs } = reading ?? {};
+  const isWaiting = passcode?.retryAtMs !== undefined && passcode.retryAtMs > nowMs;
+  const key = reading && usedKeyOf(reading, device, screen);
+  return {
+    screen,
+    alerts,
+    actions: actionsOn(screen, alerts, methods, key),
+    canBackUp: key !== undefined && reading !== undefined && canBackUp(reading, key),
+    ...(key?.needsUnlock && { needsUnlock: true }),
+    ...(reading?.owner && { owner: reading.owner }),
+    methods,
+    ...(passcode?.state === 'usable' && { guessesLeft: passcode.guessesLeft }),
+    ...(isWaiting && { retryAtMs: passcode.retryAtMs }),
+    ...(screen.startsWith('reset') && resetAtMs !== undefined && { resetAtMs }),
+    ...(reading && { checkedAtMs: reading.readAtMs }),
+    ...(problem && { problem }),
+    isBusy: false,
+  };
+}
+
+function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowMs: number): AccountScreen {
+  const { keys, problem } = device;
+  if (keys === undefined) return 'unavailable';
+  if (reading === undefined || device.isInDoubt) return problem ? 'unavailable' : 'loading';
+  const { methods, resetAtMs } = reading;
+  const key = currentKeyOf(reading, device);
+  const reset = resetAtMs === undefined ? undefined : resetAtMs > nowMs ? 'reset-pending' : 'reset-ready';
+  if (key !== undefined && (key.status === 'active' || methods.length > 0))
+    return (key.needsUnlock && reset) || 'on';
+  // Show "off" for an empty account, or for a key without a method, which an interrupted `turnOn` leaves. But
+  // not during an outage: another device may have turned backups on.
+  if (key !== undefined || reading.isEmpty) return problem ? 'unavailable' : 'off';
+  if (reset !== undefined) return reset;
+  return isPasscodeLocked(reading) || methods.length === 0 ? 'locked' : 'needs-unlock';
+}
+
+/**
+ * Tells whether the device may back up. A locked passcode does not stop backups while the backup key is saved here, or may be
+ * in an app that keeps secrets: anybody with the login can lock it, and a new one opens them all. Having no method does,
+ * because the person may have begun to turn backups off.
+ */
+function canBackUp(reading: AccountReading, key: DeviceKey): boolean {
+  if (key.status !== 'active' || key.isExposed || (key.needsUnlock && !key.hasRecipient)) return false;
+  // A lost record may come back.
+  const mayGetKey =
+    !(key.needsUnlock || key.isInMemory) || reading.hasSecrets || reading.passcode?.isRecordLost;
+  return reading.methods.length > 0 || (isPasscodeLocked(reading) && Boolean(mayGetKey));
+}
+
+function actionsOn(
+  screen: AccountScreen,
+  alerts: readonly AccountAlert[],
+  methods: AccountState['methods'],
+  key: DeviceKey | undefined,
+): readonly AccountAction[] {
+  const all: readonly AccountAction[] = [
+    ...ACTIONS[screen],
+    ...(screen === 'on' && key?.needsUnlock ? ACTIONS['needs-unlock'] : []),
+    ...(screen === 'on' && !key?.needsUnlock && methods.some(({ kind }) => kind === 'passcode')
+      ? (['checkPasscode'] as const)
+      : []),
+    ...(screen === 'on' && methods.length > 1 ? (['removeMethod'] as const) : []),
+    ...alerts.flatMap(({ actions }) => actions),
+    'refresh',
+    'signOut',
+  ];
+  return [...new Set(all)];
+}

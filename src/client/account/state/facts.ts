@@ -1,0 +1,34 @@
+/** Helpers that both the screen and the alerts use to interpret a reading. Pure. */
+import { DAY_MS } from '#protocol/base';
+import type { Reminder } from '../../passcode/reminders.ts';
+import type { AccountReading } from '../reading/reading.ts';
+import type { AccountScreen, DeviceFacts, DeviceKey } from './types.ts';
+
+/**
+ * Finds the account's key among the device's keys. A key that was replaced once may be stolen, and counts
+ * only after an unlock.
+ */
+export const currentKeyOf = (reading: AccountReading, { keys }: DeviceFacts): DeviceKey | undefined =>
+  keys?.find(({ owner, status }) => owner === reading.owner && status !== 'replaced');
+
+/** Returns the current key if the screen shows it as in use. A device with only the owner key can also request a reset. */
+export const usedKeyOf = (
+  reading: AccountReading,
+  device: DeviceFacts,
+  screen: AccountScreen,
+): DeviceKey | undefined =>
+  screen === 'on' || screen.startsWith('reset') ? currentKeyOf(reading, device) : undefined;
+
+/** Tells whether the person has chosen a passcode that opens nothing now. */
+export const isPasscodeLocked = ({ passcode }: AccountReading): boolean =>
+  passcode !== undefined && passcode.state !== 'usable' && passcode.state !== 'stand-in';
+
+const FOUR_WEEKS_MS = 28 * DAY_MS;
+
+/** Tells whether a time lies in the last four weeks. One in the future comes from a wrong clock, and does not count. */
+export const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
+  atMs !== undefined && atMs <= nowMs && nowMs - atMs < FOUR_WEEKS_MS;
+
+/** A reminder is also due if it was planned in the future, by a clock that was wrong. */
+export const isReminderDue = ({ dueMs, days }: Reminder, nowMs: number): boolean =>
+  nowMs >= dueMs || nowMs < dueMs - days * DAY_MS;
