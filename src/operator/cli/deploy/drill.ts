@@ -51,17 +51,20 @@ async function drill(
   const [node, given] = isOnlyFile ? [undefined, first] : [first, second];
   const sites = node === undefined ? deployment.sites : [siteNamed(folder, node)];
 
-  // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
   const spares = await forEachSite(sites, (site) => ({ site, name: spareOf(folder, site) }));
   if (spares.length === 0) return;
-  await using own = given === undefined ? await takeOwnSnapshot(folder) : undefined;
+  const own = given === undefined ? await takeOwnSnapshot(folder) : undefined;
   const path = given ?? `/dev/fd/${own?.fd}`;
-  await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
-
-  await withReader((reader) => {
-    const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
-    return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
-  });
+  try {
+    // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
+    await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
+    await withReader((reader) => {
+      const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
+      return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+    });
+  } finally {
+    await own?.close();
+  }
   if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
 }
 
