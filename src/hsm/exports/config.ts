@@ -43,7 +43,7 @@ export {
   type UnlockState,
   unlockState,
 } from '../pin/unlock-messages.ts';
-export { openUnlockSocket, waitForCustodians } from '../pin/unlock-socket.ts';
+export { openUnlockSocket } from '../pin/unlock-socket.ts';
 export { timeoutEnvironment, timeoutSeconds } from '../pkcs11/isolation/time-limit.ts';
 export { CODE_KEY, type KeyKind, type KeySpec, NODE_KEYS, type NodeRole } from '../pkcs11/keys/roles.ts';
 export { type RestartReason, whenRestartNeeded } from '../pkcs11/pool/restart.ts';
