@@ -13,7 +13,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} does not answer. See "A node does not answer".'
-          description: 'Check the node''s host, its log and the network. Then start the node again, unless the log ends with "pin-refused".'
+          description: 'Check the node''s host, its log and the network. Then start the node again, unless the log ends with "pin-refused". If its token is lost, as a SoftHSM is with its disk, let the spare take over: "holdfast deploy replace NODE --dead".'
       - alert: HoldfastMetricsAbsent
         # Every other rule is silent without its metrics.
         expr: absent(up{job="holdfast"}) or (up{job="holdfast"} == 1 unless on (instance) holdfast_ready)
@@ -119,7 +119,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The token of {{ $labels.instance }} was put back. See "The node''s membership is `quarantined`".'
-          description: 'A power cut, a replacement or an old copy has put this node’s counts in doubt. The operator runs "holdfast doctor", and may have to resynchronise it ("--resync").'
+          description: 'The node does not leave quarantine by itself. If its host was set up again with an old copy of a SoftHSM or an nShield token, let the spare take over: "holdfast deploy replace NODE --dead". Otherwise resynchronise it: create the file "resync" in its "core.dataDir", and restart it.'
       - alert: HoldfastTokensPutBack
         # The words of a node go with its process, and an attacker may restart it.
         expr: count(max_over_time(holdfast_trouble{what="start-lost"}[1d])) >= 2

@@ -1,13 +1,14 @@
 # What the installers for systemd and for Compose share. Each reads install.env first, and defines is_ready.
-refuse() { echo "error: $*" >&2; exit 1; }
+. ./revision.env
+. ./install-revision.sh
 
 unlock='' overwrite_shares='' wait_seconds=300
 for option; do
   case $option in
     --unlock) unlock=yes ;;
-    --overwrite-shares) overwrite_shares=yes ;;
+    --overwrite-shares) overwrite_shares=yes allow_older=yes ;;
     --wait=*) wait_seconds=${option#*=} ;;
-    *) refuse "unknown option $option: the first lines of install.sh list the options" ;;
+    *) take_option "$option" ;;
   esac
 done
 case $wait_seconds in '' | *[!0-9]* | 0?*) refuse '--wait takes a number of seconds, as in --wait=600' ;; esac
@@ -20,19 +21,28 @@ has_newer_shares() {
 }
 newer_shares="this folder is from before a change of custody, and today's cards would no longer open the node. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 
-# If the file $1 says that the node was ready, waits until it is again. So a loop over the hosts stops no second node.
-# The file outlasts a failure, and the next run waits too.
+# Waits until the node is ready, and then ends the script. It returns if only custodians or other nodes are missing,
+# unless the file $1 says that the node was ready before: so a loop over the hosts stops no second node.
+# That file outlasts a failure, and the next run waits too.
 wait_until_ready() {
-  [ -f "$1" ] || return 0
-  end=$(($(date +%s) + wait_seconds))
-  until why=$(is_ready 2>&1); do
-    if [ "$(date +%s)" -ge $end ]; then
-      echo "error: the node is installed, but not ready again after $wait_seconds seconds. Leave the other hosts alone, and run this again to wait longer. It says: $why" >&2
-      exit 6
+  end=$(($(date +%s) + wait_seconds)) checks_in_quarantine=0
+  while :; do
+    why=$(is_ready 2>&1) && break || code=$?
+    case $code in
+      10) [ -f "$1" ] || [ -n "$unlock" ] || return 0 ;;
+      11) [ -f "$1" ] || { echo "The node is installed, and waits for the other nodes. It says: $why"; exit; } ;;
+    esac
+    # A successor is in quarantine until it has heard the other nodes, which takes a moment.
+    case $code in 12 | 13) checks_in_quarantine=$((checks_in_quarantine + 1)) ;; *) checks_in_quarantine=0 ;; esac
+    if [ $checks_in_quarantine -ge 10 ]; then
+      [ $code = 13 ] || still_waits "in quarantine. $quarantine_remedy"
+      still_waits 'in quarantine, and too few other nodes vote to resynchronise it. In a restore, install the other hosts and go on. Otherwise run "holdfast doctor" beside the deployment file.'
     fi
+    [ "$(date +%s)" -lt $end ] || still_waits "not ready after $wait_seconds seconds. Leave the other hosts alone, and run this again to wait longer."
     sleep 1
   done
-  rm "$1"
+  rm -f "$1"
   echo 'The node is installed, and ready.'
   exit
 }
+still_waits() { echo "error: the node is installed, but $1 It says: $why" >&2; exit 6; }

@@ -2,7 +2,7 @@
 # Installs or updates one node with Docker Compose, from the folder that "holdfast deploy" wrote for this host.
 # The containers read that folder, so leave it where it is. Only a container that must read a change is replaced.
 # With an image of release 0.5 or earlier, none is: run "docker compose restart" after a change of node.json.
-# If the node was ready, this waits until it is ready again, and otherwise exits with 6.
+# It waits until the node is ready, or lacks only its custodians or other nodes. Otherwise it exits with 6.
 #   --wait=SECONDS        how long to wait at most (default: 300)
 #   --overwrite-shares    installs a folder from before a change of custody or a replacement
 set -eu
@@ -10,6 +10,7 @@ cd "$(dirname "$0")"
 [ -f install.env ] || { echo 'error: install.env is missing: copy the folder again' >&2; exit 1; }
 . ./install.env
 . ./install-common.sh
+record=etc
 is_ready() { docker compose exec -T server node --input-type=module - /etc/holdfast/node.json <ready.mjs; }
 has_acme() { grep -q '^  certificate:' compose.yaml; }
 stores_pin() { grep -q '^  pin:' compose.yaml; }
@@ -45,6 +46,8 @@ refuse_older() {
 [ -n "$overwrite_shares" ] || [ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
   refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
+! is_older || refuse_older "$older"
+begin_revision
 
 if has_acme; then
   # An earlier folder has left it, and it would be installed when ACME ends.
@@ -59,7 +62,7 @@ chmod -R a+rX etc
 rm -rf .installing .previous
 mkdir .installing
 cp -R etc compose.yaml .installing
-rm -f .installing/etc/tls.pem
+rm -f .installing/etc/tls.pem .installing/etc/revision* .installing/etc/token .installing/etc/installing
 has_acme || cp tls.pem .installing
 echo "$replaced" >.installing/replaced
 [ ! -d .installed ] || mv .installed .previous
@@ -72,6 +75,7 @@ sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml |
   [ -z "$number" ] || grep -qsx "$variable=$number" .env || printf '\n%s\n' "$variable=$number" >>.env
 done
 sh copy-token.sh docker compose run --rm -T --entrypoint sh core
+echo "$token_name" | write_record token
 # First, so that a server that runs is not replaced by one without a certificate.
 if has_acme; then
   up certificate
@@ -87,6 +91,6 @@ has_acme || docker compose up -d --no-recreate --remove-orphans
 if [ -n "$pin_volume" ] && ! stores_pin; then
   echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody\" changes the PIN. You can remove the volume $pin_volume." >&2
 fi
+finish_revision
 wait_until_ready .was-ready
-if stores_pin; then condition='Unless the node has stored its PIN'; else condition='If the core was started just now'; fi
-echo "$condition, it waits for its custodians: docker compose exec core holdfast custodian give"
+echo "The node is installed, and waits for its custodians: docker compose exec core holdfast custodian give"

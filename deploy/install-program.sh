@@ -1,9 +1,9 @@
 # What the installers of the publisher and of the log share. Each sets $user, and reads install.env first.
-refuse() { echo "error: $*" >&2; exit 1; }
+. ./revision.env
+. ./install-revision.sh
 home=/var/lib/$user programs=/opt/$user
 
-[ "$(id -u)" = 0 ] || refuse 'run this as root'
-/sbin/ldconfig -p | grep -q 'libatomic\.so\.1 ' || refuse 'Node.js needs the package libatomic1 (libatomic on RHEL): install it, and run this again'
+require_system
 [ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there, of release 0.8 or later"
 digest=$(sha256sum <release.tar | cut -d' ' -f1)
 [ "${sha256:-$digest}" = "$digest" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
@@ -21,6 +21,7 @@ install_program() {
   systemd-sysusers "/etc/sysusers.d/$user.conf"
   printf '%s\n' "$name" "$stage" >"$home/installed.new"
   mv "$home/installed.new" "$home/installed"
+  begin_revision
   if [ ! -d "$programs/$digest" ]; then
     rm -rf "$programs/$digest.new"
     mkdir "$programs/$digest.new"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs or updates one node under systemd. Run it as root, from the folder that "holdfast deploy" wrote for this host.
 # It restarts only the process that must read a change. If that is the core, custodians must come, unless the host stores its PIN.
-# If the node was ready, this waits until it is ready again, and otherwise exits with 6.
+# It waits until the node is ready, or lacks only its custodians or other nodes. Otherwise it exits with 6.
 #   --unlock              asks for the custodians' cards
 #   --wait=SECONDS        how long to wait at most (default: 300)
 #   --overwrite-shares    installs a folder from before a change of custody
@@ -11,12 +11,14 @@ cd "$(dirname "$0")"
 . ./install.env
 . ./install-common.sh
 etc=/etc/holdfast state=/var/lib/holdfast units=/etc/systemd/system target=/opt/holdfast/$release
-launcher=/usr/local/lib/holdfast-launch
+launcher=/usr/local/lib/holdfast-launch record=$etc
 run_node() { /opt/holdfast/current/node_modules/node-linux-*/bin/node "$@"; }
 is_ready() { run_node ready.mjs $etc/node.json; }
+destination() { case $1 in etc/*) echo "$etc/${1#etc/}" ;; *) echo "$units/${1#units/}" ;; esac; }
 
-[ "$(id -u)" = 0 ] || refuse 'run this as root'
-/sbin/ldconfig -p | grep -q 'libatomic\.so\.1 ' || refuse 'Node.js needs the package libatomic1 (libatomic on RHEL): install it, and run this again'
+require_system
+exec 9>/run/holdfast-install.lock
+flock -n 9 || refuse 'another installation is running'
 # If this folder was copied over an earlier one, it still has that one's files.
 if [ "$acme" = yes ]; then rm -f tls.pem; else rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*; fi
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
@@ -36,6 +38,12 @@ elif [ -f $etc/node.json ]; then
   refuse "$etc/node.json was not installed by this script: move it away if it may be replaced"
 fi
 ! has_newer_shares $etc || refuse "$newer_shares"
+! is_older || refuse "$older"
+for file in etc/* $(find units -type f); do require_unedited "$(destination "$file")" "$file"; done
+require_unedited /etc/sysusers.d/holdfast.conf holdfast.sysusers.conf
+require_unedited /etc/needrestart/conf.d/holdfast.conf needrestart.conf
+for file in $etc/acme* $etc/certificate-is-due.sh $etc/pin-store.sh; do require_unedited "$file" "etc/${file##*/}"; done
+for file in $units/holdfast-certificate*.* $units/holdfast-pin*.*; do require_unedited "$file" "units/${file##*/}"; done
 
 if [ "$store_pin" = tpm ]; then
   why=$(echo 'write tpm trial' | sh etc/pin-store.sh /run/holdfast-trial.cred 2>&1) ||
@@ -44,6 +52,7 @@ if [ "$store_pin" = tpm ]; then
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
+begin_revision
 ! is_ready >/dev/null 2>&1 || touch $etc/was-ready
 printf '%s\n' "$node" "$before" >$etc/installed
 echo "$stage" >$etc/stage
@@ -69,10 +78,6 @@ if [ "$(readlink /opt/holdfast/current)" != "$release" ] || [ ! -f $launcher/nod
   ln -sfn /opt/holdfast/current/bin/holdfast /usr/local/bin/holdfast
   ln -sfn "$release" /opt/holdfast/current
 fi
-# Release 0.6 had the same Node.js in another place. That alone is no reason to call custodians.
-for unit in $units/holdfast-core.service $units/holdfast-server.service; do
-  [ ! -f $unit ] || sed -i "s,^ExecStart=/usr/local/bin/node ,ExecStart=$launcher/node ," $unit
-done
 
 # The spare starts with an empty store, and gets everything from the other nodes.
 if [ "$before" != "$replaced" ]; then
@@ -91,7 +96,7 @@ core_settings() {
 }
 
 for file in etc/* $(find units -type f); do
-  case $file in etc/*) to=$etc/${file#etc/} ;; *) to=$units/${file#units/} ;; esac
+  to=$(destination "$file")
   cmp -s "$file" "$to" && continue
   # A certificate is for one request, and from one authority.
   case $file in etc/tls.csr | etc/acme*) [ ! -s $etc/tls.pem ] || touch $etc/certify ;; esac
@@ -110,8 +115,9 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   rm -f $units/holdfast-certificate.timer $units/holdfast-certificate*.service $etc/certificate-is-due.sh $etc/acme.env
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
-# A certificate that was renewed on this host is newer than the one in the folder.
-if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
+# The certificate may have been renewed on this host, so the folder's is installed only once. Without a record, the newer one wins.
+is_new_certificate() { if [ -f $record/revision ]; then ! is_recorded tls.pem; else [ tls.pem -nt $etc/tls.pem ]; fi; }
+if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || is_new_certificate; }; then install -m 0644 tls.pem $etc; fi
 
 install -d -m 0700 -o holdfast $state
 install -d -m 0700 -o holdfast-server $state-server
@@ -131,6 +137,8 @@ for token in new-token/*; do
 done
 # Also after a ceremony has written there as another user.
 [ ! -d $state/token-files ] || find $state/token-files -ignore_readdir_race ! -user holdfast -exec chown -h holdfast: {} +
+sync -f $state
+echo "$token_name" | write_record token
 
 if [ "$store_pin" = never ] && [ -f $units/holdfast-pin.socket ]; then
   systemctl disable --now holdfast-pin.socket
@@ -155,8 +163,7 @@ elif [ -f $etc/restart-server ]; then
 fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart $etc/restart-server $etc/certify
+finish_revision tls.pem
 [ -z "$unlock" ] || /usr/local/bin/holdfast custodian give --all
 wait_until_ready $etc/was-ready
-[ -z "$unlock" ] || exit 0
-if [ "$store_pin" = never ]; then condition='If it was started just now'; else condition='Unless it has stored its PIN'; fi
-echo "${node%% *} is installed. $condition, it waits for its custodians: holdfast custodian give"
+echo "${node%% *} is installed, and waits for its custodians: holdfast custodian give"

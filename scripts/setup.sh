@@ -90,7 +90,7 @@ for flag in "$@"; do
     --containers) tools+=(socat); conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
     --kubelet) tools+=(libseccomp2 iptables iproute2); kubelet=yes ;;
     --kubectl) conda+=(kubernetes-client) ;;
-    --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
+    --hosts) tools+=(systemd-container mmdebstrap openssh-client podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
     --haproxy) tools+=(liblua5.3-0 libopentracing-c-wrapper0); haproxy=yes ;;
     --scanner) scanner=yes ;;
@@ -387,6 +387,7 @@ check_out_releases() {
 }
 
 # The root file system of the hosts and containers that tests start (test/docs/sandbox.ts).
+# Its sshd is off, because the hosts share this machine's network. A test starts it on a free port.
 make_debian() {
   local archive=.cache/debian.tar mirror
   [ -f $archive ] && return
@@ -395,8 +396,8 @@ make_debian() {
   mkdir -p .cache
   apt-config dump | grep -iE '^Acquire::(.*::Proxy|Check-)' >"$work/apt.conf" || true
   quietly 'making a Debian for hosts and containers' 'check the network, then run this again' \
-    mmdebstrap --variant=apt --format=tar --aptopt="$work/apt.conf" \
-    --include=systemd-sysv,dbus,libatomic1,softhsm2,opensc,curl,ca-certificates,procps,lego,pebble bookworm $archive.new ${mirror:+"$mirror"}
+    mmdebstrap --variant=apt --format=tar --aptopt="$work/apt.conf" --customize-hook='chroot "$1" systemctl disable ssh' \
+    --include=systemd-sysv,dbus,libatomic1,softhsm2,opensc,curl,ca-certificates,procps,lego,pebble,openssh-server,sudo bookworm $archive.new ${mirror:+"$mirror"}
   mv $archive.new $archive
 }
 

@@ -9,13 +9,23 @@ cd "$(dirname "$0")"
 user=holdfast-publisher
 . ./install-program.sh
 
-case "$*" in '' | --publish) ;; *) refuse 'the only option is --publish' ;; esac
+record=$home publish=''
+for option; do
+  case $option in --publish) publish=yes ;; *) take_option "$option" ;; esac
+done
 [ ! -d /var/lib/holdfast-log ] || refuse 'this machine keeps the log. Whoever took it over would have the keys of both sides: choose another'
 [ -f etc/credentials/holdfast-operator ] || refuse "the countersigning token's PIN is missing: put operator/machine.key back, and run \"holdfast deploy generate\""
 # The installed tokens are replaced below, and may be the last copy.
 [ -z "$tokens" ] || [ -d "$tokens" ] || refuse "$tokens is missing: put the tokens for publishing back into the deployment's folder, and run \"holdfast deploy generate\""
 [ ! -d "$tokens" ] || [ -s etc/module.env ] || command -v softhsm2-util >/dev/null || refuse 'the tokens need the package softhsm2'
 [ ! -f /etc/holdfast/node.json ] || echo 'warning: this host runs a node, so one intruder gets both.' >&2
+! is_older || refuse "$older"
+# The whole folder is replaced below.
+find "$home/etc" -path "$home/etc/tokens" -prune -o -type f ! -name softhsm2.conf ! -name revision -print 2>/dev/null |
+  while read -r file; do require_unedited "$file" "${file#"$home"/}"; done
+for file in module.env groups; do require_unedited "$home/$file" "etc/$file"; done
+for file in holdfast-refresh.*; do require_unedited "/etc/systemd/system/$file" "$file"; done
+require_unedited /usr/local/bin/holdfast-publish holdfast-publish
 
 install_program
 install -d -m 0700 -o $user "$home/state"
@@ -26,6 +36,7 @@ install -m 0755 holdfast-publish /usr/local/bin
 rm -rf "$home/etc.new" "$home/etc.old"
 install -d -m 0700 "$home/etc.new"
 cp -r etc/. "$home/etc.new"
+echo "$revision" >"$home/etc.new/revision"
 [ ! -d "$tokens" ] || cp -r "$tokens" "$home/etc.new/tokens"
 [ ! -d "$tokens" ] || echo "directories.tokendir = $home/etc/tokens" >"$home/etc.new/softhsm2.conf"
 # Root reads these two, so they stay out of the user's reach.
@@ -40,6 +51,7 @@ rm -rf "$home/etc.old"
 
 # If publishing fails, the cosignatures of the last entry must still be renewed.
 published=0
-[ $# = 0 ] || /usr/local/bin/holdfast-publish || published=$?
+[ -z "$publish" ] || /usr/local/bin/holdfast-publish || published=$?
 sh install-timer.sh
+finish_revision
 exit $published

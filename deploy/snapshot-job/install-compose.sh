@@ -5,6 +5,12 @@ set -eu
 umask 022
 cd "$(dirname "$0")"
 . ./install.env
+. ./revision.env
+. ./install-revision.sh
+record=etc
+for option; do take_option "$option"; done
+! is_older || refuse "$older. The container reads this folder, so copy the newer one here again"
+begin_revision
 # The container's user must read the secret, and no other user of this host.
 chmod 0700 .
 chmod -R a+rX etc
@@ -14,6 +20,7 @@ if [ -n "$folder" ]; then
   docker compose run --rm -T --user 0 --cap-add CHOWN job "chown holdfast: $folder"
 fi
 docker compose stop
+finish_revision
 status=0
 docker compose run --rm -T job 'rm -f /var/lib/holdfast/last-run
   /opt/holdfast/container-start snapshots run --config /etc/holdfast-snapshot/snapshots.json &&

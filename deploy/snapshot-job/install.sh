@@ -5,16 +5,25 @@ set -eu
 umask 022
 cd "$(dirname "$0")"
 . ./install.env
-refuse() { echo "error: $*" >&2; exit 1; }
+. ./revision.env
+. ./install-revision.sh
 user=holdfast-snapshot units=/etc/systemd/system programs=/opt/holdfast-snapshot
-etc=/etc/holdfast-snapshot/$fleet unit=holdfast-snapshot@$fleet
+etc=/etc/holdfast-snapshot/$fleet unit=holdfast-snapshot@$fleet record=/etc/holdfast-snapshot/$fleet
 
-[ $# = 0 ] || refuse 'this script has no options'
-[ "$(id -u)" = 0 ] || refuse 'run this as root'
-/sbin/ldconfig -p | grep -q 'libatomic\.so\.1 ' || refuse 'Node.js needs the package libatomic1 (libatomic on RHEL): install it, and run this again'
+for option; do take_option "$option"; done
+require_system
+exec 9>/run/$user.lock
+flock -n 9 || refuse 'another installation is running'
 [ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there"
 digest=$(sha256sum <release.tar | cut -d' ' -f1)
 [ "${sha256:-$digest}" = "$digest" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
+! is_older || refuse "$older"
+for file in etc/* job.env; do [ ! -f "$file" ] || require_unedited "$etc/${file##*/}" "$file"; done
+# All fleets of this machine share the units, so another fleet's folder may have installed them.
+for kind in service timer; do
+  file=$units/holdfast-snapshot@.$kind
+  [ ! -f $file ] || grep -qs "$(checksum $file)" /etc/holdfast-snapshot/*/revision.checksums || require_unedited $file holdfast-snapshot.$kind
+done
 if [ -n "$folder" ] && [ -f /etc/holdfast/node.json ]; then
   echo "warning: this host runs a node. Unless $folder is on another machine, one accident can take both." >&2
 fi
@@ -23,6 +32,8 @@ install -d /etc/sysusers.d /etc/holdfast-snapshot $programs /usr/local/bin "$uni
 echo "u $user - \"Holdfast snapshot job\"" >/etc/sysusers.d/$user.conf
 systemd-sysusers /etc/sysusers.d/$user.conf
 
+install -d -m 0750 -g $user "$etc"
+begin_revision
 if [ ! -d "$programs/$digest" ]; then
   rm -rf "$programs/$digest.new"
   mkdir "$programs/$digest.new"
@@ -33,7 +44,6 @@ fi
 ln -sfn "$digest" "$programs/$fleet"
 [ -e /usr/local/bin/holdfast ] || ln -sfn "$programs/$fleet/bin/holdfast" /usr/local/bin/holdfast
 
-install -d -m 0750 -g $user "$etc"
 install -m 0640 -g $user etc/* "$etc"
 [ ! -f job.env ] || install -m 0600 job.env "$etc"
 for kind in service timer; do install -m 0644 holdfast-snapshot.$kind "$units/holdfast-snapshot@.$kind"; done
@@ -46,6 +56,7 @@ fi >"$units/$unit.service.d/folder.conf"
 
 systemctl daemon-reload
 systemctl enable --quiet --now "$unit.timer"
+finish_revision job.env
 # A plain start would wait out the pause after an earlier failure. Later systemd also waits for all retries.
 systemctl stop --quiet "$unit.service"
 cursor=$(journalctl --lines=1 --show-cursor | sed -n 's/^-- cursor: //p')

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs or updates the log that an operator runs itself. Run it as root, from the folder that "holdfast deploy" wrote,
-# on a host that has neither a node nor the publisher. It never replaces the token or the entries that are there.
+# on a host that has neither a node nor the publisher. It never replaces a log that has entries.
 set -eu
 umask 022
 cd "$(dirname "$0")"
@@ -8,12 +8,35 @@ cd "$(dirname "$0")"
 user=holdfast-log
 . ./install-program.sh
 
-[ $# = 0 ] || refuse 'this script has no options'
+record=$home/etc unit=/etc/systemd/system/holdfast-witness.service
+for option; do take_option "$option"; done
 [ ! -d /var/lib/holdfast-publisher ] || refuse 'this machine is the publisher. Whoever took it over would have the keys of both sides: choose another'
 [ ! -f /etc/holdfast/node.json ] || refuse 'this host runs a node: give the log a host of its own'
 command -v softhsm2-util >/dev/null || refuse 'the log needs the package softhsm2'
 # If this folder was copied over an earlier one, it still has that one's files.
 if [ "$acme" = yes ]; then rm -f etc/tls.pem; else rm -f service/acme.env; fi
+! is_older || refuse "$older"
+for file in $(cd etc && find . -type f -printf '%P\n'); do require_unedited "$home/etc/$file" "etc/$file"; done
+[ ! -f "$record/revision" ] || require_unedited $unit
+
+# Prints the member $2 of the newest tree in the state $1.
+tree() { sed -n "s/^{.*\"$2\":\"*\([^\",}]*\).*/\1/p" "$1/data/log/decided.json"; }
+# Whether the folder has a rebuilt log with entries that this host lacks.
+brings_entries() {
+  ours=$(tree first-state size) theirs=$(tree "$home/state" size)
+  [ "$ours" -gt "$theirs" ] || { [ "$ours" = "$theirs" ] && [ "$(tree first-state root)" != "$(tree "$home/state" root)" ]; }
+}
+require_empty_log() {
+  [ "$(tree "$home/state" size)" = 0 ] ||
+    refuse "this folder has a rebuilt log, but this host has signed other entries. Keep a copy of $home/state, and find out why"
+}
+if [ -d "$home/state" ] && brings_entries; then
+  require_empty_log
+  systemctl stop holdfast-witness
+  # It may have signed an entry until it stopped.
+  require_empty_log
+  mv "$home/state" "$(mktemp -d "$home/empty-log.XXXXXX")"
+fi
 
 install_program
 # Never over a state that is there: the log would forget what it has signed.
@@ -30,3 +53,4 @@ for file in $(cd etc && find . -type f); do
   mv -T "$home/etc/$file.new" "$home/etc/$file"
 done
 sh service/install.sh
+finish_revision $unit

@@ -38,7 +38,7 @@ export async function rollingRestart(
   const { only, client, change, say } = options;
   const { fleet, nodes } = listed;
   const present = nodes.filter((node) => !isAbsent(listed, node));
-  const needed = answersToRejoin(fleet);
+  const needed = listed.rejoinAnswers ?? answersToRejoin(fleet);
   // A node that restarts votes again only if this many others tell it what they know of its token.
   if (present.length - 1 < needed)
     fail(

@@ -6,7 +6,7 @@ import { ContainerFleet, SLOWLY } from './container-fleet.ts';
 import { imageName, imageOf } from './images.ts';
 import { indentedCommand } from './pages.ts';
 import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
-import { NODES, runInOrder } from './production-fleet.ts';
+import { APPLY, NODES, runInOrder } from './production-fleet.ts';
 
 const writeOverride = (folder: string) =>
   writeFileSync(`${folder}/compose.override.yaml`, overrideFor(`${folder}/compose.yaml`));
@@ -25,6 +25,16 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     const folder = fleet.vault('hosts', node);
     writeOverride(folder);
     const ended = await fleet.operator.try(`cp -r ${folder} ~ && sh ~/${node}/install.sh ${flags}`);
+    expect(ended.code, ended.screen).toBe(code);
+    return ended.screen;
+  }
+
+  /** The sandbox has no sshd, so `ssh` runs its command here. apply.test.ts has the real one. */
+  async function apply(machines: string, code = 0): Promise<string> {
+    const ssh = '#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\nexec sh -c "$3"\n';
+    writeFileSync(`${fleet.operator.home}/bin/ssh`, ssh, { mode: 0o755 });
+    for (const node of NODES) writeOverride(fleet.vault('hosts', node));
+    const ended = await fleet.operator.try(`${APPLY} ${machines}`, fleet.room.applying());
     expect(ended.code, ended.screen).toBe(code);
     return ended.screen;
   }
@@ -56,6 +66,8 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     await fleet.type('export COMPOSE_PROGRESS=plain');
     await fleet.useCommand();
     Object.assign(fleet.file, { runtime: 'compose', release: 'release.tar', image: imageName(release) });
+    for (const name of [...NODES, 'snapshot-job'])
+      fleet.file.machines[name] = { ssh: 'localhost', folder: `${fleet.operator.home}/${name}` };
     for (const site of fleet.file.sites) {
       const n = site.name.at(-1);
       Object.assign(site, {
@@ -73,10 +85,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   test('three nodes take a backup, and only the first on the engine stores its PIN', async () => {
     for (const site of fleet.file.sites.slice(0, 2)) site.storePin = 'disk';
     await fleet.holdCeremony();
-    for (const node of NODES) await install(node);
-    expect(await unlock('node-1')).toContain('has stored the PIN');
-    expect(await unlock('node-2', 1)).toContain('has the PIN of node-1');
-    await unlock('node-3');
+    expect(await apply(NODES.join(' '))).toMatch(/has stored the PIN.*has the PIN of node-1.*Up to date/s);
     for (const node of NODES) await until(node);
     await fleet.backUp();
   });
@@ -85,9 +94,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     fleet.file.snapshots.to = `${host.folder}/snapshots`;
     await fleet.deploy('generate');
     writeOverride(fleet.vault('snapshot-job'));
-    expect(await fleet.type('cp -r snapshot-job ~ && sh ~/snapshot-job/install.sh')).toContain(
-      'Stored and verified',
-    );
+    expect(await apply('snapshot-job')).toContain('Stored and verified');
   });
 
   test("a change to the server's settings leaves the core running, and unchanged settings restart nothing", async () => {
@@ -97,8 +104,9 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     expect(await started('server')).toBe(server);
     fleet.file.node = { public: { requestsPerMinute: 6000 } };
     await fleet.deploy('generate');
-    await install('node-1');
-    await until('node-1');
+    expect(await apply('node-1')).toContain('while all others serve');
+    const { screen } = await fleet.operator.try('holdfast doctor');
+    expect(screen).toMatch(/ok +files of node-1.*error +files of node-2.*ok +files of snapshot-job/s);
     expect(await started('server')).not.toBe(server);
     expect(await started('core')).toBe(core);
   });
@@ -107,9 +115,13 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     const core = await started('core');
     fleet.file.node.tokenTimeoutSeconds = 30;
     await fleet.deploy('generate');
-    await install('node-1');
+    await apply('node-1');
     expect(await started('core')).not.toBe(core);
-    await until('node-1');
+  });
+
+  test('apply erases no edit of the files that the containers read', async () => {
+    await fleet.type(at('node-2', 'echo >>etc/node.json'));
+    expect(await apply('node-2', 1)).toContain('node-2/etc/node.json was edited');
   });
 
   test.for([
@@ -122,7 +134,10 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
       await fleet.type(at('node-1', `echo >>.installed/tls.pem && ${later}`));
       expect(await install('node-1', 1)).toContain(cause);
       await fleet.type(
-        at('node-1', 'diff -r -x tls.pem etc .installed/etc && cmp tls.pem .installed/tls.pem'),
+        at(
+          'node-1',
+          'diff -r -x tls.pem -x "revision*" -x token etc .installed/etc && cmp tls.pem .installed/tls.pem',
+        ),
       );
       const again = await fleet.operator.try('sh ~/node-1/install.sh --overwrite-shares');
       expect(again).toMatchObject({ code: 1, screen: expect.stringContaining('copy the folder again') });

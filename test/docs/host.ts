@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, vi } from 'vitest';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { Machine } from './machines.ts';
 import { DEBIAN, Sandbox } from './sandbox.ts';
 
@@ -15,6 +16,7 @@ export class Host extends Machine {
   readonly #options: readonly string[];
   readonly #environment: string[] = [];
   #running: Sandbox | undefined;
+  #sshPort: number | undefined;
 
   /** @param options more for systemd-nspawn */
   constructor(root: string, options: readonly string[] = []) {
@@ -70,6 +72,16 @@ export class Host extends Machine {
       appendFileSync(join(this.root, 'etc/systemd/system.conf'), `DefaultEnvironment=${name}=${value}\n`);
       this.#environment.push(`${name}=${value}`);
     }
+  }
+
+  /** Starts sshd on loopback, also for later boots. @returns its port */
+  async startSshd(): Promise<number> {
+    if (this.#sshPort !== undefined) return this.#sshPort;
+    const [port = 0] = await freePorts(1);
+    writeFileSync(join(this.root, 'etc/ssh/sshd_config.d/test.conf'), `ListenAddress 127.0.0.1:${port}\n`);
+    await this.type('systemctl enable --now ssh');
+    this.#sshPort = port;
+    return port;
   }
 
   /** Copies a folder into root's home. */

@@ -1,6 +1,6 @@
 /**
  * Follows plans with install.sh on a host with systemd, lego and Pebble. The release's Node.js is this checkout's, but
- * sleeps in place of a node. production-guide.test.ts and stored-pin.test.ts wait for real nodes.
+ * only says that it waits for custodians, in place of a node. production-guide.test.ts and stored-pin.test.ts wait for real nodes.
  */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,9 +14,18 @@ import { Host } from './host.ts';
 import { runInOrder } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
-const RUNTIME = '#!/bin/sh\ncase $1 in */launch.ts) exec sleep infinity ;; esac\nexec /srv/node "$@"\n';
+const WAITING_SERVER = `
+  const state = JSON.stringify({ ready: false, troubles: ["waits-for-custodians: node-1"] });
+  const { port } = JSON.parse(fs.readFileSync("/etc/holdfast/node.json")).metrics;
+  http.createServer((_, answer) => answer.writeHead(503).end(state)).listen(port)`;
+const RUNTIME = `#!/bin/sh
+case $* in
+  */launch.ts*server*) exec /srv/node -e '${WAITING_SERVER}' ;;
+  */launch.ts*) exec sleep infinity ;;
+esac
+exec /srv/node "$@"
+`;
 const INSTALL = 'sh node-1/install.sh';
-const OWN_NODE = '/usr/local/lib/holdfast-launch/node';
 const TIMER = 'holdfast-certificate.timer';
 const obstacle = await whyNoSandbox();
 
@@ -67,13 +76,43 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     await host.type('systemctl is-active holdfast-core && systemctl is-active holdfast-server');
   });
 
-  test('the units of release 0.6 get the new path of Node.js without a restart', async () => {
-    const before = await starts();
-    const units = '/etc/systemd/system/holdfast-{core,server}.service';
-    await host.type(`sed -i s,=${OWN_NODE},=/usr/local/bin/node, ${units} && rm ${OWN_NODE}`);
-    await host.type(`systemctl daemon-reload && ${INSTALL} && test -x ${OWN_NODE}`);
-    expect(await host.type('systemctl show -p ExecStart holdfast-core')).toContain(OWN_NODE);
-    expect(await starts()).toEqual(before);
+  test.for([
+    'etc/holdfast/node.json',
+    'etc/systemd/system/holdfast-core.service',
+    'etc/systemd/system/holdfast-core.service.d/module.conf',
+  ])('an edit of /%s is erased only with a flag', async (path) => {
+    const generated = installed(path);
+    writeFileSync(join(host.root, path), `${generated}\n`);
+    expect(await host.try(INSTALL)).toEqual({
+      code: 1,
+      screen: expect.stringContaining(`/${path} was edited`),
+    });
+    expect(installed(path)).toBe(`${generated}\n`);
+    await host.type(`${INSTALL} --discard-edits`);
+    expect(installed(path)).toBe(generated);
+  });
+
+  test('a folder is refused if a later one was begun, even if that one did not finish', async () => {
+    const older = join(paper.root, 'before-the-change');
+    cpSync(paper.at('hosts/node-1'), older, { recursive: true });
+    paper.edit({ login: { minWaitSeconds: 60 } });
+    await paper.generate();
+    bring();
+    await host.type('mkdir -p fails && ln -sf /bin/false fails/systemctl');
+    expect(
+      await host.try(`PATH=~/fails:$PATH; ${INSTALL}; code=$?; PATH=\${PATH#*:}; (exit $code)`),
+    ).toMatchObject({ code: 1 });
+    bring(older);
+    expect(await host.try(INSTALL)).toEqual({ code: 1, screen: expect.stringContaining('--allow-older') });
+    await host.type(`${INSTALL} --allow-older`);
+    await change();
+  });
+
+  test("the folder's certificate is installed once, whatever its date, and a renewal on the host then stays", async () => {
+    await host.type('echo >>node-1/tls.pem && touch -d 2001-01-01 node-1/tls.pem');
+    await host.type(`${INSTALL} && cmp node-1/tls.pem /etc/holdfast/tls.pem`);
+    await host.type(`echo >>/etc/holdfast/tls.pem && touch node-1/tls.pem && ${INSTALL}`);
+    expect(await host.try('cmp node-1/tls.pem /etc/holdfast/tls.pem')).toMatchObject({ code: 1 });
   });
 
   test('install.sh restarts exactly what the plan says', async () => {
@@ -84,7 +123,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     for (const edits of [...single, ...generated]) {
       const [core, server] = await starts();
       const plan = await change(...edits);
-      const [planned = 'nothing'] = /(?<=node-1 to its host, and restart its )\w+/.exec(plan) ?? [];
+      const [planned = 'nothing'] = /(?<=node-1: restart its )\w+/.exec(plan) ?? [];
       const after = await starts();
       const restarted = after[0] === core ? (after[1] === server ? 'nothing' : 'server') : 'core';
       expect(restarted, plan).toBe(planned);
@@ -136,7 +175,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     const units = join(host.root, 'etc/systemd/system');
     writeFileSync(join(units, TIMER), '[Timer]\nOnCalendar=weekly\nRandomizedDelaySec=1d\nPersistent=true\n');
     rmSync(join(units, 'holdfast-certificate-check.service'));
-    await host.type(`systemctl daemon-reload && systemctl restart ${TIMER} && ${INSTALL}`);
+    await host.type(`systemctl daemon-reload && systemctl restart ${TIMER} && ${INSTALL} --discard-edits`);
     const [timer] = JSON.parse(await host.type(`systemctl list-timers --output=json ${TIMER} | cat`));
     expect(timer.activates).toBe('holdfast-certificate-check.service');
     expect(timer.next / 1000).toBeLessThanOrEqual(Date.now() + 2 * 3_600_000);

@@ -152,6 +152,19 @@ export class Room {
     };
   }
 
+  /** The operator agrees to the plan of `deploy apply`, and these two type their cards whenever they are asked. */
+  applying(names: readonly string[] = ['Carl', 'Eve']): Person {
+    let typing: Person | undefined;
+    let [role, turn] = ['nodes', 0];
+    return (shown) => {
+      if (shown.endsWith('[y/N] ')) return 'y';
+      if (shown.includes('waits for its custodians')) role = 'nodes';
+      if (shown.includes('entries-1')) role = 'publishing';
+      if (shown.endsWith('Row 1> ')) typing = this.custodian(names[turn++ % names.length] ?? '', role);
+      return typing?.(shown);
+    };
+  }
+
   /** Types the rows of a card. */
   custodian(name: string, role: string, cards = this.cards): Person {
     const rows = [...(cards.get(`${name}: ${role}`) ?? '').matchAll(/ \d\. (.*)$/gm)];

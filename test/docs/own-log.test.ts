@@ -28,13 +28,13 @@ import { Host } from './host.ts';
 import { Machine, pathWithCommand, user } from './machines.ts';
 import { codeBlocks, commandsUnder, indentedCommand } from './pages.ts';
 import {
+  APPLY,
   commandsOf,
   NODES,
   PATIENT,
   ProductionFleet,
   PUBLISH,
   runInOrder,
-  SITES,
 } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
@@ -44,11 +44,6 @@ const [, LOGGED, COSIGNERS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text)
 const COMMANDS = commandsUnder(PAGE, 'When three have answered');
 const [SIGN = '', GIVE = ''] = commandsUnder('docs/operate/releases.md', 'In a logged fleet');
 const obstacle = await whyNoSandbox();
-
-test('five nodes get into the log in at most 12 commands', () => {
-  const forEachNode = COMMANDS.filter((line) => line.includes('hosts node-1'));
-  expect(COMMANDS.length + 4 * forEachNode.length).toBeLessThanOrEqual(12);
-});
 
 describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
   let fleet: ProductionFleet;
@@ -66,6 +61,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
       .replace('https://node-1.example.org:8443', `https://localhost:${fleet.ports[0]}`)
       .replaceAll('https://log.example.org', logUrl);
   const verify = () => fleet.operator.try(local(COMMANDS.at(-1)!));
+  const doctor = async () => (await fleet.operator.try('holdfast doctor')).screen;
   const permitted = () =>
     parseSignedEntry(parseBundle(read('operator/state/bundle.json')).entry).entry.fleets[0]!.measurements
       .length;
@@ -75,17 +71,12 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     return fleet.operator.try(commands, user('583920', name));
   }
 
-  /** The page's line for a node, with an `ssh` that enters its host. */
-  async function installNode(site: number): Promise<void> {
-    const ssh = `ssh() { ${fleet.host(site).prefix.join(' ')} PATH=/usr/local/bin:/usr/sbin:/usr/bin sh -c "cd && $2"; }`;
-    await fleet.operator.type(`${ssh}; ${COMMANDS[3]!.replaceAll('node-1', NODES[site]!)}`);
-  }
-
   runInOrder(obstacle);
   beforeAll(async () => {
     if (obstacle !== undefined) return;
     fleet = await ProductionFleet.create();
     [log, publisher] = [new Host(beside('log')), new Host(beside('publisher'))];
+    fleet.backupHost = publisher;
     await Promise.all([...fleet.hosts, log, publisher].map((host) => host.boot()));
   }, 900_000);
   afterAll(async () => {
@@ -104,7 +95,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     const tls = { caFile: 'ca.pem', acme: { email: 'ops@example.org', server: acme.directory } };
     fleet.edit((file) => Object.assign(file, { storePin: 'disk', tls }));
     await fleet.type(commandsOf('3.')[0]!);
-    await fleet.installAll();
+    await fleet.apply();
     await fleet.makeFirstBackup();
     await fleet.operator.type(`export NODE_EXTRA_CA_CERTS=${fleet.vault('ca.pem')}`);
   });
@@ -134,17 +125,26 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
   });
 
   test("the page's commands publish the keys, although one witness is down", async () => {
-    const [root = '', , installLog = '', , , installPublisher = ''] = COMMANDS;
+    const [root = '', apply = '', publish = ''] = COMMANDS;
     await witnesses[2]!.stop();
-    expect(await fleet.type(root)).toMatch(
-      /log-host\/install.sh.*node-1\/install.sh.*publisher\/install.sh --publish/s,
+    const admins = {
+      'log-host': 'Ada',
+      'node-1': 'Ada',
+      'node-2': 'Bea',
+      'node-3': 'Carl',
+      'snapshot-job': 'Carl',
+    };
+    fleet.edit(({ machines }) => {
+      machines['log-host'] = { ssh: 'log.example.org' };
+      for (const [name, admin] of Object.entries(admins)) machines[name].admin = admin;
+    });
+    await fleet.ssh.allow('log.example.org', log);
+    expect(await fleet.type(root.replace('/media/stick', beside('stick')))).toMatch(
+      /deploy apply\n +log-host\n.*node-1: .*publisher\n.*adds --publish/s,
     );
-    log.receive(fleet.vault('log-host'));
-    await log.type(installLog);
-    for (const site of SITES) await installNode(site);
-    await fleet.allVote();
-    publisher.receive(fleet.vault('publisher'));
-    expect(await publisher.type(installPublisher, cards())).toMatch(
+    await fleet.apply(`${APPLY} --dry-run`);
+    for (const admin of ['ada', 'bea']) await fleet.apply(`(cd ${beside('stick')}/${admin} && ${apply})`);
+    expect(await fleet.apply(`(cd ${beside('stick')}/carl && ${publish})`)).toMatch(
       /three.example.org has not cosigned.*Published entry 1.*evidence is renewed/s,
     );
     await publisher.type('systemctl stop holdfast-refresh.timer');
@@ -155,6 +155,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(said).toContain('2 of 3 cosigners signed the log: one.example.net, two.example.com.');
     expect(said).toContain('The operator runs this log itself');
     expect(said).not.toMatch(/development|independent/i);
+    expect((await doctor()).match(/^ok +files of/gm)).toHaveLength(6);
     expect(await register('bob')).toMatchObject({ code: 0 });
   });
 
@@ -253,9 +254,10 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await signing).toMatch(/from another machine.*Published entry 2.*The log permits the release/s);
     expect(permitted()).toBe(2);
 
-    for (const site of [0, 1]) await fleet.install(site, []);
+    expect((await doctor()).match(/^error +files of/gm)).toHaveLength(6);
+    expect(await fleet.apply(`${APPLY} node-1 node-2`)).toMatch(/sends \d+ files .*, with release.tar\n/);
     expect(await fleet.operator.type(PUBLISH)).toMatch(/may still run at node-3.*Handed out again: entry 2/s);
-    await fleet.install(2, []);
+    await fleet.apply(`${APPLY} node-3`);
     await fleet.allVote();
     expect(await fleet.publish()).toContain('Published entry 3');
     expect(permitted()).toBe(1);
@@ -264,10 +266,11 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
   });
 
   test('the publisher adopts the entries that the operator has published, and renews their evidence', async () => {
-    publisher.receive(fleet.vault('publisher'));
-    expect(await publisher.type('sh publisher/install.sh && systemctl stop holdfast-refresh.timer')).toMatch(
+    expect(await fleet.apply()).toMatch(
       /entry 3 was published .* from another machine.*evidence is renewed: \S+-entry-3/s,
     );
+    await publisher.type('systemctl stop holdfast-refresh.timer');
+    expect(await doctor()).not.toMatch(/error +files of/);
   });
 
   test("the refresh timer of the deployment's own folder still installs, and runs its service once", async () => {
@@ -277,15 +280,26 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
 
   test('a lost log is rebuilt from the state of the publisher', async () => {
     await log.type('systemctl stop holdfast-witness && rm -r /var/lib/holdfast-log log-host');
+    // The new host may be installed before the log is rebuilt.
+    await fleet.apply(`${APPLY} log-host`);
     cpSync(join(publisher.root, 'var/lib/holdfast-publisher/state'), fleet.vault('publisher-state'), {
       recursive: true,
     });
-    const [, rebuild = ''] = commandsUnder('docs/operate/own-log.md', "If the log's host is lost");
+    const [, rebuild = '', apply] = commandsUnder('docs/operate/own-log.md', "If the log's host is lost");
     expect(await fleet.operator.type(rebuild)).toContain('Entries in the rebuilt log: 3.');
-    log.receive(fleet.vault('log-host'));
-    await log.type('sh log-host/install.sh');
+    await fleet.apply(apply);
     await publisher.start('holdfast-refresh');
     expect(await outsider()(DAILY)).toBe('');
+  });
+
+  test('a rebuilt log never replaces a log that has other entries', async () => {
+    const head = 'log-host/first-state/data/log/decided.json';
+    await log.type(`cp ${head} head && sed -i 's/"size":3/"size":4/' ${head}`);
+    expect(await log.try('sh log-host/install.sh')).toEqual({
+      code: 1,
+      screen: expect.stringContaining('has signed other entries'),
+    });
+    await log.type(`mv head ${head} && systemctl is-active holdfast-witness`);
   });
 
   test("a node's copy is deleted after a drill, and installing again leaves the host's token alone", async () => {
@@ -297,7 +311,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await fleet.operator.type(`${remove} && holdfast deploy generate`)).toContain('Deleted ');
     const token = () => fleet.host(0).type('stat -c %i /var/lib/holdfast/tokens/*/token.object');
     const before = await token();
-    await installNode(0);
+    await fleet.apply();
     expect(await token()).toBe(before);
   });
 

@@ -12,6 +12,7 @@ import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, inlineCommand, ROOT } from './pages.ts';
 import { Partner } from './partner.ts';
+import { SshUser } from './ssh.ts';
 import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
 
 export const GUIDE = 'docs/operate/production.md';
@@ -22,6 +23,9 @@ export const PATIENT = { timeout: 300_000, interval: 500 };
 
 export const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
 export const inline = (start: string): string => inlineCommand(GUIDE, start);
+
+export const [APPLY = ''] = commandsOf('5.');
+export const [INSTALL_BY_HAND = ''] = commandsUnder('docs/operate/apply.md', 'Without ssh');
 
 /** Beside the deployment file. */
 export const [PUBLISH = ''] = commandsUnder('docs/operate/publishing.md', 'Publish fleets');
@@ -48,6 +52,10 @@ export class ProductionFleet {
   readonly witness = new Partner(join(this.#folder, 'witness'), this.vault());
   readonly cosigner = new Partner(join(this.#folder, 'cosigner'), this.vault());
   readonly hosts: readonly Host[];
+  readonly ssh = new SshUser(join(this.#folder, 'ssh'));
+  /** The machine that takes snapshots, and publishes. */
+  backupHost: Host;
+  #hasLogins = false;
   /** As for `moveToLoopback`. */
   readonly ports: readonly number[];
   readonly provider: Provider;
@@ -59,6 +67,7 @@ export class ProductionFleet {
     // The second host is also the operator's machine that stays online.
     const mounts = [`--bind=${this.operator.home}`, `--bind-ro=${ROOT}`];
     this.hosts = NODES.map((name, site) => new Host(join(this.#folder, name), site === 1 ? mounts : []));
+    this.backupHost = this.host(1);
   }
 
   /** Its hosts are still switched off. */
@@ -102,8 +111,8 @@ export class ProductionFleet {
   async typeAt(site: number, commands: readonly string[]): Promise<void> {
     for (const command of commands) {
       const line = command.replaceAll('node-1', NODES[site]!);
-      if (line.startsWith('holdfast')) await this.type(line);
-      else if (line.startsWith('scp')) this.host(site).receive(this.vault(line.split(' ')[2]!));
+      if (line.startsWith(APPLY)) await this.apply(line);
+      else if (line.startsWith('holdfast')) await this.type(line);
       else await this.host(site).type(line, this.room.inTurn(['Carl', 'Eve'], 'nodes'));
     }
   }
@@ -127,12 +136,14 @@ export class ProductionFleet {
     for (const line of commandsOf('2.')) printed.push((await this.operator.type(line)).trim());
     const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
     const written = parse(readFileSync(this.vault('holdfast.yaml'), 'utf8'));
-    expect(Object.keys(file)).toEqual(Object.keys(written));
+    // The template has `machines` as a comment.
+    expect(Object.keys(file).filter((key) => key !== 'machines')).toEqual(Object.keys(written));
     expect(file.tls).toEqual(written.tls);
     [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];
     Object.assign(file, { release: written.release });
     file.login.issuer = this.provider.issuer;
     moveToLoopback(file.sites, this.ports);
+    for (const name of NODES) file.machines[name] = { ssh: `${name}.example.org` };
     writeFileSync(this.vault('holdfast.yaml'), stringify(file));
   }
 
@@ -159,12 +170,32 @@ export class ProductionFleet {
     this.edit((file) => Object.assign(file, parse(block!)));
   }
 
-  /** Step 5. @returns the screen */
+  /** Runs `holdfast deploy apply`, with the custodians present. @returns the screen */
+  async apply(line = APPLY, code = 0): Promise<string> {
+    if (!this.#hasLogins) {
+      for (const site of SITES) await this.ssh.allow(`${NODES[site]}.example.org`, this.host(site));
+      await this.ssh.allow('backup.example.org', this.backupHost);
+      await this.operator.type(this.ssh.command);
+      this.#hasLogins = true;
+    }
+    const ended = await this.operator.try(line, this.room.applying());
+    expect(ended.code, `${line}\n${ended.screen.slice(-3000)}`).toBe(code);
+    return ended.screen;
+  }
+
+  /** Installs one host without ssh. @returns the screen */
   install(site: number, custodians = ['Carl', 'Eve']): Promise<string> {
     const name = NODES[site]!;
-    const [, install = ''] = commandsOf('5.');
     this.host(site).receive(this.vault('hosts', name));
-    return this.host(site).type(install.replace('node-1', name), this.room.inTurn(custodians, 'nodes'));
+    return this.host(site).type(
+      INSTALL_BY_HAND.replace('node-1', name),
+      this.room.inTurn(custodians, 'nodes'),
+    );
+  }
+
+  /** As `install`, for a spare that must wait for a restore. */
+  async installInQuarantine(site: number): Promise<void> {
+    await expect(this.install(site)).rejects.toThrow(/in quarantine.*expected 6/s);
   }
 
   async installAll(): Promise<void> {

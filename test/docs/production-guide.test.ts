@@ -10,8 +10,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import type { Machine, Room } from './machines.ts';
-import { indentedCommand } from './pages.ts';
+import { commandsUnder, indentedCommand } from './pages.ts';
 import {
+  APPLY,
   commandsOf,
   GUIDE,
   inline,
@@ -29,13 +30,12 @@ const UNITS = 'holdfast-server holdfast-core';
 
 const restoreCommand = (start: string): string => indentedCommand('docs/operate/restore.md', start);
 
-test('the first backup on three hosts takes 15 commands', () => {
-  const once = ['1.', '2.', '3.', '6.'].flatMap(commandsOf);
-  expect(once.length + NODES.length * commandsOf('5.').length).toBeLessThanOrEqual(15);
+test('the first backup takes ten commands', () => {
+  expect(['1.', '2.', '3.', '5.', '6.'].flatMap(commandsOf).length).toBeLessThanOrEqual(10);
 });
 
-test('upgrading a deployment to a transparency log takes five more commands', () => {
-  expect(['8.', '9.', '10.'].flatMap(commandsOf).length).toBeLessThanOrEqual(5);
+test('upgrading a deployment to a transparency log takes four more commands', () => {
+  expect(['8.', '9.', '10.'].flatMap(commandsOf).length).toBeLessThanOrEqual(4);
 });
 
 const obstacle = await whyNoSandbox();
@@ -67,7 +67,8 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   });
 
   test('step 5 starts the signed release as two users, and step 6 makes a backup', async () => {
-    await fleet.installAll();
+    expect(await fleet.apply()).toMatch(/sends the token node-1.*Stored and verified.*Up to date/s);
+    await fleet.allVote();
     for (const host of fleet.hosts) {
       const journal = await host.journal('holdfast-core');
       expect(journal).toMatch(/^release .*, signed by vault.example.org\/holdfast-code, /);
@@ -121,19 +122,23 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await host.type('test ! -e /usr/local/bin/node');
   });
 
-  test('a change is planned, and install.sh ends only when the node is ready again', async () => {
+  test('a change is planned, doctor misses it on the host, and apply ends only when the node is ready again', async () => {
     const host = fleet.host(0);
     const setMetrics = (metrics: string) => fleet.edit(({ sites }) => Object.assign(sites[0], { metrics }));
     setMetrics('127.0.0.1:9465');
     await typeShown(operator, GUIDE, 'holdfast deploy generate --dry-run');
     setMetrics(`127.0.0.1:${fleet.ports[6]}`);
     fleet.edit(({ sites }) => Object.assign(sites[0].node.public, { requestsPerMinute: 6001 }));
-    const [, install = ''] =
-      /restart its server: (.*)/.exec(await operator.type(inline('holdfast deploy generate'))) ?? [];
-    host.receive(vault('hosts/node-1'));
+    expect(await fleet.apply(APPLY, 1)).toContain('run "holdfast deploy generate"');
+    expect(await operator.type(inline('holdfast deploy generate'))).toContain('node-1: restart its server');
+    const doctor = async () => (await operator.try('holdfast doctor')).screen;
+    expect(await doctor()).toMatch(
+      /error +files of node-1 +it has the revision 1-.*ok +files of snapshot-job/s,
+    );
     const { InvocationID } = await host.show('holdfast-core');
-    expect(await host.try(`${install} --wait=0`)).toMatchObject({ code: 6 });
-    expect(await host.type(install)).toContain('installed, and ready');
+    expect(await fleet.apply(`${APPLY} --wait 0`, 6)).toMatch(/with etc\/node.json.*node-2 .*: up to date/s);
+    await fleet.apply();
+    expect(await doctor()).toMatch(/ok +files of node-1 +revision 2-/);
     expect((await fetch(`${fleet.metricsUrl(0)}/ready`)).status).toBe(200);
     expect(await host.show('holdfast-core')).toMatchObject({ InvocationID });
   });
@@ -193,13 +198,13 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.host(0).type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast/tokens/*`);
     const cards = new Map(room.cards);
     const certificate = readFileSync(vault('hosts/node-1/tls.pem'), 'utf8');
-    const [replace = ''] = commandsAfterLosing('A token');
+    const [replace = '', apply] = commandsAfterLosing('A token');
     expect(replace).toBe(inline('holdfast deploy replace'));
     await fleet.type(replace);
     expect(room.cards).toEqual(cards);
     expect((await operator.try(replace)).screen).toContain('--again');
     expect(readFileSync(vault('hosts/node-1/tls.pem'), 'utf8')).not.toBe(certificate);
-    expect(await fleet.install(0, ['Dora', 'Dora', 'Eve'])).toContain('was given already');
+    expect(await fleet.apply(apply)).toContain('sends the token node-1-spare-1');
     await fleet.allVote();
     await fleet.without(2, async () => {
       await fleet.useNewDevice();
@@ -228,7 +233,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  // Step 9 installs it, which saves a restart of each node.
+  // Step 10 installs it, which saves a restart of each node.
   test('a new release key takes the place of a lost one', async () => {
     const lost = readFileSync(vault('release-keys'), 'utf8');
     rmSync(vault('ceremonies/1-deployment/code-1'), { recursive: true });
@@ -236,7 +241,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(readFileSync(vault('release-keys'), 'utf8')).not.toContain(lost);
   });
 
-  test('steps 7 to 9 exchange one file each way, and give the nodes the root', async () => {
+  test('steps 7 to 9 exchange one file each way', async () => {
     const { witness, cosigner } = fleet;
     await fleet.getOffers();
     const before = room.cards.size;
@@ -249,20 +254,16 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     const digest = /digest on another channel: (\w{64})/.exec(screen)?.[1] ?? 'none';
     for (const partner of [cosigner, witness]) expect(await partner.join()).toContain(digest);
     await operator.type(generate);
-    await fleet.installAll();
+  });
+
+  test('step 10 publishes one company with its replaced token, for a new device', async () => {
+    const [apply, verify = ''] = commandsOf('10.');
+    const publisher = fleet.host(1);
+    expect(await fleet.apply(apply)).toMatch(/Served by node-1, node-2, node-3.*Handed out again: entry 1/s);
     for (const host of fleet.hosts)
       expect(await host.type('cat /etc/holdfast/release-keys')).toBe(
         readFileSync(vault('release-keys'), 'utf8'),
       );
-  });
-
-  test('step 10 publishes one company with its replaced token, for a new device', async () => {
-    const [, install = '', verify = ''] = commandsOf('10.');
-    const publisher = fleet.host(1);
-    publisher.receive(vault('publisher'));
-    expect(await publisher.type(install, room.inTurn(['Carl', 'Dora'], 'publishing'))).toMatch(
-      /Served by node-1, node-2, node-3.*Handed out again: entry 1/s,
-    );
     await publisher.type('systemctl is-active holdfast-refresh.timer');
     // At midnight it would meet an unfinished publication of a later step.
     await publisher.type('systemctl stop holdfast-refresh.timer');
@@ -335,7 +336,6 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     rmSync(vault('ceremonies/1-deployment/node-2-spare-1/tokens'), { recursive: true });
     const [replace = '', ...install] = commandsAfterLosing('A spare');
     await fleet.typeAt(1, [fleet.onSoftHsm(1, replace), ...install]);
-    for (const site of [0, 2]) await fleet.install(site);
     await fleet.allVote();
 
     const snapshot = restoreCommand('holdfast deploy snapshot');
@@ -354,11 +354,14 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   test('all tokens and stores are lost, and the spares restore the snapshot once the witness approves', async () => {
     // The folder in root's home has a copy of the SoftHSM too.
     for (const host of fleet.hosts)
-      await host.type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast* ~/node-?`);
+      await host.type(
+        `systemctl stop ${UNITS} && rm -r /var/lib/holdfast /var/lib/holdfast-server* ~/node-?`,
+      );
     const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
     const waitsForWitness = { code: 6, screen: expect.stringContaining('restore.json') };
     expect(await operator.try(restore, room.person)).toEqual(waitsForWitness);
-    for (const site of SITES) await fleet.install(site);
+    const [apply] = commandsUnder('docs/operate/restore.md', '2.');
+    expect(await fleet.apply(apply, 6)).toContain('Not finished: node-1, node-2, node-3');
     for (const site of SITES) await fleet.until(site, 'quarantined');
 
     expect(await operator.try(restore)).toEqual(waitsForWitness);

@@ -21,7 +21,7 @@ const [begin = '', ...atHost] = ['1.', '2.'].flatMap((step) => commandsUnder(PAG
 const [finish = '', ...further] = commandsUnder(PAGE, '3.');
 
 test('restoring three hosts takes 8 commands, and those on a host are the usual ones', () => {
-  expect([atHost, further]).toEqual([commandsOf('5.'), []]);
+  expect([atHost, further]).toEqual([[`${commandsOf('5.')[0]} --force`], []]);
   expect([begin, ...NODES.flatMap(() => atHost), finish]).toHaveLength(8);
 });
 
@@ -102,18 +102,20 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     saveFile(undefined);
     expect(await doctorAt(0)).toMatch(/next: Connect the token.*deploy restore/);
     promptsBefore = prompts();
-    expect(await operator.try(begin, fleet.room.person)).toEqual(waiting('sh node-3/install.sh --unlock'));
-    expect(await operator.try(begin)).toEqual(waiting('sh node-1/install.sh --unlock'));
+    expect(await operator.try(begin, fleet.room.person)).toEqual(
+      waiting('holdfast deploy apply node-3 --force'),
+    );
+    expect(await operator.try(begin)).toEqual(waiting('holdfast deploy apply node-1 --force'));
   });
 
   test('during step 2, doctor names the hosts that are left, and then the command', async () => {
-    await fleet.install(0);
+    await fleet.apply('holdfast deploy apply node-1 --force --yes', 6);
     await fleet.until(0, 'resync-waits');
     expect(await doctorAt(0)).toContain('This host has the approval of a restore');
     expect(await doctor()).toMatch(
-      /next: Bring hosts\/node-2 .*hosts\/node-3 .*Then run: holdfast deploy restore/,
+      /next: Run "holdfast deploy apply node-2 .*apply node-3 .*Then run: holdfast deploy restore/,
     );
-    for (const site of [1, 2]) await fleet.install(site);
+    for (const site of [1, 2]) await fleet.installInQuarantine(site);
     await fleet.until(2, 'is no full voter');
     expect(await doctorAt(2)).toContain('This host has the approval of a restore');
     const screen = await doctor();
@@ -166,14 +168,14 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await loseTokens(SITES);
     for (const site of SITES) {
       await fleet.typeAt(site, [replace]);
-      await fleet.install(site);
+      await fleet.installInQuarantine(site);
     }
     for (const site of SITES) await fleet.until(site, 'is no full voter');
     expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
     expect(await doctor()).toMatch(/this successor.*deploy restore/);
     expect(await doctorAt(0)).toContain('do not readmit it');
     expect(await operator.try(restore)).toEqual(waiting('Install the folders'));
-    for (const site of SITES) await fleet.install(site);
+    for (const site of SITES) await fleet.installInQuarantine(site);
     for (const site of SITES) await fleet.until(site, 'resync-waits');
     await operator.type(restore);
     await fleet.allVote();
@@ -186,11 +188,11 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await loseTokens([0, 1]);
     const first = begin.replace(' node-3', '');
     expect(await operator.try(first, fleet.room.person)).toEqual(waiting('node-3 lacks the approval'));
-    await fleet.install(0);
+    await fleet.installInQuarantine(0);
     await fleet.until(0, 'resync-waits');
     const second = first.replace('node-2', '--without node-2');
     expect(await operator.try(second)).toEqual(waiting('node-1 does not show the latest approval'));
-    for (const site of [0, 2]) await fleet.install(site);
+    await fleet.apply('holdfast deploy apply node-1 node-3 --force --wait 20', 6);
     await operator.type(`${second} --wait`);
     await fleet.expectBackupOpens();
   });

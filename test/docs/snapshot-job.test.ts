@@ -19,7 +19,7 @@ import { expectShown, typeShown } from './shown-output.ts';
 
 const PAGE = 'docs/operate/restore.md';
 const MONITORING = 'docs/operate/monitoring.md';
-const [, INSTALL = ''] = commandsOf('Take a snapshot');
+const INSTALL = 'sh snapshot-job/install.sh';
 const obstacle = await whyNoSandbox();
 
 describe('the snapshot job', { timeout: 1_500_000 }, () => {
@@ -59,6 +59,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     fleet = await ProductionFleet.create();
     ({ operator } = fleet);
     host = new Host(join(operator.home, '../snapshots'));
+    fleet.backupHost = host;
     await Promise.all([host, ...fleet.hosts].map((each) => each.boot()));
     await fleet.describe();
     // The hosts share one network, so their listeners need ports of their own, of which the commands know nothing.
@@ -87,7 +88,9 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     await fleet.installAll();
     await fleet.makeFirstBackup();
     await expect.poll(doctor, PATIENT).toMatch(/last snapshot for all spares: none(.*: current){3}/s);
-    expectShown(GUIDE, 'Saved', await typeShown(host, PAGE, INSTALL));
+    await host.type('rm -r /etc/holdfast-snapshot');
+    await fleet.apply('holdfast deploy apply snapshot-job --dry-run');
+    await typeShown(operator, PAGE, 'holdfast deploy apply snapshot-job');
     for (const command of ['holdfast snapshots list', 'holdfast snapshots get'])
       await typeShown(host, PAGE, command);
     await fetchSnapshot();
@@ -140,7 +143,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
       const [begin, finish] = ['1.', '3.'].map((step) => commandsUnder(PAGE, step)[0]);
       const begun = await operator.try(begin!, fleet.room.person);
       expect(begun).toMatchObject({ code: 6 });
-      for (const site of SITES) await fleet.install(site);
+      for (const site of SITES) await fleet.installInQuarantine(site);
       await operator.type(
         `${finish} --metrics ${SITES.map((site) => `node-${site + 1}=${fleet.metricsUrl(site)}`).join(' ')}`,
       );

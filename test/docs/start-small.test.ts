@@ -19,6 +19,7 @@ import { type Person, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder } from './pages.ts';
 import { PATIENT, runInOrder } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
+import { SshUser } from './ssh.ts';
 import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
 import { ASSIGN_PARTITIONS, installClients, PAGES, PARTITIONS, tokenCommand } from './vendor-clients.ts';
 
@@ -39,6 +40,12 @@ function whoRotates(): Person {
   };
 }
 
+test('five sites get into the log with 15 commands, although each of three admins installs twice', () => {
+  const once = ['1.', '2.', '4.', '5.', 'Ask the witnesses', 'When three'].flatMap(commandsOf);
+  // Step 3 is typed by all three. Of step 6, one command is typed by two.
+  expect(once.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(15);
+});
+
 describe('a company of three', { timeout: 1_500_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-small-'));
   const at = (...parts: string[]) => join(folder, 'shared', ...parts);
@@ -52,6 +59,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
   let acme: Awaited<ReturnType<typeof startAcmeServer>> | undefined;
   let smallPorts: number[];
   let devices = 0;
+  const admins = new Map<string, SshUser>();
 
   const type = (vault: keyof typeof rooms, line: string, person: Person = rooms[vault].person) =>
     operator.type(`cd ${at(vault)} && ${line}`, person);
@@ -68,16 +76,28 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
       const text = JSON.stringify(site).replaceAll(site.name, names[i]!);
       file.sites[i] = { ...JSON.parse(text), region: `provider ${i % 3}` };
     }
+    const { 'snapshot-job': job, ...nodes } = SETTINGS.machines;
+    const owners =
+      names === SMALL
+        ? Object.values<{ admin: string }>(nodes)
+        : ['Ada', 'Bea', 'Carl'].map((admin) => ({ admin }));
+    file.machines = {
+      ...Object.fromEntries(names.map((name, i) => [name, { ...owners[i], ssh: name }])),
+      'snapshot-job': job,
+    };
     moveToLoopback(file.sites, ports);
     writeFileSync(at(vault, 'holdfast.yaml'), stringify(file));
   }
 
-  async function install(vault: keyof typeof rooms, names: readonly string[]): Promise<void> {
-    for (const name of names) {
-      const host = hosts.get(name)!;
-      host.receive(at(vault, 'hosts', name));
-      const line = commandsOf('3.')[1]!.replace('node-1', name);
-      await host.type(line, rooms[vault].inTurn(['Ada', 'Bea'], 'nodes'));
+  /** Each admin takes their folder from the stick, and installs their machines with their own key for ssh. */
+  async function applyAsAdmins(vault: keyof typeof rooms): Promise<void> {
+    const { machines } = parse(read(`${vault}/holdfast.yaml`));
+    for (const [admin, ssh] of admins) {
+      for (const [name, machine] of Object.entries<{ admin: string; ssh: string }>(machines))
+        if (machine.admin === admin) await ssh.allow(machine.ssh, hosts.get(name) ?? operator);
+      const folder = admin.toLowerCase();
+      const apply = `${ssh.command} && rm -rf ~/${folder} && mv /media/stick/${folder} ~ && cd ~/${folder} && ${commandsOf('3.')[0]}`;
+      await operator.type(`(${apply})`, rooms[vault].applying(['Ada', 'Bea']));
     }
   }
 
@@ -96,6 +116,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
     const release = builtRelease(folder);
     for (const vault of Object.keys(rooms)) cpSync(release, at(vault, basename(release)));
+    for (const name of ['Ada', 'Bea', 'Carl']) admins.set(name, new SshUser(at(name)));
     mkdirSync(join(folder, 'luna'));
     const luna = `--bind=${join(folder, 'luna')}:${PARTITIONS}`;
     for (const name of SMALL) hosts.set(name, new Host(join(folder, name)));
@@ -142,16 +163,14 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
   });
 
   test('steps 3 and 4 start five nodes, and take a backup', async () => {
-    await install('vault', SMALL);
+    await applyAsAdmins('vault');
     await untilAllVote(hostsOf(SMALL), smallPorts);
     await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
     for (const line of commandsOf('4.')) await type('vault', line, user());
   });
 
-  test('step 5 takes snapshots, and drills the spares', async () => {
-    const [, job = '', drill = ''] = commandsOf('5.');
-    // The nodes copy shares for the spares in the background, and the installer wants a whole snapshot.
-    await vi.waitFor(() => type('vault', job), PATIENT);
+  test('step 5 drills the spares', async () => {
+    const [drill = ''] = commandsOf('5.');
     const screen = await type('vault', drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
     expect(screen.match(/The drill is recorded/g)).toHaveLength(SMALL.length);
   });
@@ -168,17 +187,15 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     for (const label of ['code-1', ...LATER.flatMap((site) => [site, `${site}-spare-1`])])
       await type('vault-2', tokenCommand('luna', label));
     rooms['vault-2'].excuses = /nobody had a PIN of it/;
-    await type('vault-2', commandsUnder(PAGES.luna, '4.')[0]!);
+    await type('vault-2', `${commandsUnder(PAGES.luna, '4.')[0]} --export /media/stick`);
     await operator.type(ASSIGN_PARTITIONS);
-    await install('vault-2', LATER);
+    await applyAsAdmins('vault-2');
     await untilAllVote(hostsOf(LATER), ports);
 
     const [succeed = '', setup = '', move = '', rotate = ''] = commandsOf('7.');
     expect(await operator.try(succeed)).toMatchObject({ code: 6 });
-    for (const site of SMALL) {
-      hosts.get(site)!.receive(at('vault/hosts', site));
-      await hosts.get(site)!.type(`sh ${site}/install.sh`);
-    }
+    await type('vault', 'holdfast deploy generate --export /media/stick');
+    await applyAsAdmins('vault');
     await type('vault-2', succeed);
     expect(allowsSimulated('vault-2')).toBe(true);
     for (const line of [setup, move]) await type('vault-2', line, user());

@@ -12,7 +12,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Host } from './host.ts';
 import { codeBlocks, commandsUnder } from './pages.ts';
-import { commandsOf, inline, PATIENT, ProductionFleet, runInOrder } from './production-fleet.ts';
+import {
+  APPLY,
+  commandsOf,
+  inline,
+  NODES,
+  PATIENT,
+  ProductionFleet,
+  runInOrder,
+} from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
 const PAGE = 'docs/operate/nodes.md';
@@ -112,16 +120,16 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test('a loop over the hosts restarts every core, and goes on only when a node is ready', async () => {
+  test('apply restarts every core, and needs no custodians', async () => {
     fleet.edit(({ login }) => Object.assign(login, { minWaitSeconds: 3600 }));
-    const steps = [...(await fleet.type(GENERATE)).matchAll(/restart its core: (.*)/g)];
-    expect(steps).toHaveLength(3);
-    for (const [site, [, install = '']] of steps.entries()) {
-      const before = await fleet.host(site).show('holdfast-core');
-      fleet.host(site).receive(fleet.vault(`hosts/node-${site + 1}`));
-      await fleet.host(site).type(install);
+    expect((await fleet.type(GENERATE)).match(/: restart its core\n/g)).toHaveLength(3);
+    const starts = () =>
+      Promise.all(fleet.hosts.map(async (host) => (await host.show('holdfast-core'))['InvocationID']));
+    const before = await starts();
+    expect(await fleet.apply(`${APPLY} ${NODES.join(' ')}`)).not.toContain('custodians');
+    for (const [site, after] of (await starts()).entries()) {
       expect((await fetch(`${fleet.metricsUrl(site)}/ready`)).status).toBe(200);
-      expect((await fleet.host(site).show('holdfast-core'))['InvocationID']).not.toBe(before['InvocationID']);
+      expect(after).not.toBe(before[site]);
     }
   });
 

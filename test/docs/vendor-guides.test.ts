@@ -25,6 +25,7 @@ import { Host } from './host.ts';
 import { Room, user } from './machines.ts';
 import { commandsUnder } from './pages.ts';
 import { whyNoSandbox } from './sandbox.ts';
+import { SshUser } from './ssh.ts';
 import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
 import {
   ASSIGN_PARTITIONS,
@@ -89,10 +90,8 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  async function install(site: number) {
-    if (VENDORS[site] === 'luna') await operator.type(ASSIGN_PARTITIONS);
-    hosts[site]!.receive(vault('hosts', `node-${site + 1}`));
-    await hosts[site]!.type(commandsAt(site, '5.')[0]!, room.inTurn(['Carl', 'Eve'], 'nodes'));
+  async function apply(machines = ''): Promise<void> {
+    await operator.type(`${commandsAt(0, '5.')[0]} ${machines}`, room.applying());
   }
 
   /** On a device that knows nothing of the account. */
@@ -128,6 +127,8 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
       audience: 'https://holdfast.example.org',
     });
     for (const site of file.sites) site.region = `region of ${site.name}`;
+    file.machines = { 'snapshot-job': { ssh: 'backup' } };
+    for (const { name } of file.sites) file.machines[name] = { ssh: name };
     moveToLoopback(file.sites, ports);
     writeFileSync(vault('holdfast.yaml'), stringify(file));
 
@@ -152,7 +153,13 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
   });
 
   test('the nodes start, pass the checks of their hosts, and take a backup', async () => {
-    for (const site of VENDORS.keys()) await install(site);
+    await operator.type(ASSIGN_PARTITIONS);
+    const ssh = new SshUser(vault('ssh'));
+    for (const [site, host] of hosts.entries()) await ssh.allow(`node-${site + 1}`, host);
+    await ssh.allow('backup', hosts[0]!);
+    await operator.type(ssh.command);
+    expect(commandsAt(1, '5.')).toEqual(commandsAt(0, '5.'));
+    await apply();
     await untilAllVote(hosts, ports);
     for (const host of hosts.slice(0, 2)) await host.type('holdfast doctor /etc/holdfast/node.json');
     await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
@@ -170,7 +177,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     expect(await list()).toBe(before);
     const custody = 'holdfast deploy custody nodes --site node-3 --check --token-files node-3=';
     expect((await operator.try(`${custody}hosts/node-3`)).screen).toContain('mount its /var/lib/holdfast');
-    await install(2);
+    await apply('node-3');
     await untilAllVote(hosts, ports);
   });
 
@@ -181,7 +188,8 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     await hosts[site]!.type(`${STOP} && rm -rf /var/lib/holdfast/token-files node-*`);
     await operator.type(tokenCommand(VENDORS[site]!, `node-${site + 1}-spare-2`));
     await operator.type(commandsAt(site, 'When')[0]!, room.person);
-    await install(site);
+    await operator.type(ASSIGN_PARTITIONS);
+    await apply(`node-${site + 1}`);
     await untilAllVote(hosts, ports);
   });
 

@@ -25,7 +25,7 @@ export async function runServer({ config: file, heal, standby, exitOnChange }: N
     const isAsked = config.database !== undefined && existsSync(request);
     await foreground(
       async (stop) => {
-        const server = await startServer(config, stop, { standby, heal: heal || isAsked });
+        const server = await startServer(config, stop, { standby, heal: heal || isAsked, configFile: file });
         if (isAsked && server !== undefined) rmSync(request);
         if (server === undefined || !exitOnChange) return server;
         return { ...server, spent: Promise.race([server.spent, whenConfigChanges(file, config)]) };

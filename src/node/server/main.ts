@@ -26,6 +26,8 @@ import type { DatabaseHealth } from './store/postgres/postgres.ts';
 import { sqliteTables } from './store/sqlite.ts';
 
 export interface ServerOptions {
+  /** The file of the configuration. An installer leaves its record beside it. */
+  readonly configFile?: string | undefined;
   /** Allows an empty store although the token counts slots (healing.ts). */
   readonly heal?: boolean | undefined;
   /** Waits as long as another process uses the store, and then takes over (store/postgres/owner.ts). */
@@ -70,7 +72,7 @@ export async function startServer(
 
 async function assemble(
   config: Config,
-  { heal = false, standby = false }: ServerOptions,
+  { heal = false, standby = false, configFile }: ServerOptions,
   closers: AsyncDisposableStack,
   stop: AbortSignal,
   coreEnds: AbortController,
@@ -125,6 +127,7 @@ async function assemble(
 
   const node = {
     config,
+    configFile,
     entry,
     entryFleet,
     self,

@@ -25,6 +25,7 @@ import { machineRecipient } from '../deployment/logged/operator-secrets.ts';
 import { firstRootOf, publishingKeysParameters, rootCeremony } from '../deployment/logged/root-ceremony.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/spares/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
+import { applyCommand } from './deploy/apply.ts';
 import { buildCommands } from './deploy/build.ts';
 import { deleteCopyCommand } from './deploy/delete-copy.ts';
 import { drillCommand } from './deploy/drill.ts';
@@ -54,7 +55,8 @@ export function deployCommands(): Command {
     group
       .command(name)
       .description(description)
-      .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE);
+      .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
+      .option('--export <folder>', 'also write there a folder for each admin, with only their own machines');
   const ceremony = (name: string, description: string): Command =>
     command(name, description)
       .option('--script', 'only print the script for the people in the room, as HTML')
@@ -116,6 +118,10 @@ export function deployCommands(): Command {
     .option(
       '--metrics <url...>',
       'for a new host name: the metrics listener of a node that has lost its old one',
+    )
+    .option(
+      '--resend-token <node...>',
+      'let the token of this node leave again, because it has never run on its host',
     )
     .action(generateFiles);
   ceremony('sign', 'sign the new release that the file names')
@@ -201,6 +207,7 @@ export function deployCommands(): Command {
       if (elsewhere && !options.script && !options.check) print(`  * ${elsewhere}`);
     });
   for (const subcommand of [
+    applyCommand(),
     ...buildCommands(),
     logCommand(),
     upCommand(),
@@ -226,6 +233,7 @@ Examples:
   holdfast deploy ceremony --script > script.html
   holdfast deploy ceremony
   holdfast deploy generate --dry-run
+  holdfast deploy apply
   holdfast deploy snapshot monday.snapshot
   holdfast deploy drill
   holdfast deploy replace node-2 --dead

@@ -1,4 +1,5 @@
 /** `holdfast snapshots`: the daily job, and the snapshots that it has stored (docs/operate/restore.md). */
+
 import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -10,6 +11,7 @@ import { fail, isoSeconds } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { whyUnusable } from '../clients/node-pages.ts';
 import { SNAPSHOT_JOB_CONFIG } from '../deployment/layout.ts';
+import { reportInstallation } from '../deployment/machines/reports.ts';
 import { type SnapshotNode, snapshotNode, unreachableNode } from '../fleet-snapshots/client.ts';
 import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
 import { verifiedExemptions } from '../fleet-snapshots/job/prune.ts';
@@ -48,7 +50,12 @@ export function snapshotsCommands(openStorage: OpenStorage): Command {
   command(
     'run',
     'take, store and verify a snapshot, delete those that have expired, and check the fleet',
-  ).action((options: Options) => runDaily(options.config, async () => run(await open(options))));
+  ).action((options: Options) =>
+    runDaily(options.config, async () => {
+      await reportInstallation(options.config);
+      return run(await open(options));
+    }),
+  );
   command('list', 'list the stored snapshots')
     .option('--json', 'print JSON')
     .action(async (options: Options) => list(await open(options), options));

@@ -52,6 +52,8 @@ import { logHostFiles } from './logged/log-host.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { publisherFiles } from './logged/publisher.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
+import { machinesOf } from './machines/machines.ts';
+import { Revision } from './machines/revisions.ts';
 import { requireSameAccounts } from './plan/accounts.ts';
 import { recordOf, stalePaths } from './plan/digests.ts';
 import { type Plan, planBetween, showChanges } from './plan/plan.ts';
@@ -74,6 +76,8 @@ export class Generation {
   /** The files, by their paths relative to the deployment's folder. */
   readonly files: Files;
   readonly plan: Plan;
+  /** The revision of each folder that has an installer. */
+  readonly revisions: readonly Revision[];
   readonly #own: Member;
   readonly #summary: Summary;
   readonly #before: GenerationRecord | undefined;
@@ -108,21 +112,28 @@ export class Generation {
       ...(!isPreview && loggedFiles(deployment, ceremonies, release)),
       ...fleetFiles(withSummary(lineage, this.#summary), { ...release, note: note ?? '' }),
     };
-    this.files = Object.fromEntries(
+    const files = Object.fromEntries(
       Object.entries(all).map(([path, content]) => [
         relative(deployment.folder, deployment.at(path)),
         content,
       ]),
     );
+    this.revisions = machinesOf(own, files).map((machine) => new Revision(deployment, machine, files));
+    this.files = Object.assign(files, ...this.revisions.map((revision) => revision.files));
     this.#before = readRecord(deployment);
     this.#after = recordOf(own, runningSites(own), release, this.files);
     const hosts = runningSites(own).map((site) => ({ site, certificate: certificateNeed(own, site) }));
-    this.plan = planBetween(this.#before, this.#after, deployment, hosts);
+    const plan = planBetween(this.#before, this.#after, deployment, hosts);
+    this.plan = {
+      ...plan,
+      warnings: [...plan.warnings, ...this.revisions.flatMap(({ warnings }) => warnings)],
+    };
   }
 
   write(): void {
     const own = this.#own;
     const { at } = own.deployment;
+    for (const revision of this.revisions) revision.save();
     recordAddresses(own);
     saveSummary(own.deployment, this.#summary);
     if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });

@@ -54,6 +54,9 @@ export const PROJECT = join(import.meta.dirname, '../../..');
 export const shownPath = ({ at }: { readonly at: (path: string) => string }, path: string): string =>
   relative('.', at(path)) || '.';
 
+/** Turns a person's name into the name of their file or folder. */
+export const fileNameOf = (name: string): string => name.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '-');
+
 export const deployFile = (name: string): string => readText(join(PROJECT, 'deploy', name));
 
 /** Generated files by their relative paths. Each is a string, or a file or folder to copy. */

@@ -16,7 +16,7 @@ export function checkChanges(report: Report, folder: Folder, release: Release | 
   const keys = changes.flatMap(({ key, effects }) => (effects.includes('nothing') ? [] : key));
   if (keys.length > 0)
     report.add(
-      'warning',
+      'error',
       'changes',
       `not in the generated files: ${keys.join(', ')}`,
       'holdfast deploy generate --dry-run',

@@ -33,6 +33,7 @@ import {
 import { checkFleet } from './fleet.ts';
 import { checkFleetLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
+import { checkMachines } from './machines.ts';
 import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
@@ -145,6 +146,8 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   await checkLogins(report, deployment, published);
   const fleets = await checkFleet(report, published, metrics, release?.measurement, entry);
   if (ceremonies && deployment.runtime === 'appliance') await checkAppliances(report, deployment, ceremonies);
+  if (ceremonies && release)
+    await report.check('machines', () => checkMachines(report, { deployment, ceremonies, release }));
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
   if (own) checkAddresses(report, deployment, own.listed);
   if (ceremonies && own)

@@ -98,10 +98,10 @@ export async function checkFleet(
     for (const [name, runs] of monitor.measurements)
       if (isOwn && measurement !== undefined && runs !== measurement)
         report.add(
-          'warning',
+          'error',
           name,
           `it runs the release ${runs.slice(0, 12)}, and the file names ${measurement.slice(0, 12)}`,
-          'Bring its folder of hosts to its host, and install it there.',
+          'Install its folder. Under systemd and Compose, run: holdfast deploy apply',
         );
     if (keysFault !== undefined)
       report.add('error', 'fleet keys', `nobody can register: ${keysFault}`, REMEDIES['bundle-old']);

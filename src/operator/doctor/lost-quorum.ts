@@ -79,7 +79,9 @@ export function adviseHost(
   const diagnosis =
     (node.inReach ?? 1) - 1 < weakQuorum(fleet)
       ? 'Too few nodes vote to resynchronise this one.'
-      : `${REMEDIES['resync-waits']} Waiting does not help if too few of them vote.`;
+      : hasTrouble(node, 'resync-waits')
+        ? `${REMEDIES['resync-waits']} Waiting does not help if too few of them vote.`
+        : REMEDIES.quarantined;
   report.advise(
     node.name,
     `${diagnosis} ${restore} Beside the deployment file, "holdfast doctor" names the next step for the whole fleet.`,

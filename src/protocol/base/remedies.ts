@@ -8,6 +8,8 @@ import { codes } from './errors.ts';
 const RENEW_CERTIFICATE =
   'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".';
 
+const USE_SPARE = 'let the spare take over: "holdfast deploy replace NODE --dead".';
+
 /** The problems that `/ready` names in `troubles`. The first four stop all service. */
 const OF_TROUBLES = {
   deaf: 'If "/ready" names a failing function of the token, repair the HSM. Otherwise restart the node.',
@@ -46,15 +48,14 @@ const OF_TROUBLES = {
 export const REMEDIES = {
   ...OF_TROUBLES,
   'metrics-absent': 'Scrape every node in a job named "holdfast", and drop none of its metrics.',
-  'node-silent':
-    'Check the node\'s host, its log and the network. Then start the node again, unless the log ends with "pin-refused".',
+  'node-silent': `Check the node's host, its log and the network. Then start the node again, unless the log ends with "pin-refused". If its token is lost, as a SoftHSM is with its disk, ${USE_SPARE}`,
   'not-ready': 'Run "holdfast doctor /etc/holdfast/node.json" on its host.',
   'too-few-peers': 'Start the nodes that are down, and check the network between the nodes.',
   'metrics-unreadable': 'Compare "metrics" in the configuration of the node with the address in "--metrics".',
   'catching-up': 'Do nothing, as long as the number of pending changes falls.',
   starting: 'Start the nodes that are down. This node waits until enough others vouch for its token.',
   replaced: 'Stop the node. Point "token" and "dataDir" to those of the successor.',
-  quarantined: codes.quarantined.next,
+  quarantined: `The node does not leave quarantine by itself. If its host was set up again with an old copy of a SoftHSM or an nShield token, ${USE_SPARE} Otherwise resynchronise it: create the file "resync" in its "core.dataDir", and restart it.`,
   'token-unavailable': codes['token-unavailable'].next,
   'token-full': codes['token-full'].next,
   'store-unavailable': codes['store-unavailable'].next,

@@ -239,7 +239,10 @@ const config = v.strictObject({
 });
 
 export const configSchema = config;
-export type Config = v.Output<typeof config>;
+export type Config = v.Output<typeof config> & {
+  /** The file that it was read from. An installer leaves its record beside it. */
+  readonly file?: string;
+};
 export type LogConfig = NonNullable<Config['log']>;
 /** The configuration as it is written. */
 export type ConfigFile = v.Input<typeof config>;
@@ -250,6 +253,7 @@ export function readConfig(file: string): Config {
   const { token: hsm, public: listener, log: logConfig, ...rest } = value;
   return {
     ...rest,
+    file,
     dataDir: at(rest.dataDir),
     token: locationAt(hsm, at),
     public: {

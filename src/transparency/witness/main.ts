@@ -129,6 +129,7 @@ async function assemble(
     await startWitnessListener(witness, log, {
       ...config.public,
       address: config.public,
+      configFile: config.file,
       credentials,
       logger,
     }),

@@ -93,7 +93,7 @@ export class PaperDeployment {
   }
 
   /** Runs `holdfast deploy generate`, and returns its output. */
-  generate(options: { dryRun?: true; hideAccounts?: true } = {}): Promise<string> {
+  generate(options: Omit<Parameters<typeof generateFiles>[0], 'file'> = {}): Promise<string> {
     return printedBy(() => generateFiles({ file: this.file, ...options }));
   }
 

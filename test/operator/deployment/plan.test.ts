@@ -141,14 +141,14 @@ test('a dry run writes nothing, and prints the plan that generate then prints', 
     'Down while they restart: node-2, node-3\\.',
     'deploy custody release',
     'deploy spare node-2',
-    'sh node-1/install.sh --unlock\n.*sh node-2/install.sh\n',
-    'sh snapshot-job/install.sh',
+    'holdfast deploy apply\n +node-1: restart its core, with its custodians\n +node-2: restart its core\n',
+    ' snapshot-job\n',
     'Give users the folder',
   ];
   expect(plan).toMatch(new RegExp(inOrder.join('.*'), 's'));
   const repeated = await paper.generate();
   expect(repeated).toMatch(/deploy spare node-2.*Nothing changes for hosts/s);
-  expect(repeated).not.toMatch(/Changed|install\.sh|Give users/);
+  expect(repeated).not.toMatch(/Changed|deploy apply|Give users/);
 });
 
 test.for([false, true])(
@@ -163,7 +163,7 @@ test.for([false, true])(
     for (const screen of [preview, plan]) {
       expect(screen).toContain('people.signersHoldCards: false -> true [nothing]');
       expect(screen).toContain('snapshots.secrets: "shared" -> "per-node" [server]');
-      expect(screen).toMatch(/(restart its server.*){3}sh snapshot-job\/install.sh/s);
+      expect(screen).toMatch(/(restart its server.*){3}snapshot-job\n/s);
     }
     expect(plan).toMatch(/these are secret: .*snapshot-secrets/);
     expect(existsSync(paper.at('snapshot-job/etc/snapshot.secret'))).toBe(false);
@@ -173,14 +173,14 @@ test.for([false, true])(
 test('without a record of the previously generated files, the plan warns of restarts', async () => {
   expect(paper.firstScreen).not.toContain('no record');
   rmSync(paper.at('ceremonies/generated.json'));
-  expect(await paper.generate()).toMatch(/may restart its core.*Bring each folder/s);
+  expect(await paper.generate()).toMatch(/may restart its core.*deploy apply\n +node-1, node-2, node-3/s);
 });
 
 test('after a failed generate, the next run still shows the steps of the plan', async () => {
   paper.edit({ tls: { caFile: 'other-ca.pem', caKeyFile: 'lost.pem' }, login: { minWaitSeconds: 60 } });
   await expect(paper.generate()).rejects.toThrow('tls.caKeyFile');
   renameSync(paper.at('other-ca-key.pem'), paper.at('lost.pem'));
-  expect(await paper.generate()).toContain('node-3/install.sh --unlock');
+  expect(await paper.generate()).toContain('node-3: restart its core, with its custodians');
 });
 
 test.for([
@@ -282,7 +282,7 @@ test('a moved copy of the deployment folder can replace a token, and stops befor
   await expect(replace()).rejects.toThrow(/nothing was done.*tls.caKeyFile/);
   expect(paper.prompter.asked).toHaveLength(asked);
   renameSync(paper.at('kept.pem'), paper.at('ca-key.pem'));
-  expect(await replace()).toContain('sh node-1/install.sh --unlock');
+  expect(await replace()).toContain('node-1: restart its core, with its custodians');
   expect(new CeremonyHistory(readDeployment(paper.file)).tokensOf('node-1').active).toBe('node-1-spare-1');
   expectHostsFitClients();
 });

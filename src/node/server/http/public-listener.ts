@@ -20,6 +20,7 @@ import {
 } from '#platform/server';
 import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/api';
 import type { RequestMetrics } from '../monitoring/request-metrics.ts';
+import { addInstallationRoutes, type InstallationRoutes } from './installation-routes.ts';
 import { addOperatorRoutes, type OperatorRoutes } from './operator-routes.ts';
 import { addPublicRoutes, type PublicDependencies } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';
@@ -29,6 +30,7 @@ export interface PublicListenerOptions extends HttpsServerOptions {
   readonly origins: readonly string[];
   readonly meter: RequestMetrics;
   readonly operator?: OperatorRoutes;
+  readonly installation?: InstallationRoutes;
 }
 
 function isForEveryone({ method, path }: Request): boolean {
@@ -98,6 +100,7 @@ export function publicApp(
     waitingMax: Math.ceil(options.connectionsMax / 2),
   });
   if (options.operator) addOperatorRoutes(app, options.operator, limitRate(requestsPerMinute));
+  if (options.installation) addInstallationRoutes(app, options.installation);
   app.use(notFoundHandler);
   app.use(errorHandler(logger));
   return app;

@@ -50,6 +50,7 @@ export interface Hooks {
 /** A server that has its store and its core. */
 export interface OpenServer {
   readonly config: Config;
+  readonly configFile: string | undefined;
   readonly entry: FleetEntry;
   readonly entryFleet: EntryFleet;
   readonly self: Id;
@@ -208,6 +209,13 @@ export async function startNetwork(server: OpenServer) {
     logger,
     meter,
     ...(config.public.operatorRoutes && { operator: { pages, secretDigest: config.snapshotSecretDigest } }),
+    ...(server.configFile !== undefined && {
+      installation: {
+        configFile: server.configFile,
+        dataDir: config.dataDir,
+        secretDigest: config.snapshotSecretDigest,
+      },
+    }),
   };
   const clients = closers.adopt(await startPublicListener(node, forClients), closeListener);
   selfCheck = closers.adopt(startSelfCheck(clients.address, logEvent), (task) => task.stop());

@@ -46,7 +46,7 @@ async function deleteCopy(node: string, { file, yes }: Options): Promise<void> {
     for (const path of copies) rmSync(path, { recursive: true });
   });
   print(
-    `Deleted ${listed}. Now replace your copies of this folder, and delete ${node}/softhsm in the folder that you brought to its host.`,
+    `Deleted ${listed}. Now replace your copies of this folder. If you have installed the host by hand, delete ${node}/softhsm there too.`,
   );
 }
 

@@ -2,7 +2,7 @@
 import { print, say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
 import { hostOf } from '../../clients/https.ts';
-import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { type Context, siteNamed } from '../../deployment/ceremonies/later-ceremonies.ts';
 import { formerUrls, newlyMoved } from '../../deployment/certificates/addresses.ts';
 import {
   possibleUrls,
@@ -26,16 +26,20 @@ import {
 import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { nextSteps, showNext } from './next-steps.ts';
 import type { AccessOptions } from './snapshot.ts';
-import { generateAll, load } from './steps.ts';
+import { generateAll, type LoadOptions, load } from './steps.ts';
 
-interface GenerateOptions extends AccessOptions {
+interface GenerateOptions extends AccessOptions, LoadOptions {
   readonly dryRun?: true;
   readonly hideAccounts?: true;
+  readonly resendToken?: readonly string[];
 }
 
 export async function generateFiles(options: GenerateOptions): Promise<void> {
   const context = await load(options);
   const hidesAccounts = options.hideAccounts;
+  const resendsTokens = options.resendToken?.map(
+    (name) => context.ceremonies.tokensOf(siteNamed(context, name).name).active,
+  );
   // Make a preview even without --dry-run, so that a refused deployment file leaves no request or root behind.
   const preview = new Generation(context, { isPreview: true, hidesAccounts });
   if (options.dryRun) return showDryRun(context, preview.plan);
@@ -45,7 +49,7 @@ export async function generateFiles(options: GenerateOptions): Promise<void> {
     await fetchSignedRoots(context.deployment, context.ceremonies);
   } finally {
     // Write the other files even while the witness has not signed.
-    await generateAll(context, { hidesAccounts });
+    await generateAll(context, { hidesAccounts, resendsTokens });
   }
 }
 

@@ -1,6 +1,9 @@
 /** Describes the steps of a plan that install certificates and folders on the hosts. */
+
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
-import { HOSTS, shownPath } from '../../deployment/layout.ts';
+import { HOSTS, PUBLISHER, SNAPSHOT_JOB, shownPath } from '../../deployment/layout.ts';
+import { loginOf } from '../../deployment/machines/machines.ts';
 import type { HostEffect, HostPlan, Plan } from '../../deployment/plan/plan.ts';
 
 export function certificateSteps(deployment: Deployment, { site, certificate }: HostPlan): string[] {
@@ -12,13 +15,8 @@ export function certificateSteps(deployment: Deployment, { site, certificate }: 
   ];
 }
 
-export function installAllStep(deployment: Deployment): string {
-  const hosts = shownPath(deployment, HOSTS);
-  if (deployment.runtime === 'appliance')
-    return `Give each custodian a copy of ${hosts}. For each node, run: holdfast appliance install NODE --key KEY`;
-  const install = deployment.runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
-  return `Bring each folder of ${hosts} to its host, and run there: ${install}`;
-}
+/** Whether `holdfast deploy apply` installs the nodes. Appliances and Kubernetes have their own commands. */
+const isOverSsh = ({ runtime }: Deployment): boolean => runtime === 'systemd' || runtime === 'compose';
 
 const RESTARTS: Readonly<Record<HostEffect, string>> = {
   unlock: 'restart its core, with its custodians',
@@ -31,17 +29,68 @@ const RESTARTS: Readonly<Record<HostEffect, string>> = {
 const NO_HOST_CHANGES =
   'Nothing changes for hosts that have their last folder. Installing it again restarts nothing.';
 
-export function installSteps(deployment: Deployment, { hosts, changes }: Plan): string[] {
-  const steps = hosts.flatMap(({ site: { name }, effect }) => {
-    if (effect === undefined) return [];
-    const folder = shownPath(deployment, `${HOSTS}/${name}`);
-    if (deployment.runtime === 'kubernetes')
-      return `For ${name}, ${RESTARTS[effect]}, and wait until its pod is ready: kubectl apply -k ${folder}`;
-    const option = deployment.runtime === 'systemd' && effect === 'unlock' ? ' --unlock' : '';
-    return `Bring ${folder} to its host, and ${RESTARTS[effect]}: sh ${name}/install.sh${option}`;
-  });
+/** Lists the steps for the nodes' hosts, apart from `applySteps`. */
+export function hostSteps(deployment: Deployment, { hosts, changes }: Plan, isAll: boolean): string[] {
+  const folder = shownPath(deployment, HOSTS);
+  if (deployment.runtime === 'appliance')
+    return [
+      `Give each custodian a copy of ${folder}. For each node, run: holdfast appliance install NODE --key KEY`,
+    ];
+  if (isAll)
+    return isOverSsh(deployment)
+      ? []
+      : [`Bring each folder of ${folder} to its host, and run there: kubectl apply -k NODE`];
+
   const startsAcme = changes.some(({ key, from }) => key === 'tls.acme.email' && from === undefined);
-  return [...(startsAcme ? [acmeStep(deployment)] : []), ...(steps.length > 0 ? steps : [NO_HOST_CHANGES])];
+  const pods = hosts.flatMap(({ site: { name }, effect }) =>
+    effect === undefined || isOverSsh(deployment)
+      ? []
+      : `For ${name}, ${RESTARTS[effect]}, and wait until its pod is ready: kubectl apply -k ${folder}/${name}`,
+  );
+  const isUnchanged = hosts.every(({ effect }) => effect === undefined);
+  return [...(startsAcme ? [acmeStep(deployment)] : []), ...(isUnchanged ? [NO_HOST_CHANGES] : pods)];
+}
+
+/** Lists the nodes that `holdfast deploy apply` would change, each with the effect. */
+export function nodeChanges(deployment: Deployment, { hosts }: Plan, isAll: boolean): string[] {
+  if (!isOverSsh(deployment)) return [];
+  if (isAll) return [hosts.map(({ site }) => site.name).join(', ')];
+  return hosts.flatMap(({ site, effect }) =>
+    effect === undefined ? [] : `${site.name}: ${RESTARTS[effect]}`,
+  );
+}
+
+/**
+ * Describes the one command that installs these machines, and who runs it.
+ * @param changes a line for each machine
+ */
+export function applySteps(
+  { deployment, exportTo }: Pick<Context, 'deployment' | 'exportTo'>,
+  changes: readonly string[],
+  publishes: boolean,
+): string[] {
+  if (changes.length === 0) return [];
+  const { machines, people } = deployment;
+  const list = changes.map((change) => `\n      ${change}`).join('');
+  const lacksAddress = changes.some(
+    (name) => [SNAPSHOT_JOB, PUBLISHER].includes(name) && !loginOf(deployment, name).ssh,
+  );
+  const address = lacksAddress
+    ? [`Name a machine that stays on, and has no node, in machines.${SNAPSHOT_JOB}.ssh.`]
+    : [];
+  const hasAdmins = Object.values(machines).some(
+    ({ admin = people.operator.name }) => admin !== people.operator.name,
+  );
+  if (!hasAdmins && exportTo === undefined)
+    return [...address, `Install the machines: holdfast deploy apply${publishes ? ' --publish' : ''}${list}`];
+  return [
+    ...address,
+    exportTo === undefined
+      ? 'Write a folder for each admin: holdfast deploy generate --export FOLDER'
+      : `Give each admin their folder from ${exportTo}, and delete it there.`,
+    `Each admin runs in their folder: holdfast deploy apply${list}`,
+    ...(publishes ? ["The publisher's admin adds --publish, and needs the custodians."] : []),
+  ];
 }
 
 function acmeStep({ runtime }: Deployment): string {

@@ -88,5 +88,5 @@ async function rebuildHost(deployment: Deployment, { url }: OwnLog, publisherSta
   await withDeploymentLock(deployment, () => restoreOwnLog(deployment.at(LOG_KEYS), url, root, log));
   await writeFiles(await load(deployment));
   print(`Entries in the rebuilt log: ${largest.size}. Make sure that the old host never runs again.`);
-  print(`Bring ${shownPath(deployment, LOG_HOST)} to the new host, and run there: sh ${LOG_HOST}/install.sh`);
+  print(`Then install the new host: holdfast deploy apply ${LOG_HOST}`);
 }

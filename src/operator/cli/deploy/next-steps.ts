@@ -12,7 +12,7 @@ import { oldCopySteps } from '../../deployment/custodians/old-copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
 import { fileOption } from '../../deployment/file/read.ts';
 import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
-import { isPublished, publisherOf } from '../../deployment/fleet-lineage/links.ts';
+import { isPublished } from '../../deployment/fleet-lineage/links.ts';
 import {
   APPROVE,
   CLIENTS,
@@ -33,7 +33,7 @@ import { type Release, releaseKeyOf } from '../../deployment/release/release.ts'
 import { spareStep } from '../../deployment/restore/next-steps.ts';
 import { copySteps } from '../../deployment/snapshots/operator-backup.ts';
 import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshots/secrets.ts';
-import { certificateSteps, installAllStep, installSteps } from './host-steps.ts';
+import { applySteps, certificateSteps, hostSteps, nodeChanges } from './host-steps.ts';
 
 /** Lists the steps that apply a plan, in their order. */
 export function nextSteps(context: Context, plan: Plan): string[] {
@@ -45,9 +45,16 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   const showsAll = plan.isFirst || deployment.runtime === 'appliance';
   const has = (part: Plan['parts'][number]): boolean => showsAll || plan.parts.includes(part);
   const isPending = pendingRoot(deployment, ceremonies) !== undefined;
-  const toLog = isPending || !takesUsers(own) ? [] : logSteps(context, has('log'), has('publisher'));
-  if (own.state === 'retired' && !isPending)
-    return toLog.length > 0 ? toLog : ['Nothing: this fleet is retired.'];
+  const members = publishedMembers(readFleetLineage(context));
+  const isLogged = !isPending && takesUsers(own) && deployment.level === 'logged';
+  const usesPublisher = isLogged && signedRoots(deployment).length > 0 && hasPublisher(members);
+  const publishes = usesPublisher && (has('log') || !isPublished(deployment));
+  const toLog = isLogged ? logSteps(context, has('log'), usesPublisher) : [];
+  const publisher = publishes || (usesPublisher && has('publisher')) ? [PUBLISHER] : [];
+  if (own.state === 'retired' && !isPending) {
+    const steps = [...toLog, ...applySteps(context, publisher, publishes)];
+    return steps.length > 0 ? steps : ['Nothing: this fleet is retired.'];
+  }
 
   const preparation = [
     ...copySteps(context),
@@ -55,35 +62,38 @@ export function nextSteps(context: Context, plan: Plan): string[] {
     ...oldCopySteps(context),
     ...plan.hosts.flatMap((host) => certificateSteps(deployment, host)),
     ...(isPending && !deployment.logged?.log ? signingSteps(context) : []),
-    ...(plan.parts.includes('logHost') ? logHostSteps(deployment) : []),
+    ...(plan.parts.includes('logHost') ? cosignerSteps(deployment) : []),
   ];
   // For appliances, `deploy up` does the remaining steps.
   if (isPending && deployment.runtime === 'appliance') return preparation;
+  const hasNewJob = has('snapshotJob') && hasSnapshotJob(release) && !lacksSharedSecret(deployment, release);
+  const machines = [
+    ...(plan.parts.includes('logHost') ? [LOG_HOST] : []),
+    ...nodeChanges(deployment, plan, showsAll),
+    ...publisher,
+    ...(hasNewJob && deployment.runtime !== 'kubernetes' ? [SNAPSHOT_JOB] : []),
+  ];
+  const publishing = [...toLog, ...applySteps(context, machines, publishes)];
   const publishesFirst = plan.hasNewRelease && !showsAll && signedRoots(deployment).length > 0;
   return [
     ...preparation,
-    ...(publishesFirst ? toLog : []),
-    ...(showsAll ? [installAllStep(deployment)] : installSteps(deployment, plan)),
+    ...(publishesFirst ? publishing : []),
+    ...hostSteps(deployment, plan, showsAll),
     ...policySteps(context),
-    ...(publishesFirst ? [] : toLog),
+    ...(publishesFirst ? [] : publishing),
     ...deployment.sites.flatMap((site) => custodySteps(site, ceremonies)),
-    ...snapshotSteps(deployment, release, has('snapshotJob')),
+    ...snapshotSteps(deployment, release, hasNewJob),
     ...(has('clients') && takesUsers(own) ? [`Give users the folder ${shown(CLIENTS)}.`] : []),
     ...(has('sheets') ? [`Give each custodian their sheet from ${shown(SHEETS)}.`] : []),
     ...(takesUsers(own) ? [] : ['When all nodes are ready, run: holdfast deploy succeed']),
   ];
 }
 
-function logSteps(context: Context, hasChanged: boolean, hasNewPublisher: boolean): string[] {
+function logSteps(context: Context, hasChanged: boolean, usesPublisher: boolean): string[] {
   const { deployment, ceremonies, release } = context;
-  if (deployment.level !== 'logged') return [];
   if (signedRoots(deployment).length === 0)
     return ['The fleet is pinned until you run "holdfast deploy root".'];
-  if (hasPublisher(publishedMembers(readFleetLineage(context))))
-    return [
-      ...standbyWitnessSteps(deployment, ceremonies),
-      ...publisherSteps(deployment, hasChanged, hasNewPublisher),
-    ];
+  if (usesPublisher) return standbyWitnessSteps(deployment, ceremonies);
   const timer = `Install the timer, as root: sh ${shownPath(deployment, `${OPERATOR}/install.sh`)}`;
   return [
     ...standbyWitnessSteps(deployment, ceremonies),
@@ -93,26 +103,11 @@ function logSteps(context: Context, hasChanged: boolean, hasNewPublisher: boolea
   ];
 }
 
-function logHostSteps(deployment: Deployment): string[] {
+function cosignerSteps(deployment: Deployment): string[] {
+  if (!readPartners(deployment).cosigners.some(({ joins }) => joins)) return [];
   const file = shownPath(deployment, REQUEST_FILE);
-  const hasRequest = readPartners(deployment).cosigners.some(({ joins }) => joins);
   return [
-    ...(hasRequest
-      ? [
-          `Cosigners that run Holdfast, and have yet to join, need ${file} and its digest: ${requestDigest(readRequest(file))}`,
-        ]
-      : []),
-    `Bring ${shownPath(deployment, LOG_HOST)} to a host of its own, and run there: sh ${LOG_HOST}/install.sh`,
-  ];
-}
-
-function publisherSteps(deployment: Deployment, hasChanged: boolean, hasNewPublisher: boolean): string[] {
-  const folder = shownPath(deployment, publisherOf(deployment).at(PUBLISHER));
-  const install = `Bring ${folder}, and nothing else, to the machine that stays online, and run there: sh ${PUBLISHER}/install.sh`;
-  if (!hasChanged && isPublished(deployment)) return hasNewPublisher ? [install] : [];
-  return [
-    `${install} --publish`,
-    `Or publish from here, and install it without --publish. ${publishStep(deployment)}`,
+    `Cosigners that run Holdfast, and have yet to join, need ${file} and its digest: ${requestDigest(readRequest(file))}`,
   ];
 }
 
@@ -131,19 +126,14 @@ export function showNext(done: string, steps: readonly string[]): void {
   print(`\n${done} Next:\n${steps.map((step) => `  * ${step}`).join('\n')}`);
 }
 
-function snapshotSteps(deployment: Deployment, release: Release, hasChanged: boolean): string[] {
-  if (!hasSnapshotJob(release)) return [];
+function snapshotSteps(deployment: Deployment, release: Release, hasNewJob: boolean): string[] {
   if (lacksSharedSecret(deployment, release))
     return [
       `Daily snapshots need ${SNAPSHOT_SECRET}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
     ];
-  if (!hasChanged) return [];
-  const install =
-    deployment.runtime === 'kubernetes'
-      ? `kubectl apply -k ${SNAPSHOT_JOB}`
-      : `sh ${SNAPSHOT_JOB}/install.sh`;
+  if (!hasNewJob || deployment.runtime !== 'kubernetes') return [];
   return [
-    `Bring ${shownPath(deployment, SNAPSHOT_JOB)} to a machine without a node, and once the nodes run: ${install}`,
+    `Bring ${shownPath(deployment, SNAPSHOT_JOB)} to a machine without a node, and once the nodes run: kubectl apply -k ${SNAPSHOT_JOB}`,
   ];
 }
 

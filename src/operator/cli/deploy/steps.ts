@@ -32,6 +32,9 @@ import { SIGNING_SOCKET } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
+import { exportAdminFolders } from '../../deployment/machines/admin-folders.ts';
+import { markUndelivered } from '../../deployment/machines/delivered-tokens.ts';
+import { inventoryOf } from '../../deployment/machines/inventory.ts';
 import { type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
 import { noteOf, readRelease } from '../../deployment/release/release.ts';
 import { hasSecretPerNode, makeSnapshotSecrets } from '../../deployment/snapshots/secrets.ts';
@@ -42,8 +45,14 @@ import { planResumption, type Resumption } from './resume.ts';
 
 export interface LoadOptions {
   readonly file: string;
+  readonly export?: string;
   readonly softhsm?: ReadonlyMap<string, string>;
   readonly tokenFiles?: ReadonlyMap<string, string>;
+}
+
+interface WriteOptions extends GenerationOptions {
+  /** The names of tokens that may go to their hosts a second time. */
+  readonly resendsTokens?: readonly string[] | undefined;
 }
 
 export interface HoldOptions {
@@ -62,13 +71,14 @@ export async function load({
   file,
   softhsm = new Map(),
   tokenFiles = new Map(),
+  export: exportTo,
 }: LoadOptions): Promise<Context> {
   const deployment = readDeployment(file);
   const ceremonies = new CeremonyHistory(deployment);
   requireCompatible(readFleetLineage({ deployment, ceremonies }));
   if (ceremonies.nextNumber > 1) requireSameFleet(deployment, ceremonies);
   const softHsms = new Map([...softhsm, ...tokenFiles].map(([node, folder]) => [node, resolve(folder)]));
-  return { deployment, ceremonies, softHsms, release: await readRelease(deployment) };
+  return { deployment, ceremonies, softHsms, exportTo, release: await readRelease(deployment) };
 }
 
 /**
@@ -76,8 +86,8 @@ export async function load({
  * @returns the ceremonies as they are now, and what has changed
  */
 export function writeFiles(
-  { deployment, release }: Context,
-  options: GenerationOptions = {},
+  { deployment, release, exportTo }: Context,
+  options: WriteOptions = {},
 ): Promise<{ ceremonies: CeremonyHistory; plan: Plan }> {
   return withLineageLock(deployment, async () => {
     const ceremonies = new CeremonyHistory(deployment);
@@ -88,12 +98,19 @@ export function writeFiles(
     generation.write();
     showChanges(generation.plan);
     await certifyHosts(deployment);
+    for (const token of options.resendsTokens ?? []) markUndelivered(deployment, token);
+    if (exportTo !== undefined)
+      exportAdminFolders(
+        deployment,
+        inventoryOf({ deployment, ceremonies, release }, generation.revisions),
+        exportTo,
+      );
     generation.finish();
     return { ceremonies, plan: generation.plan };
   });
 }
 
-export async function generateAll(context: Context, options: GenerationOptions = {}): Promise<void> {
+export async function generateAll(context: Context, options: WriteOptions = {}): Promise<void> {
   const { ceremonies, plan } = await writeFiles(context, options);
   showDowntime(plan);
   showNext('The files are written.', nextSteps({ ...context, ceremonies }, plan));

@@ -5,6 +5,7 @@ import { proposalsSchema } from '#protocol/attestation';
 import { fail, type Id } from '#protocol/base';
 import { readOperatorConfig } from '../../config.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
+import { reportInstallation } from '../../deployment/machines/reports.ts';
 import type { OperatorContext } from '../../publish/context.ts';
 import { type PublishOptions, publish, refresh } from '../../publish/publish.ts';
 import { READMISSION_COST, type ReadmissionFlags } from '../../publish/readmission.ts';
@@ -160,6 +161,7 @@ export function publishCommands(): readonly Command[] {
     )
       .option('--evidence <folder>', 'also renew what "holdfast operator evidence" publishes there')
       .action(async (options: RunOptions & { evidence?: string }) => {
+        await reportInstallation(options.config);
         await runPublishing(options, refresh);
         if (options.evidence !== undefined) await renewEvidence(options.evidence, options.config);
       })

@@ -23,6 +23,8 @@ export interface Context {
    * host.
    */
   readonly softHsms: ReadonlyMap<string, string>;
+  /** Where the admins' folders are written, along with the other files. */
+  readonly exportTo?: string | undefined;
 }
 
 export const ceremonyName = ({ deployment, ceremonies }: Context): string =>

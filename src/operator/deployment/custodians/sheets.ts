@@ -2,7 +2,7 @@
 import type { ShareFile } from '../../ceremony/cards/share-files.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment.ts';
 import { STORAGE_NOTICES } from '../hosts/pin-store.ts';
-import { type Files, SIGNING_SOCKET } from '../layout.ts';
+import { type Files, fileNameOf, SIGNING_SOCKET } from '../layout.ts';
 
 const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
   appliance: 'holdfast custodian give --node NODE',
@@ -33,7 +33,7 @@ export function sheets(deployment: Deployment, custody: readonly ShareFile[]): F
   const names = new Set(custody.flatMap(({ shares }) => shares.map(({ custodian }) => custodian)));
   const files = new Map<string, string>();
   for (const name of names) {
-    const base = name.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '-');
+    const base = fileNameOf(name);
     const own = custody.filter(({ shares }) => shares.some(({ custodian }) => custodian === name));
     files.set(
       files.has(`${base}.txt`) ? `${base}-${files.size}.txt` : `${base}.txt`,

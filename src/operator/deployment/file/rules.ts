@@ -18,6 +18,7 @@ import {
 } from '../deployment.ts';
 import { clientProfile, innerPorts, nodeConfig, tokenConfig } from '../hosts/configs.ts';
 import { isGroupNumber } from '../hosts/containers.ts';
+import { LOG_HOST, PUBLISHER, SNAPSHOT_JOB } from '../layout.ts';
 import { partnerProblems } from '../logged/partner-rules.ts';
 import { type Path, type Problem, when } from './problems.ts';
 import type { DeploymentFile } from './schema.ts';
@@ -34,8 +35,26 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
     ...peopleProblems(file, deployment),
     ...loggedProblems(file, deployment),
     ...partnerProblems(deployment),
+    ...machineProblems(file),
     ...generatedProblems(deployment),
   ];
+}
+
+function machineProblems({ machines, sites }: DeploymentFile): Problem[] {
+  const others: readonly string[] = [SNAPSHOT_JOB, PUBLISHER, LOG_HOST];
+  const names = sites.map(({ name }) => name);
+  return Object.keys(machines).flatMap((name) => [
+    ...when(
+      ![...names, ...others].includes(name),
+      ['machines', name],
+      `expected the name of a site, or one of ${others.join(', ')}`,
+    ),
+    ...when(
+      names.includes(name) && others.includes(name),
+      ['machines', name],
+      'a site has the same name as this machine',
+    ),
+  ]);
 }
 
 /** Validates the generated node.json and profile.json with their own schemas, to check keys that are passed through. */

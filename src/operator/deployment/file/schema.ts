@@ -8,6 +8,7 @@ import { word } from '#platform/system';
 import * as v from '#protocol/schema';
 import { WAIT_SECONDS } from '#protocol/trust';
 import { ageRecipient, personName, signer } from '../../ceremony/participants.ts';
+import { machine } from './machines.ts';
 import { address, described, extraKeys, matching, path, urlOrNone } from './values.ts';
 
 const custodians = v.list(
@@ -377,6 +378,10 @@ export const deploymentSchema = v.strictObject({
   ),
   snapshots: v.optional(snapshots, {}),
   logged: v.optional(logged),
+  machines: described(
+    v.optional(v.record(v.string(), machine), {}),
+    'How `holdfast deploy apply` reaches each site, and `snapshot-job`, `publisher` and `log-host`.',
+  ),
   node: extraKeys('every node.json'),
   profile: extraKeys("the clients' profile"),
 });

@@ -1,5 +1,6 @@
 /** Generates install.sh and its settings in install.env, for a host with systemd or Compose. */
 import { shellVariables } from '#platform/deployment';
+import { REMEDIES } from '#protocol/base';
 import { shareFileName } from '../../ceremony/cards/share-files.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { deployFile, type Files } from '../layout.ts';
@@ -17,6 +18,8 @@ export function installerFiles(
 ): Files {
   const all = {
     ...settings,
+    token_name: token,
+    quarantine_remedy: REMEDIES.quarantined,
     shares: shareFileName(token),
     known_shares: ceremonies.all
       .flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? [])
@@ -25,6 +28,7 @@ export function installerFiles(
   return {
     'install.sh': deployFile(script),
     'install-common.sh': deployFile('install-common.sh'),
+    'install-revision.sh': deployFile('install-revision.sh'),
     'ready.mjs': deployFile('ready.mjs'),
     'install.env': shellVariables(all),
   };

@@ -3,6 +3,7 @@
  * has the two tokens for publishing, and public files. It has no node's token, no spare, and neither the root key
  * nor the release key.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { moduleEnvironment } from '#hsm/config';
@@ -14,6 +15,7 @@ import { filesOf, withFilesIn } from '../ceremonies/token-files.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import type { FleetLineage, Member } from '../fleet-lineage/lineage.ts';
 import { deployFile, type Files, OPERATOR, PUBLISHER, within } from '../layout.ts';
+import { reportFile } from '../machines/reports.ts';
 import { programFiles } from '../release/program-files.ts';
 import type { Release } from '../release/release.ts';
 import { hasPublisher, operatorConfig, publishedMembers } from './operator-files.ts';
@@ -46,6 +48,7 @@ export function publisherFiles(lineage: FleetLineage, release: Release): Files {
   );
   const evidenceDir = deployment.logged?.evidenceDir ?? EVIDENCE_DIR;
   const program = programFiles(lineage.own.deployment, release);
+  const running = members.filter(({ state }) => state !== 'retired').map((member) => member.deployment);
   const settings = {
     name: deployment.name,
     stage: members.reduce(
@@ -58,6 +61,7 @@ export function publisherFiles(lineage: FleetLineage, release: Release): Files {
   };
   return within(deployment.at(PUBLISHER), {
     ...within('etc', configFiles(first, members)),
+    ...within('etc', reportFile(PUBLISHER, running)),
     ...(tokens && existsSync(tokens) && { [tokensName]: { copyOf: tokens } }),
     ...program.files,
     'install.sh': deployFile('publisher/install.sh'),

@@ -1,9 +1,9 @@
 /** Builds the record of generated files, with a separate digest for each process or party that reads them. */
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { normalize, relative } from 'node:path';
 import { parse } from 'yaml';
 import { hash } from '#protocol/statements';
-import type { Site } from '../deployment.ts';
+import type { Deployment, Site } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
 import { digestOf, settingsDigests } from '../hosts/restarts.ts';
@@ -23,7 +23,7 @@ import { measurementsOf } from '../logged/operator-files.ts';
 import { signedRoots } from '../logged/roots.ts';
 import type { Release } from '../release/release.ts';
 import { accountsOf } from './accounts.ts';
-import type { GenerationRecord, HostDigests } from './record.ts';
+import { type GenerationRecord, type HostDigests, readRecord } from './record.ts';
 import { settingsOf } from './settings.ts';
 
 /**
@@ -74,6 +74,30 @@ function hostDigestsOf(
     server: digestOf([settings.server, server]),
     reload: digestOfFiles(files),
   };
+}
+
+/**
+ * Whether a site's folder still has the settings that were generated last. It is true if there is no record to
+ * compare them with.
+ */
+export function hasRecordedSettings(deployment: Deployment, site: string): boolean {
+  const record = readRecord(deployment);
+  if (record === undefined) return true;
+  const folder = `${HOSTS}/${site}`;
+  const paths = record.paths.filter(
+    (path) => /\/(etc\/|units\/|compose\.yaml$)/.test(path) && existsSync(deployment.at(path)),
+  );
+  const files = inside(
+    folder,
+    Object.fromEntries(paths.map((path) => [path, readFileSync(deployment.at(path), 'utf8')])),
+  );
+  try {
+    const { server }: { core: unknown; server?: unknown } = DEFINITIONS[deployment.runtime](files);
+    return digestOf([settingsDigests(inside('etc', files)).server, server]) === record.hosts[site]?.server;
+  } catch {
+    // An edit has left a file that does not parse.
+    return false;
+  }
 }
 
 /**

@@ -137,6 +137,7 @@ export const EFFECTS: Rows = {
   'logged.evidenceDir': row('reload'),
   'logged.attestationsUrl': row('clients'),
   'logged.imagesUrl': row('clients'),
+  machines: row('nothing'),
   profile: row('clients'),
 };
 

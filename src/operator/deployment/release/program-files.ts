@@ -12,6 +12,7 @@ export function programFiles({ runtime }: Deployment, release: Release): { files
   return {
     files: {
       'install-program.sh': deployFile('install-program.sh'),
+      'install-revision.sh': deployFile('install-revision.sh'),
       ...(isUsable && { 'release.tar': { copyOf: release.file } }),
     },
     sha256: isUsable ? release.sha256 : '',

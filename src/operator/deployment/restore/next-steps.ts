@@ -12,9 +12,10 @@ export function installStep({ at, runtime, tls, sites }: Deployment, name: strin
   const folder = `${HOSTS}/${name}`;
   const hasCustodians = sites.some((site) => site.name === name && site.custody === 'cards');
   const unlock = hasCustodians ? ' Its custodians then unlock it.' : '';
+  const apply = `Run "holdfast deploy apply ${name} --force".${unlock}`;
   const install = {
-    systemd: `Bring ${folder} to its host, and run "sh ${name}/install.sh --unlock" there.`,
-    compose: `Bring ${folder} to its host, and run "sh ${name}/install.sh" there.${unlock}`,
+    systemd: apply,
+    compose: apply,
     kubernetes: `Run "kubectl apply -k ${folder}".${unlock}`,
     appliance: `Run "holdfast appliance install ${name} --key KEY".${unlock}`,
   }[runtime];

@@ -1,4 +1,5 @@
 /** Generates the folder for the machine that takes the daily snapshot (docs/operate/restore.md). */
+
 import { basename, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { readText } from '#platform/system';
@@ -11,8 +12,18 @@ import { addressedEntry } from '../certificates/addresses.ts';
 import type { Deployment } from '../deployment.ts';
 import { urlIn } from '../file/values.ts';
 import { cronJobFiles } from '../kubernetes/snapshot-job.ts';
-import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from '../layout.ts';
+import {
+  deployFile,
+  type Files,
+  LOGIN_CA,
+  PROJECT,
+  readAuthority,
+  SNAPSHOT_JOB,
+  SNAPSHOT_SECRET,
+  within,
+} from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
+import { reportFile } from '../machines/reports.ts';
 import type { Release } from '../release/release.ts';
 import {
   hasDailyCheck,
@@ -40,6 +51,8 @@ export function snapshotJobFiles(
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
   return {
     ...etc,
+    ...within('etc', reportFile(SNAPSHOT_JOB, [deployment])),
+    'install-revision.sh': deployFile('install-revision.sh'),
     // No escaping is needed, because the schema allows no quote in a folder's name.
     'install.env': `fleet='${id}'\nfolder='${folder}'\nsha256='${release.sha256}'\n`,
     ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : systemdFiles(deployment, release)),

@@ -12,6 +12,7 @@
  *   GET  /<SHA-256 of an origin, hex>/checkpoint   the latest cosigned checkpoint of that log
  *   GET  /<the same>/silence/<witness>             what this cosigner has heard of that log's witness
  *   GET  /health  /ready
+ *   GET  /installation                             what an installer has put on this host, for `holdfast doctor`
  *
  * The body of a POST has at most 128 KiB.
  */
@@ -19,6 +20,7 @@ import cors from 'cors';
 import type { Express, Request, Response } from 'express';
 import helmet from 'helmet';
 import type { Listener } from '#platform/http';
+import { INSTALLATION_PATH, readInstallation } from '#platform/installation';
 import {
   createApp,
   errorHandler,
@@ -135,7 +137,7 @@ function addWitnessRoutes(app: Express, witness: WitnessPort): void {
 export function startWitnessListener(
   witness: WitnessPort,
   log: LogPort | undefined,
-  options: HttpsServerOptions,
+  options: HttpsServerOptions & { readonly configFile?: string | undefined },
 ): Promise<Listener> {
   const app = createApp(options);
   app.use(helmet({ crossOriginResourcePolicy: { policy: 'cross-origin' } }));
@@ -150,6 +152,16 @@ export function startWitnessListener(
   );
   app.use(limitRate(options.requestsPerMinute));
   if (log !== undefined) addLogRoutes(app, log);
+  const { configFile } = options;
+  if (configFile !== undefined)
+    app.get(INSTALLATION_PATH, (_, response) =>
+      send(
+        response,
+        'application/json',
+        'never',
+        JSON.stringify({ installed: readInstallation(configFile) }),
+      ),
+    );
   addWitnessRoutes(app, witness);
   app.use(notFoundHandler);
   app.use(errorHandler(options.logger));

@@ -156,7 +156,7 @@ test('the first site to take over already gets its final folder, and sites with 
     /hosts\/node-3 .*due for node-1, node-2.*Then run: holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3/,
   );
   await restore();
-  expect(await adviceOn('node-1')).toMatch(/tls.csr certified.*install.sh --unlock/);
+  expect(await adviceOn('node-1')).toMatch(/tls.csr certified.*deploy apply node-1 --force/);
   expect([installedTokens(), onHost('node-3', 'fleet-entry.json')]).toEqual([SPARES, entry]);
   expect((await load({ file })).ceremonies.all).toHaveLength(3);
 });

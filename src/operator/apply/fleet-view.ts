@@ -1,0 +1,65 @@
+/** Asks the nodes at their public addresses whether they serve. That needs no login and no secret. */
+import { HttpClient } from '#platform/http';
+import { INSTALLATION_PATH, installationPage } from '#platform/installation';
+import { decodeText } from '#protocol/api';
+import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import { fetchReadiness } from '../clients/readiness.ts';
+import type { Inventory } from '../deployment/machines/inventory.ts';
+import { describe } from '../report.ts';
+
+const ANSWER_MS = 10_000;
+
+export class FleetView {
+  readonly #inventory: Inventory;
+  readonly #client: HttpClient;
+
+  constructor(inventory: Inventory) {
+    this.#inventory = inventory;
+    this.#client = new HttpClient({ tls: { ca: inventory.ca }, timeoutMs: ANSWER_MS, proxy: true });
+  }
+
+  /**
+   * Finds the nodes that do not serve, or that somebody may restart at any moment.
+   * @returns a sentence for each of them
+   */
+  async obstacles(names: readonly string[]): Promise<string[]> {
+    const nodes = this.#inventory.nodes.filter(({ name }) => names.includes(name));
+    const found = await Promise.all(
+      nodes.map(async ({ name, url }) => {
+        const why = await this.#obstacleAt(url).catch(
+          (error: unknown) => `does not answer (${describe(error)})`,
+        );
+        return why === undefined ? [] : `${name} ${why}`;
+      }),
+    );
+    return found.flat();
+  }
+
+  /** Whether a node serves an entry of the log that does not permit the release. A node refuses to start with that. */
+  async forbidsRelease(): Promise<boolean> {
+    const { nodes, fleet, measurement } = this.#inventory;
+    const answers = await Promise.allSettled(nodes.map(({ url }) => this.#client.read(`${url}/v1/bundle`)));
+    return answers.some((answer) => {
+      if (answer.status === 'rejected' || answer.value.status !== 200) return false;
+      const { entry } = parseSignedEntry(parseBundle(answer.value.body.toString()).entry);
+      const listed = entry.fleets.find((one) => one.fleet.id === fleet);
+      return listed !== undefined && !listed.measurements.some(({ digest }) => digest === measurement);
+    });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#client.close();
+  }
+
+  async #obstacleAt(url: string): Promise<string | undefined> {
+    // Read the flag first. In the other order, a whole installation could fail between the two requests.
+    const { status, body } = await this.#client.read(`${url}${INSTALLATION_PATH}`);
+    // Nodes of release 0.8 lack this route, and a fleet has such nodes during an upgrade.
+    if (status !== 200 && status !== 404) return `answers with status ${status}`;
+    if (status === 200 && decodeText(installationPage, body.toString(), 'the answer').isInstalling)
+      return 'is being installed';
+    const { ready, membership } = await fetchReadiness(`${url}/ready`, this.#client);
+    if (ready) return undefined;
+    return membership === 'voting' ? 'is not ready' : `is not ready (${membership})`;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Runs commands as root on another machine, through the system's `ssh` with the user's own configuration. All commands
+ * share one connection and one shell, so a lock that the shell takes lasts until the connection ends.
+ */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createReadStream, statSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { pipeline } from 'node:stream/promises';
+import { fail } from '#protocol/base';
+
+/** The remote shell ends after this long without a command, so that a vanished laptop does not keep its lock. */
+const IDLE_SECONDS = 120;
+const KEEP_ALIVE_MS = 30_000;
+
+/** Runs its arguments as root. sudo cannot ask for a password, because the connection has no terminal. */
+const AS_ROOT = 'if [ "$(id -u)" = 0 ]; then exec "$@"; else exec sudo -n "$@"; fi';
+/** Each line of the input is a command in base64. `read` takes no byte beyond its line, so a file can follow it. */
+const READ_COMMANDS = `while line=$(timeout ${IDLE_SECONDS} sh -c "read -r l && echo \\$l"); do eval "$(echo "$line" | base64 -d)"; done`;
+
+export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+
+const asRoot = (script: string): string => `sh -c ${quoted(AS_ROOT)} sh sh -c ${quoted(script)}`;
+
+export interface Outcome {
+  readonly status: number;
+  /** Standard output and standard error. */
+  readonly output: string;
+}
+
+export class RemoteShell {
+  readonly #destination: string;
+  readonly #ssh: ChildProcessWithoutNullStreams;
+  readonly #lines: AsyncIterator<string>;
+  readonly #closed: Promise<unknown>;
+  /** Marks the end of a command's output. */
+  readonly #marker = randomUUID();
+  readonly #keepAlive: NodeJS.Timeout;
+  #isBusy = false;
+  #errors = '';
+
+  constructor(destination: string) {
+    this.#destination = destination;
+    const options = ['-T', '-o', 'ServerAliveInterval=30'];
+    this.#ssh = spawn('ssh', [...options, '--', destination, asRoot(READ_COMMANDS)]);
+    this.#closed = once(this.#ssh, 'close').catch(({ message }: Error) => {
+      this.#errors += message;
+    });
+    this.#ssh.stderr.on('data', (text: Buffer) => {
+      this.#errors += text;
+    });
+    // A broken pipe also ends the output, and `#outcome` reports that with ssh's own words.
+    this.#ssh.stdin.on('error', () => undefined);
+    this.#lines = createInterface({ input: this.#ssh.stdout })[Symbol.asyncIterator]();
+    this.#keepAlive = setInterval(() => this.#isBusy || this.#ssh.stdin.write('\n'), KEEP_ALIVE_MS).unref();
+  }
+
+  /**
+   * Runs a command in the shell itself, so `exit`, `cd` and `exec` outlast it unless they are in parentheses.
+   * @param onLine gets the output as it arrives
+   * @throws `unreachable` if the connection ends
+   */
+  run(command: string, onLine?: (line: string) => void): Promise<Outcome> {
+    this.#send(`{ ${command}\n} </dev/null 2>&1`);
+    return this.#outcome(onLine);
+  }
+
+  /**
+   * As `run`, for a command that must succeed.
+   * @returns its output
+   */
+  async read(command: string): Promise<string> {
+    const { status, output } = await this.run(command);
+    return status === 0 ? output : fail('path', `${this.#destination}: ${output}`);
+  }
+
+  /** Copies a file, with the time of its last change. The folder above `to` must exist. */
+  async upload(from: string, to: string): Promise<void> {
+    const { size, mtimeMs } = statSync(from);
+    // End the shell if the file cannot be written. Otherwise the shell would take the rest of it for commands.
+    this.#send(
+      `head -c ${size} >${quoted(to)} || exit; touch -d @${Math.floor(mtimeMs / 1000)} ${quoted(to)}`,
+    );
+    const outcome = this.#outcome();
+    const sent =
+      size > 0 && pipeline(createReadStream(from, { end: size - 1 }), this.#ssh.stdin, { end: false });
+    await Promise.race([outcome, Promise.allSettled([sent]).then(() => outcome)]);
+  }
+
+  /**
+   * Runs a command over a second connection, at this terminal, so that custodians can type their cards.
+   * @returns its exit code
+   */
+  async interact(command: string): Promise<number> {
+    const ssh = spawn('ssh', ['-t', '--', this.#destination, asRoot(command)], { stdio: 'inherit' });
+    const [status] = await once(ssh, 'close');
+    return status ?? 1;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#keepAlive);
+    this.#ssh.stdin.end();
+    this.#ssh.kill();
+    await this.#closed;
+  }
+
+  #send(command: string): void {
+    this.#isBusy = true;
+    const marked = `${command}; printf '\\n%s %s\\n' ${this.#marker} $?`;
+    this.#ssh.stdin.write(`${Buffer.from(marked).toString('base64')}\n`);
+  }
+
+  async #outcome(onLine?: (line: string) => void): Promise<Outcome> {
+    const lines: string[] = [];
+    for (;;) {
+      const { done, value: line } = await this.#lines.next();
+      if (done) {
+        await this.#closed;
+        fail('unreachable', `ssh ${this.#destination}: ${this.#errors.trim() || 'the connection has ended'}`);
+      }
+      if (line.startsWith(this.#marker)) {
+        this.#isBusy = false;
+        return { status: Number(line.slice(this.#marker.length)), output: lines.join('\n') };
+      }
+      if (line === '') continue;
+      lines.push(line);
+      onLine?.(line);
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Reads what an installer has left beside a program's configuration (deploy/install-revision.sh). `holdfast doctor`
+ * compares that with the deployment file. It finds mistakes, and proves nothing about a hostile machine.
+ */
+import { createHash, createHmac } from 'node:crypto';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import * as v from '#protocol/schema';
+
+export const INSTALLATION_PATH = '/installation';
+/** The file that `holdfast deploy apply` touches every second while it may restart a node. */
+export const INSTALLING_FILE = 'installing';
+/** After this time the file is left over from a power cut. */
+const INSTALLING_MS = 60_000;
+
+/** The machines that listen nowhere, and so report their installation to the nodes. */
+export const REPORTING_MACHINES = ['snapshot-job', 'publisher'] as const;
+export type ReportingMachine = (typeof REPORTING_MACHINES)[number];
+
+export const installation = v.object({
+  revision: v.text(64),
+  /** The checksum of the configuration file, which shows an edit. */
+  config: v.text(64),
+});
+export type Installation = v.Output<typeof installation>;
+
+export const installationReports = v.record(
+  v.string(),
+  v.object({ ...installation.entries, atMs: v.int(0) }),
+);
+
+/** What a node or a log answers at INSTALLATION_PATH. */
+export const installationPage = v.object({
+  installed: v.optional(installation),
+  isInstalling: v.optional(v.boolean()),
+  reports: v.optional(installationReports),
+});
+export type InstallationPage = v.Output<typeof installationPage>;
+
+export const checksumOf = (content: string | Uint8Array): string =>
+  createHash('sha256').update(content).digest('hex');
+
+/** @returns undefined if no installer has finished there */
+export function readInstallation(configFile: string): Installation | undefined {
+  const file = join(dirname(configFile), 'revision');
+  if (!existsSync(file)) return undefined;
+  return { revision: readFileSync(file, 'utf8').trim(), config: checksumOf(readFileSync(configFile)) };
+}
+
+export function isInstalling(configFile: string): boolean {
+  const touched = statSync(join(dirname(configFile), INSTALLING_FILE), { throwIfNoEntry: false });
+  return touched !== undefined && Math.abs(Date.now() - touched.mtimeMs) < INSTALLING_MS;
+}
+
+/** Derives the secret with which a machine reports to a node. It opens none of the node's other routes. */
+export const reportSecret = (snapshotSecretDigest: string, machine: ReportingMachine): string =>
+  createHmac('sha256', snapshotSecretDigest).update(`holdfast/installation/${machine}`).digest('hex');
