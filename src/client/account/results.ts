@@ -2,7 +2,7 @@
  * Defines the results of a `BackupAccount`'s actions, and maps the errors of the lower layer to them. Pure.
  */
 import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
-import { type MissingNodes, RefusedInput, TooEarly, withoutDoubt } from '#protocol/client';
+import { type MissingNodes, RefusedInput } from '#protocol/client';
 import type { CancelResult } from './changes/announcements.ts';
 import type { Contacts } from './changes/contacts.ts';
 import type { Deletion } from './deletion/delete.ts';
@@ -10,6 +10,7 @@ import type { Moved } from './move/move.ts';
 import type { AccountItem } from './reading/items.ts';
 import { formatTime } from './state/messages.ts';
 import type { AccountProblem } from './state/types.ts';
+import { waitIn, withoutDoubt } from './vault/causes.ts';
 import type { UnfinishedFleet } from './vault/results.ts';
 
 /** What an action would lose. */
@@ -223,7 +224,7 @@ function describeFailure(error: HoldfastError, nowMs: number): ActionResult {
   const reason = cause instanceof RefusedInput ? cause.reason : undefined;
   if (reason !== undefined || INPUT_CODES.includes(code))
     return { kind: 'refused', reason: reason ?? code, message: sentence(message) };
-  const wait = TooEarly.waitIn(error);
+  const wait = waitIn(error);
   if (wait) return { ...waitUntil(nowMs + 1000 * wait.secondsLeft), ...(wait.onHold && { onHold: true }) };
   return CONFLICT_CODES.includes(code) ? STATE_CHANGED : { kind: 'unavailable', ...problemOf(error) };
 }

@@ -13,3 +13,6 @@ export function ignoreFleetFailure(error: unknown): undefined {
   if (isFleetFailure(error)) return undefined;
   throw error;
 }
+
+/** No node answered, and a request ran out of time. */
+export class TimedOut extends HoldfastError {}

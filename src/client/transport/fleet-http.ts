@@ -28,7 +28,7 @@ import {
 import { failAsReported, mostCommonCause } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
 import * as v from '#protocol/schema';
-import { TimedOut } from './read-all.ts';
+import { TimedOut } from './fleet-failure.ts';
 
 /** The parts of a `Response` that clients read. */
 export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'body'> {

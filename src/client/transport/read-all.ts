@@ -3,11 +3,8 @@
  * one by one, between the thief's. So the last ones can time out in every try, although the first ones are answered.
  * (Attack: a thief floods a busy fleet, and the owner never gets the complete reading that a rotation begins with.)
  */
-import { HoldfastError } from '#protocol/base';
 import { allEnded } from './all-settled.ts';
-
-/** No node answered, and a request ran out of time. */
-export class TimedOut extends HoldfastError {}
+import { TimedOut } from './fleet-failure.ts';
 
 /** Repeats the readings that timed out, as long as each round completes another. No request outlives it. */
 export async function readAll<Item, T>(

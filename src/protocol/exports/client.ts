@@ -24,7 +24,6 @@ export {
   RefusedInput,
   refuseInput,
   TooEarly,
-  withoutDoubt,
 } from '../quorum/client/change-errors.ts';
 export {
   type Authority,

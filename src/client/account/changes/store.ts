@@ -11,7 +11,6 @@ import {
   ownerOf,
   ownerScalar,
   readRecoveryCode,
-  TooEarly,
   type UnreportedOwner,
 } from '#protocol/client';
 import {
@@ -41,6 +40,7 @@ import {
   requireDeposited,
   skipFleet,
 } from '../vault/account.ts';
+import { waitIn } from '../vault/causes.ts';
 import type { StoreOptions } from '../vault/results.ts';
 import { endRecovery } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
@@ -211,7 +211,7 @@ export async function storeCode(
   };
   await changeMethod(account, RECOVERY_CODE, deposit).catch(async (error: unknown) => {
     const isAnnounced =
-      error instanceof HoldfastError && error.code === 'cooling-off' && !TooEarly.waitIn(error)?.onHold;
+      error instanceof HoldfastError && error.code === 'cooling-off' && !waitIn(error)?.onHold;
     if (!isAnnounced || keeps(await client.registration(PASSCODE), key)) throw error;
     // This key has been replaced meanwhile. Drop the announced code, which would give the account back to
     // this key a week later.

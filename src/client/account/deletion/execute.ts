@@ -3,13 +3,14 @@
  * deletion is planned again.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { type Deposited, failInDoubt, InDoubt, type PendingDeposit, TooEarly } from '#protocol/client';
+import { type Deposited, failInDoubt, InDoubt, type PendingDeposit } from '#protocol/client';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
 import type { RemoveOptions } from '../../low-level/options.ts';
 import { sleep } from '../../transport/abort.ts';
 import { changeMethod } from '../changes/interrupted.ts';
 import { isOccupied, type Slot, swapOf, writePlaceholder } from '../reading/slots.ts';
 import { type Account, requireDeposited } from '../vault/account.ts';
+import { waitIn } from '../vault/causes.ts';
 
 export interface Step {
   readonly slot: Slot;
@@ -114,7 +115,7 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
  */
 function outcomeOf({ slot, action, tombstone }: Step, error: HoldfastError): Outcome {
   const { code } = error;
-  const wait = TooEarly.waitIn(error);
+  const wait = waitIn(error);
   if (code === 'cooling-off' && wait) return { kind: 'waiting', ...wait };
   // For a handle, a cancellation counts as a conflict: the next review of the account will find it.
   if (code === 'stale-generation' || (code === 'cancelled' && tombstone)) return { kind: 'conflict' };

@@ -3,13 +3,13 @@
  * (docs/spec/rotation.md, invariant 3).
  */
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
-import { withoutDoubt } from '#protocol/client';
 import { KEY_HISTORY, SECRETS } from '#protocol/registration';
 import { type AppSecrets, mergeAppSecrets } from '../../attachments/app-secrets.ts';
 import { secretsIn } from '../changes/secrets.ts';
 import type { AccountItem } from '../reading/items.ts';
 import { isOccupied, type Slot } from '../reading/slots.ts';
 import { type BackupKey, keeps } from '../vault/account.ts';
+import { withoutDoubt } from '../vault/causes.ts';
 
 /**
  * Returns the slots that may be the only way to a key or to secrets, and that the rotation cannot carry over.

@@ -6,7 +6,7 @@
  * as `interrupted`.
  */
 import { fail, type HoldfastError, type Id } from '#protocol/base';
-import { type Deposited, hasOpenVote, isSettled, ownerOf, TooEarly } from '#protocol/client';
+import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS, TYPED_METHODS } from '#protocol/registration';
 import type { AppSecrets } from '../../attachments/app-secrets.ts';
 import { cancelChanges, pendingChanges } from '../../low-level/pending-changes.ts';
@@ -29,6 +29,7 @@ import {
   unlessFull,
 } from '../reading/slots.ts';
 import { type Account, type BackupKey, inAllFleets, keeps, requireDeposited } from '../vault/account.ts';
+import { waitIn } from '../vault/causes.ts';
 import type { UnfinishedFleet } from '../vault/results.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
 import { addEarlierKeys, carriesAll } from './earlier-keys.ts';
@@ -176,7 +177,7 @@ export async function emptyFleet(at: Account, revocation: Revocation): Promise<r
 
 /** Describes a fleet that did not answer, or in which `emptyFleet` threw. */
 export function describeUnfinished(fleet: Id, error: HoldfastError): UnfinishedFleet {
-  const wait = TooEarly.waitIn(error);
+  const wait = waitIn(error);
   return { fleet, code: error.code, message: error.message, ...(wait && { secondsLeft: wait.secondsLeft }) };
 }
 

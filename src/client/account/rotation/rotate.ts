@@ -49,6 +49,7 @@ import {
   secretOf,
   textOf,
 } from '../vault/account.ts';
+import { waitIn } from '../vault/causes.ts';
 import type { RotateOptions, UnfinishedFleet } from '../vault/results.ts';
 import { cautiousPolicy } from './cautious-policy.ts';
 import { requireConsent, requireConsentToDrop, unopenedAmong } from './consent.ts';
@@ -159,7 +160,7 @@ export async function rotate(
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, replaced });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
-    if (TooEarly.waitIn(error)?.onHold && !resumed) throw error;
+    if (waitIn(error)?.onHold && !resumed) throw error;
     return failInDoubt(
       error,
       'The old key may still have power, and the new passcode may be active: repeat the rotation with the same passcode',

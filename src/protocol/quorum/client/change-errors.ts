@@ -14,11 +14,7 @@ export function failInDoubt(error: unknown, advice?: string): never {
   throw new InDoubt(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
 }
 
-/** Returns the error that `failInDoubt` has wrapped, or else the error itself. */
-export const withoutDoubt = (error: unknown): unknown =>
-  error instanceof InDoubt ? withoutDoubt(error.cause) : error;
-
-export interface Wait {
+interface Wait {
   readonly secondsLeft: number;
   /** Set if nothing is announced, as after a restore. */
   readonly onHold?: true;
@@ -26,27 +22,19 @@ export interface Wait {
 
 /** It is too early for the call. */
 export class TooEarly extends HoldfastError {
-  readonly #wait: Wait;
+  readonly wait: Wait;
 
   constructor(code: Code, message: string, evidence: Evidence & Wait) {
     super(code, message, evidence);
-    this.#wait = { secondsLeft: evidence.secondsLeft, ...(evidence.onHold && { onHold: true }) };
-  }
-
-  /** Returns the wait that an error demands, if it demands one. */
-  static waitIn(error: unknown): Wait | undefined {
-    const cause = withoutDoubt(error);
-    return cause instanceof TooEarly ? cause.#wait : undefined;
+    this.wait = evidence;
   }
 }
-
-/** With `request-expired`, a node's `secondsLeft` describes the device's clock, and is no wait. */
-const WAITING_CODES: readonly Code[] = ['cooling-off', 'overloaded', 'rate-limited'];
 
 /** Throws the error that nodes have sent. */
 export function failAsReported(code: Code, message: string, evidence: Evidence = {}): never {
   const { secondsLeft } = evidence;
-  if (!WAITING_CODES.includes(code) || typeof secondsLeft !== 'number') fail(code, message, evidence);
+  // With `request-expired`, the number describes the device's clock, and is no wait.
+  if (code === 'request-expired' || typeof secondsLeft !== 'number') fail(code, message, evidence);
   throw new TooEarly(code, message, { ...evidence, secondsLeft });
 }
 
