@@ -1,5 +1,5 @@
 /** Provides `Inventory`, which lists the packs in a storage, and tells which of them a backup may rely on. */
-import type { Chunk } from './format/chunk-table.ts';
+import type { Place } from './format/chunk-table.ts';
 import { type Listing, type Session, subjectOf } from './session.ts';
 
 export class Inventory {
@@ -25,7 +25,7 @@ export class Inventory {
   }
 
   /** Tells whether the listings show the chunk as present and undamaged. */
-  holds({ pack, offset, length }: Omit<Chunk, 'hash'>): boolean {
+  holds({ pack, offset, length }: Place): boolean {
     return offset + length <= (this.packs.get(pack) ?? 0) && !this.damaged.has(pack);
   }
 
@@ -34,7 +34,7 @@ export class Inventory {
     return this.#condemned.has(pack);
   }
 
-  isUsable(chunk: Chunk): boolean {
+  isUsable(chunk: Place): boolean {
     return this.holds(chunk) && !this.isCondemned(chunk.pack);
   }
 }

@@ -34,7 +34,7 @@ function extend(extents: Extents, pack: string, end: number): void {
 function extentsOf(chunks: ChunkTable): Extents {
   const extents: Extents = new Map();
   for (let row = 0; row < chunks.length; row += 1) {
-    const { pack, offset, length } = chunks.get(row);
+    const { pack, offset, length } = chunks.placeOf(row);
     extend(extents, pack, offset + length);
   }
   return extents;

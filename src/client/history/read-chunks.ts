@@ -53,6 +53,7 @@ export async function* readChunks(
   { hashesAll = false, get = (pack: string, range: ByteRange) => session.get('packs', pack, range) } = {},
 ): AsyncGenerator<ReadChunk> {
   let window = await download(get, takeWindow(wanted));
+  let opening: Promise<ReadChunk>[] = [];
   while (window.chunks.length > 0) {
     const next = inBackground(download(get, takeWindow(wanted)));
     const { spans } = window;
@@ -63,10 +64,21 @@ export async function* readChunks(
       if (span.unread === 0) session.release(span.bytes);
       return read;
     };
-    for (const group of groupsOf(window.chunks))
-      for (const read of group.map((chunk) => inBackground(openAndRelease(chunk)))) yield read;
+    for (const group of groupsOf(window.chunks)) {
+      // Begin this group before the last one is handed out, so that other threads have work meanwhile.
+      const earlier = opening;
+      opening = group.map((chunk) => inBackground(openAndRelease(chunk)));
+      for (const read of earlier) yield read;
+    }
+    // Hold the last group back only if the next window is there, because its download may be slow, or fail.
+    const isNextThere = await Promise.race([next, opening[0]]).then(
+      (first) => first && 'spans' in first,
+      () => false,
+    );
+    if (!isNextThere) for (const read of opening.splice(0)) yield read;
     window = await next;
   }
+  for (const read of opening) yield read;
 }
 
 /** Groups the chunks that are opened at once, so that a platform can use several cores. */
@@ -76,12 +88,12 @@ function* groupsOf(chunks: readonly ItemChunk[]): Generator<ItemChunk[]> {
   for (const chunk of chunks) {
     group.push(chunk);
     bytes += chunk.plainBytes;
-    if (bytes < WINDOW_BYTES) continue;
+    if (bytes < WINDOW_BYTES / 2) continue;
     yield group;
     group = [];
     bytes = 0;
   }
-  yield group;
+  if (group.length > 0) yield group;
 }
 
 function takeWindow(wanted: Iterator<ItemChunk>): ItemChunk[] {

@@ -1,10 +1,18 @@
-/** Tests the backup of a large database through a second connection, while the app goes on. */
-import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+/** Tests the backup of a large database while the app goes on, with a second connection and without one. */
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/history/node/index.ts';
 import { newFolder } from '../history/samples.ts';
@@ -32,28 +40,29 @@ class App {
   onSlowQuery: (sql: string) => void = () => undefined;
   threadCount = 0;
 
-  static async start(setUp = 'PRAGMA journal_mode = WAL'): Promise<App> {
+  static async start(setUp = 'PRAGMA journal_mode = WAL', hasReader = true): Promise<App> {
     const app = new App();
     app.db.exec(`${setUp}; ${FILL}; PRAGMA wal_checkpoint(TRUNCATE)`);
     const adapter = sqliteDatabase(app.db, () => app.open());
+    const withReader: typeof adapter.withReader = async (use) => {
+      app.isReading = true;
+      await adapter.withReader?.((query, slowQuery) =>
+        use(query, (sql) => {
+          app.onSlowQuery(sql);
+          app.threadCount += 1;
+          return Promise.resolve(slowQuery!(sql)).finally(() => (app.threadCount -= 1));
+        }),
+      );
+      app.isReading = false;
+    };
     app.backups = openBackups({
       ...{ account: (await app.world.phone()).account, folder: app.folder, stateFolder: newFolder() },
       remote: app.world.bucket.storage((verb) => app.onRequest(verb)),
       retryDelaysMs: [0],
       database: {
-        ...adapter,
+        ...{ path: adapter.path, whileClosed: adapter.whileClosed },
         withConnection: (use) => use((sql) => (app.lent.push(sql) ? app.db.prepare(sql).all() : [])),
-        async withReader(use) {
-          app.isReading = true;
-          await adapter.withReader?.((query, slowQuery) =>
-            use(query, (sql) => {
-              app.onSlowQuery(sql);
-              app.threadCount += 1;
-              return Promise.resolve(slowQuery!(sql)).finally(() => (app.threadCount -= 1));
-            }),
-          );
-          app.isReading = false;
-        },
+        ...(hasReader && { withReader }),
       },
     });
     onTestFinished(() => app.db.close());
@@ -284,3 +293,59 @@ it.each(['PRAGMA journal_mode = DELETE', 'PRAGMA locking_mode = EXCLUSIVE; PRAGM
     await app.expectExactCopy();
   },
 );
+
+describe.each(['WAL', 'DELETE'])('without a reader, in journal mode %s,', (mode) => {
+  const start = () => App.start(`PRAGMA journal_mode = ${mode}`, false);
+
+  it('an idle app waits neither for the copy nor for the check, and no file is left', async () => {
+    const app = await start();
+    const copyAtOnce = vi.spyOn(nodeFileSystem, 'copy');
+    onTestFinished(() => copyAtOnce.mockRestore());
+    await app.backUp();
+    await app.expectExactCopy();
+    expect(copyAtOnce).not.toHaveBeenCalled();
+    expect(app.lent.filter((sql) => sql.includes('quick_check'))).toEqual([]);
+    expect(readdirSync(join(app.own, 'temporary'))).toEqual([]);
+  });
+
+  it.each([
+    ['its own connection', (app: App) => app.db],
+    ['another connection', (app: App) => new DatabaseSync(app.path)],
+  ])('a write on %s during the copy is noticed, even if the file’s times do not show it', async (_, open) => {
+    const app = await start();
+    const { stat } = nodeFileSystem;
+    const frozen = vi
+      .spyOn(nodeFileSystem, 'stat')
+      .mockImplementation((path) => ({ ...stat(path), stamp: '' }));
+    onTestFinished(() => frozen.mockRestore());
+    afterEachRead((offset) => {
+      if (offset !== 1 << 20) return;
+      const db = open(app);
+      db.exec(`${REWRITE}; PRAGMA wal_checkpoint(TRUNCATE)`);
+      if (db !== app.db) db.close();
+    });
+    await app.backUp();
+    expect(await app.inBackup((db) => [integrityOf(db), countIn(db, 'now')])).toEqual(['ok', 9000]);
+  });
+
+  it('damage is found, and protects the snapshot before', async () => {
+    const app = await start();
+    await app.backUp();
+    app.db.close();
+    const file = await open(app.path, 'r+');
+    await file.write(Buffer.alloc(4096, 7), { position: 500 * 4096 });
+    await file.close();
+    app.open();
+    await app.backups.backUp();
+    expect(app.backups.state.alerts.map(({ kind }) => kind)).toContain('corrupt-database');
+    expect((await app.world.history().list()).filter(({ isCorrupt }) => isCorrupt)).toHaveLength(1);
+  });
+
+  it('the app’s connection checks a database that needs a function of the app', async () => {
+    const app = await start();
+    app.db.function('twice', { deterministic: true }, (value) => 2 * Number(value));
+    app.db.exec('CREATE TABLE numbers (n, doubled AS (twice(n)) NOT NULL); INSERT INTO numbers VALUES (1)');
+    expect(await app.backups.backUp()).not.toHaveProperty('databaseFindings');
+    expect(app.lent.filter((sql) => sql.includes('quick_check'))).toHaveLength(1);
+  });
+});

@@ -1,8 +1,8 @@
-/** Tests which chunks are compressed, and that the shared zlib streams behave like new ones, whatever they did before. */
+/** Tests which chunks are compressed, and that chunks which share a zlib stream do not affect each other. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import { expect, it, vi } from 'vitest';
-import { compressIfSmaller } from '../../../src/client/history/backup/compress.ts';
+import { expect, it } from 'vitest';
+import { compressIfSmaller, looksRandom } from '../../../src/client/history/backup/compress.ts';
 import { nodePrimitives } from '../../../src/client/history/node/primitives.ts';
 import { deflate, inflate } from '../../../src/client/history/node/zlib.ts';
 import { digestOf, noise } from './site.ts';
@@ -21,7 +21,7 @@ it("deflate and inflate agree with Node's functions on intact, extended, truncat
     maxLength: 40,
     size: 'max',
   });
-  const property = fc.property(cases, async (all) => {
+  const property = fc.asyncProperty(cases, async (all) => {
     const tried = all.map(async ([bytes, isText, harm, at]) => {
       const data = isText ? Buffer.alloc(bytes, `text ${at}`) : noise(at, bytes);
       const whole = Buffer.concat([deflateRawSync(data), noise(at, harm === 'append' ? 9 : 0)]);
@@ -40,15 +40,50 @@ it("deflate and inflate agree with Node's functions on intact, extended, truncat
   await fc.assert(property, { numRuns: 10 });
 });
 
-it.each([1500, 4096, 8192, 1 << 20])(
+it('inflate returns an intact chunk whatever is wrong with the others in its batch', async () => {
+  const harms = fc.constantFrom('none', 'none', 'none', 'flip', 'longer', 'shorter', 'ends early');
+  const cases = fc.array(fc.tuple(fc.integer({ min: 2, max: 40_000 }), harms, fc.nat()), { minLength: 8 });
+  const property = fc.asyncProperty(cases, async (all) => {
+    const chunks = await Promise.all(
+      all.map(async ([bytes, harm, at]) => {
+        const data = Buffer.from(noise(at, bytes).map((byte) => byte % 16));
+        const own = Buffer.from(await deflate(data));
+        if (harm === 'flip') own[at % own.length]! ^= 4;
+        const input = harm === 'ends early' ? Buffer.concat([deflateRawSync(data), own]) : own;
+        return {
+          data,
+          harm,
+          input,
+          bytesMax: bytes + Number(harm === 'shorter') - Number(harm === 'longer'),
+        };
+      }),
+    );
+    const outcomes = await Promise.all(
+      chunks.map(({ input, bytesMax }) => outcomeOf(() => inflate(input, bytesMax))),
+    );
+    for (const [at, { data, harm }] of chunks.entries())
+      if (harm !== 'flip') expect(outcomes[at]).toBe(harm === 'longer' ? 'refused' : digestOf(data));
+  });
+  await fc.assert(property, { numRuns: 50 });
+});
+
+it('inflate takes one zlib call for many results of deflate, and each is valid alone', async () => {
+  const pages = Array.from({ length: 40 }, (_, at) => Buffer.alloc(8192, `page ${at % 3}`));
+  const deflated = await Promise.all(pages.map(deflate));
+  expect(deflated.map((one) => inflateRawSync(one))).toEqual(pages);
+  const inflated = await Promise.all(deflated.map((one) => inflate(one, 8192)));
+  expect(inflated.map(digestOf)).toEqual(pages.map(digestOf));
+  expect(new Set(inflated.map(({ buffer }) => buffer)).size).toBe(1);
+});
+
+it.each([600, 1500, 4096, 8192, 1 << 20])(
   'a chunk of %i bytes is compressed if a part of it is not random',
   async (bytes) => {
-    const counting = { ...nodePrimitives, deflate: vi.fn(deflate) };
-    for (let seed = 0; seed < 5; seed += 1) await compressIfSmaller(counting, noise(seed, bytes));
-    expect(counting.deflate).not.toHaveBeenCalled();
+    for (let seed = 0; seed < 5; seed += 1) expect(looksRandom(noise(seed, bytes))).toBe(true);
     for (const start of [0, bytes >> 1, Math.floor(0.8 * bytes)]) {
       const content = noise(start, bytes).fill(0, start, start + Math.floor(bytes / 5));
-      expect((await compressIfSmaller(counting, content)).length).toBeLessThan(0.95 * bytes);
+      expect(looksRandom(content)).toBe(false);
+      expect((await compressIfSmaller(nodePrimitives, content)).length).toBeLessThan(0.95 * bytes);
     }
   },
 );

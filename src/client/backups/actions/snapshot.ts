@@ -1,6 +1,7 @@
 /** Makes one snapshot of the app's data, and notes what the person must be asked about it. */
 import { assert, fail } from '#protocol/base';
 import type { BackupPolicy, ReportedLoss } from '../../history/backup/policy.ts';
+import { inBackground } from '../../history/concurrency.ts';
 import { union } from '../../history/device-state.ts';
 import { itemOfFile } from '../../history/files/file-item.ts';
 import type { Manifest } from '../../history/format/manifest.ts';
@@ -65,9 +66,11 @@ export async function itemsOfFolder(call: Call, mayUpload: SnapshotOptions['mayU
   };
 }
 
-type KnownDatabase = {
-  readonly [Name in 'usedBytes' | 'key' | 'isCorrupt']?: PreparedData[Name] | undefined;
-};
+interface KnownDatabase {
+  readonly usedBytes?: number | undefined;
+  readonly key?: string | undefined;
+  readonly isCorrupt?: boolean | Promise<boolean> | undefined;
+}
 
 /**
  * Returns the part of a policy that replaced data shares with the device's own. It notes nothing in the record.
@@ -78,7 +81,7 @@ export function policyOf(call: Call, remote: Remote, data: KnownDatabase): Backu
   const { database, layout, record, control } = call;
   const { name: mainName } = layout.main;
   return {
-    ...{ databaseKey, isCorrupt },
+    ...{ databaseKey, isCorrupt: Promise.resolve(isCorrupt) },
     ...{ mainName, appVersion: call.options.appVersion, awaited: awaitedNames(record) },
     ...{
       held: [],
@@ -94,6 +97,7 @@ export function policyOf(call: Call, remote: Remote, data: KnownDatabase): Backu
     onLoss: async () => undefined,
     onMissingPacks: () => undefined,
     onPublished: () => undefined,
+    yieldToEventLoop: () => call.files.yieldToEventLoop(),
   };
 }
 
@@ -105,8 +109,9 @@ interface Reports {
 
 function ownPolicyOf(call: Call, remote: Remote, data: PreparedData, reports: Reports): BackupPolicy {
   const { losses, restoredFrom, onOffer, change, vacuumed } = call.record;
+  const isCorrupt = inBackground(data.integrity.then((found) => found.isCorrupt));
   return {
-    ...{ ...policyOf(call, remote, data), restoredFrom, onOffer, change, vacuumed },
+    ...{ ...policyOf(call, remote, { ...data, isCorrupt }), restoredFrom, onOffer, change, vacuumed },
     held: losses.flatMap(({ held }) => held),
     heldForRollback: losses.flatMap(({ held, needsRollback }) => (needsRollback ? held : [])),
     onLoss: (loss) => noteLoss(call, loss),
@@ -152,15 +157,16 @@ export async function saveSnapshot(
 
   const skipped = sortSkipped(call, items, result.skipped, misnamed);
   await noteResult(call, remote, result, { ...published, ...skipped, items, deleted });
+  const { isCorrupt, findings } = await data.integrity;
   const last = { id: result.id, timeMs: call.clock() };
   if (!isPreliminary)
     await call.update((record) => ({
       ...{ last, change: published.lineage.change, restoredFrom: undefined, onOffer: [] },
-      corruptSince: data.isCorrupt ? (record.corruptSince ?? result.id) : undefined,
+      corruptSince: isCorrupt ? (record.corruptSince ?? result.id) : undefined,
       wasIntact: record.corruptSince ? record.wasIntact : record.last !== undefined,
       ...withOthers(record, published, call.clock()),
     }));
-  return { ...skipped, id: result.id, findings: data.findings, hasMetDamage };
+  return { ...skipped, id: result.id, findings, hasMetDamage };
 }
 
 interface Made extends Published, Skipped {

@@ -11,7 +11,7 @@ import { readKey, requireWayToKey } from './database-key.ts';
 import { readJsonLines, writeJsonLines } from './text-files.ts';
 
 /** One state of the app's data, ready to be backed up. */
-export interface PreparedData extends MarkedData, Pick<CopiedData, 'changes'> {
+export interface PreparedData extends CopiedData {
   /** The path of a file with the main file's content, or with its `changes`. */
   readonly file: string;
   /** The key of an encrypted database. */
@@ -93,15 +93,16 @@ export async function stampsOfFiles(call: Call): Promise<ReadonlyMap<string, str
 
 export const newMark = (): string => toHex(systemRandom(12));
 
-export async function markFolder({ files, layout }: Call): Promise<PreparedData & CopiedData> {
+export async function markFolder({ files, layout }: Call): Promise<PreparedData & MarkedData> {
   const { path } = layout.main;
   const marks = [...(await readJsonLines(files, path)).map(String), newMark()];
   await writeJsonLines(files, path, marks);
-  const checked = { isCorrupt: false, findings: [], hasCipher: false };
+  const intact = { isCorrupt: false, findings: [] };
+  const checked = { ...intact, integrity: Promise.resolve(intact), hasCipher: false };
   return { ...checked, marks, usedBytes: 0, file: path, stampBeforeMark: '', stamp: '' };
 }
 
-async function copyDatabase(call: Call, database: Database): Promise<PreparedData & CopiedData> {
+async function copyDatabase(call: Call, database: Database): Promise<PreparedData> {
   const { files, layout } = call;
   files.makeFolders(parentOf(layout.copy));
   const key = await readKey(call);
@@ -129,6 +130,7 @@ export async function withPreparedData<T>(call: Call, work: (data: PreparedData)
     files.remove(layout.chunkList);
     return await withPreparedData(call, work);
   } finally {
+    await database?.whenChecked();
     await files.removeLarge(layout.copy);
   }
 }

@@ -33,7 +33,7 @@ const digestIn = (list: Uint8Array, row: number): Uint8Array =>
 const hashIn = (list: Uint8Array, row: number): Uint8Array =>
   list.subarray(row * ROW_BYTES + DIGEST_BYTES, (row + 1) * ROW_BYTES);
 
-type ReadDatabase = NonNullable<FileSystem['readDatabase']>;
+export type ReadDatabase = NonNullable<FileSystem['readDatabase']>;
 
 export class ChangedChunks {
   readonly #files: FileSystem;
@@ -84,7 +84,10 @@ export class ChangedChunks {
     const item = manifest.items.get(main.name);
     const list = this.#list.slice();
     let row = 0;
-    for (const { hash } of item ? chunksOf(manifest, item) : []) hashIn(list, row++).set(hash);
+    for (const { hash } of item ? chunksOf(manifest, item) : []) {
+      if (row % BLOCK_CHUNKS === 0) await this.#files.yieldToEventLoop();
+      hashIn(list, row++).set(hash);
+    }
     try {
       this.#files.remove(chunkList);
       await this.#files.write(chunkList, 0, streamOf([list]));

@@ -1,12 +1,14 @@
 /** Marks the app's database and copies its file, on the connections that the app lends. */
 import { fail } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
+import { waitForNextTick } from '../../history/files/file-item.ts';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { withRetries } from '../../history/retry.ts';
+import { throwIfAborted } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
 import type { AppDatabase, Query } from '../options.ts';
 import { hasCode } from '../state/problems.ts';
-import { ChangedChunks } from './changed-chunks.ts';
+import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
@@ -19,8 +21,9 @@ import { addMark, describe, type Marks } from './marks.ts';
  */
 const CHECKPOINTS_PER_LOAN = 10;
 
-/** A smaller database is copied whole, which takes less time than starting a thread for its check. */
-const READER_FROM_BYTES = 8 << 20;
+/** A smaller database is checked and copied while the app waits, which takes less time than starting a thread. */
+const LARGE_BYTES = 8 << 20;
+const PIECE_BYTES = 1 << 20;
 
 export interface MarkedData extends Marks, Integrity {
   /** True if SQLCipher has a key for it. Other encryption shows only in the file's header. */
@@ -28,7 +31,9 @@ export interface MarkedData extends Marks, Integrity {
 }
 
 /** The database's stamps show whether the app has written to it between two backups. */
-export interface CopiedData extends MarkedData {
+export interface CopiedData extends Omit<MarkedData, keyof Integrity> {
+  /** The result of the check, which may still be running. */
+  readonly integrity: Promise<Integrity>;
   readonly stampBeforeMark: string;
   readonly stamp: string;
   /** Set if the copy has only the chunks that changed. */
@@ -55,6 +60,14 @@ function* beginReading(reader: Connection): Steps<void> {
   yield* reader.rows('SELECT count(*) FROM main.sqlite_master');
 }
 
+/** Returns a string that changes if any connection writes. It does not depend on the times of files. */
+function* writesSeenBy(connection: Connection): Steps<string> {
+  const counters = ['SELECT total_changes()', 'PRAGMA main.data_version', 'PRAGMA main.schema_version'];
+  const counts: number[] = [];
+  for (const sql of counters) counts.push(yield* connection.number(sql));
+  return counts.join();
+}
+
 interface Surroundings {
   readonly files: FileSystem;
   readonly signal: AbortSignal | undefined;
@@ -68,6 +81,7 @@ export class Database {
   readonly #path: string;
   readonly #signal: AbortSignal | undefined;
   readonly #pausesMs: readonly number[];
+  #checking: Promise<unknown> = Promise.resolve();
 
   constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs }: Surroundings) {
     this.#app = app;
@@ -79,19 +93,36 @@ export class Database {
   }
 
   /**
-   * Checks the database, adds a mark, and copies its file page for page. The copy is never opened, so it needs no key,
-   * collation or function of the app.
+   * Checks the database, adds a mark, and copies its file page for page. So the copy needs no key,
+   * collation or function of the app. Await `whenChecked` before you remove it.
    * @throws `store-damaged` if it is too corrupt for a mark; `store-unavailable` if it stays busy, or a statement fails
    */
   async markAndCopy(): Promise<CopiedData> {
-    const { readDatabase } = this.#files;
-    if (readDatabase && (await this.#hasReader()))
+    const { readDatabase, queryCopy } = this.#files;
+    if (!readDatabase || !queryCopy || this.#files.stat(this.#path).bytes < LARGE_BYTES) {
+      const { isCorrupt, findings, ...beforeMark } = await this.#whenFree((lent) => this.#checkAndMark(lent));
+      return {
+        ...beforeMark,
+        ...(await this.#copyUnderLock()),
+        integrity: Promise.resolve({ isCorrupt, findings }),
+      };
+    }
+    if (await this.#hasReader())
       return this.#markAndCopyChanges(
         new ChangedChunks(this.#files, readDatabase, this.#layout, this.#signal),
       );
-    const checked = await this.#whenFree((connection) => this.#checkAndMark(connection));
-    const copied = await this.#whenFree((connection) => this.#withEmptyLog(connection, this.#copyFile()));
-    return { ...checked, ...copied };
+    const beforeMark = await this.#whenFree((connection) => this.#mark(connection));
+    const copied = (await this.#copyUnlessWritten(readDatabase)) ?? (await this.#copyUnderLock());
+    const integrity = inBackground(
+      this.#checkCopy(new Connection((sql) => queryCopy(this.#layout.copy, sql))),
+    );
+    this.#checking = integrity;
+    return { ...beforeMark, ...copied, integrity };
+  }
+
+  /** Waits until no check uses the copy or the app's connection. */
+  async whenChecked(): Promise<void> {
+    await allEnded([this.#checking]);
   }
 
   /**
@@ -157,9 +188,9 @@ export class Database {
     );
   }
 
-  /** Tells whether the database is large and in WAL mode, and a second connection can read it. */
+  /** Tells whether the database is in WAL mode, and a second connection can read it. */
   async #hasReader(): Promise<boolean> {
-    if (!this.#app.withReader || this.#files.stat(this.#path).bytes < READER_FROM_BYTES) return false;
+    if (!this.#app.withReader) return false;
     const mode = await this.#borrowReader(async ({ quick }) => {
       await runSteps(this.#requireOwnFile(quick));
       return runSteps(quick.column('PRAGMA main.journal_mode'));
@@ -172,7 +203,8 @@ export class Database {
     const read = () => this.#borrowReader((reader) => this.#copyChanges(reader, changes));
     const { integrity, ...copied } = await withRetries(read, this.#pausesMs, this.#signal);
     // The reader lacks the app's own functions, collations and tokenizers, which the check may need.
-    return { ...beforeMark, ...copied, ...(integrity ?? (await this.#whenFree(checkIntegrity))), changes };
+    const found = integrity ?? (await this.#whenFree(checkIntegrity));
+    return { ...beforeMark, ...copied, integrity: Promise.resolve(found), changes };
   }
 
   /** Copies the changed chunks and checks the database, while the app goes on writing to the log. */
@@ -217,13 +249,50 @@ export class Database {
     return { hasCipher, stampBeforeMark };
   }
 
+  /** The app's connection has the last word, because the other SQLite lacks its key, functions and extensions. */
+  async #checkCopy(copy: Connection): Promise<Integrity> {
+    const found = await runSteps(checkWhole(copy)).catch(unlessUnavailable);
+    return found?.isCorrupt === false ? found : this.#whenFree(checkIntegrity);
+  }
+
+  /**
+   * Copies the file while the app goes on. Without a reader, nothing keeps the file from changing.
+   * @returns undefined if the app has written meanwhile
+   */
+  async #copyUnlessWritten(read: ReadDatabase): Promise<Copy | undefined> {
+    const before = await this.#whenFree((connection) =>
+      this.#withEmptyLog(connection, writesSeenBy(connection)),
+    );
+    await waitForNextTick(this.#files.stat(this.#path).changedMs);
+    await this.#files.removeLarge(this.#layout.copy);
+    await this.#files.write(this.#layout.copy, 0, this.#piecesWhile(before.stamp, read));
+    const { result: writes, ...copied } = before;
+    const isUnchanged = writes === (await this.#whenFree(writesSeenBy)) && this.stamp() === copied.stamp;
+    if (isUnchanged && this.#files.stat(this.#layout.copy).bytes === this.#files.stat(this.#path).bytes)
+      return copied;
+    await this.#files.removeLarge(this.#layout.copy);
+    return undefined;
+  }
+
+  async *#piecesWhile(stamp: string, read: ReadDatabase): AsyncGenerator<Uint8Array> {
+    const { bytes } = this.#files.stat(this.#path);
+    for (let offset = 0; offset < bytes && this.stamp() === stamp; offset += PIECE_BYTES) {
+      throwIfAborted(this.#signal);
+      yield read(this.#path, offset, new Uint8Array(PIECE_BYTES));
+    }
+  }
+
+  #copyUnderLock(): Promise<Copy> {
+    return this.#whenFree((connection) => this.#withEmptyLog(connection, this.#copyFile()));
+  }
+
   *#copyFile(): Steps<void> {
     this.#files.remove(this.#layout.copy);
     yield this.#files.copy(this.#path, this.#layout.copy);
   }
 
   /** Runs the work while the write lock is held, and the file alone has the whole database. */
-  *#withEmptyLog(connection: Connection, work: Steps<void>): Steps<Copy> {
+  *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<Copy & { result: T }> {
     for (let tries = 0; tries < CHECKPOINTS_PER_LOAN; tries += 1) {
       const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;
       if (isBlocked) break;
@@ -234,17 +303,17 @@ export class Database {
   }
 
   /** @returns undefined if the write-ahead log is not empty, and the work has not begun */
-  *#locked(connection: Connection, work: Steps<void>): Steps<Copy | undefined> {
+  *#locked<T>(connection: Connection, work: Steps<T>): Steps<(Copy & { result: T }) | undefined> {
     if (this.#files.find(`${this.#path}-wal`)?.bytes) return undefined;
     const stamp = this.stamp();
     const changes = yield* connection.number('SELECT total_changes()');
     const data = yield* describe(connection);
-    yield* work;
+    const result = yield* work;
     if (changes !== (yield* connection.number('SELECT total_changes()')) || stamp !== this.stamp())
       fail(
         'store-unavailable',
         'the app has written to the connection while it was lent: lock it in "withConnection"',
       );
-    return { ...data, stamp };
+    return { ...data, stamp, result };
   }
 }

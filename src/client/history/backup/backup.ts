@@ -83,7 +83,7 @@ async function run(
     const atStart = await readCurrentCatalogue(session);
     await checkKeyIfTurnedOff(session, atStart);
     const checkpoints = new Checkpoints(session, atStart);
-    const found = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), rules);
+    const found = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), rules, policy);
     const reusable = repack ? withoutPacks(found) : found;
     const { descent } = reusable;
     if (policy && reusable.base && lacksPacks(atStart, reusable.base)) policy.onMissingPacks();

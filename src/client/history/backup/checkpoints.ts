@@ -56,7 +56,7 @@ export class Checkpoints {
    * Notes an item that was read, and writes a checkpoint if one is due. An item without a version is skipped,
    * because every try reads it anyway.
    */
-  async add(manifest: Manifest, item: StoredItem): Promise<void> {
+  async add(item: StoredItem, manifestSoFar: () => Promise<Manifest>): Promise<void> {
     if (item.version === undefined || rowsOf(item) > ROWS_MAX) return;
     const pending = this.#pending;
     pending.items.push(item);
@@ -67,12 +67,8 @@ export class Checkpoints {
     this.#pending = { items: [], bytes: 0, rows: 0 };
     const id = this.#catalogue.keys.current.newId(nextSequence(this.#catalogue));
     this.#stored.push(id);
-    await writeDocument(
-      this.#session,
-      CHECKPOINT,
-      id,
-      encodeManifest(excerpt(manifest, pending.items)),
-    ).catch(unlessFailed);
+    const content = encodeManifest(excerpt(await manifestSoFar(), pending.items));
+    await writeDocument(this.#session, CHECKPOINT, id, content).catch(unlessFailed);
   }
 
   async discard(): Promise<void> {

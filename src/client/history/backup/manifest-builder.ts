@@ -1,6 +1,6 @@
 /** Turns items into the rows of a manifest. It reuses the earlier copy of an unchanged item, and reads the others. */
 import { HoldfastError } from '#protocol/base';
-import { type Chunk, ChunkTable } from '../format/chunk-table.ts';
+import type { Chunk } from '../format/chunk-table.ts';
 import type { Keyring } from '../format/epoch.ts';
 import {
   chunksOf,
@@ -8,7 +8,6 @@ import {
   LARGE_CHUNK_BYTES,
   type Manifest,
   type StoredItem,
-  withinLimit,
 } from '../format/manifest.ts';
 import { free } from '../memory.ts';
 import { readChunks } from '../read-chunks.ts';
@@ -34,14 +33,12 @@ export class ManifestBuilder {
   readonly #reusable: Reusable;
   readonly #chunks: ChunkWriter;
   readonly #items = new Map<string, StoredItem>();
-  readonly #rows = new ChunkTable();
   /**
    * The chunks that were moved to a new pack, by their old hash. The value is undefined for a chunk that
    * could not be read.
    */
   readonly #moved = new Map<string, Chunk | undefined>();
   readonly #buffer = new Uint8Array(LARGE_CHUNK_BYTES);
-  readonly manifest: Manifest = { items: this.#items, chunks: this.#rows };
   readonly skipped: SkippedItem[] = [];
 
   constructor(session: Session, keys: Keyring, reusable: Reusable, packer: Packer) {
@@ -49,6 +46,17 @@ export class ManifestBuilder {
     this.#keys = keys;
     this.#reusable = reusable;
     this.#chunks = new ChunkWriter(session, keys, reusable, packer);
+  }
+
+  /** The packs that the rows name so far. */
+  get packs(): readonly string[] {
+    return this.#chunks.rows.packs;
+  }
+
+  /** Returns the manifest of the items so far, once all their chunks are in packs. */
+  async manifest(): Promise<Manifest> {
+    await this.#chunks.flush();
+    return { items: this.#items, chunks: this.#chunks.rows };
   }
 
   /**
@@ -77,14 +85,14 @@ export class ManifestBuilder {
         this.skipped.push({ name, why: fingerprint.message, kept: true });
       return undefined;
     }
-    const firstRow = this.#rows.length;
+    const firstRow = this.#chunks.rowCount;
     try {
       this.#items.set(name, await this.#read(item, fingerprint));
       return this.#items.get(name);
     } catch (error) {
       if (!(error instanceof Unreadable)) throw error;
       if (!skipsUnreadable) throw error.reason;
-      this.#rows.truncate(firstRow);
+      await this.#chunks.truncate(firstRow);
       const kept = await this.#carryOver(copiesIn(this.#reusable.descent.lastCopies, item));
       this.skipped.push({ name, why: error.message, kept });
       return undefined;
@@ -115,8 +123,8 @@ export class ManifestBuilder {
     for (const copy of copies) {
       const chunks = this.#locate(copy) ?? (await this.#move([copy]).then(() => this.#locate(copy)));
       if (chunks === undefined) continue;
-      this.#items.set(copy.item.name, { ...copy.stored, firstRow: this.#rows.length });
-      for (const chunk of chunks) this.#addRow(chunk);
+      this.#items.set(copy.item.name, { ...copy.stored, firstRow: this.#chunks.rowCount });
+      await this.#chunks.addRows(chunks, copy.item);
       return true;
     }
     return false;
@@ -145,7 +153,7 @@ export class ManifestBuilder {
       hashesAll: true,
     })) {
       const { inPlace = false, compress = true } = wanted.get(chunk) as Item;
-      const [moved] = await this.#chunks.write(content ? [content] : [], { inPlace, compress });
+      const moved = content && (await this.#chunks.store(content, { inPlace, compress }));
       this.#moved.set(String(chunk.hash), moved);
       if (content !== undefined) free(content);
     }
@@ -158,11 +166,11 @@ export class ManifestBuilder {
   async #read(item: Item, before: Fingerprint, readings = 1): Promise<StoredItem> {
     const { name, version } = item;
     const inPlace = Boolean(item.inPlace);
-    const firstRow = this.#rows.length;
+    const firstRow = this.#chunks.rowCount;
     let bytes = 0;
     const known = item.blocks?.((hash) => this.#chunks.find(hash));
     for await (const block of known ?? blocksOf(item, this.#buffer, this.#session.signal)) {
-      for (const chunk of await this.#chunks.write(block.chunks, item)) this.#addRow(chunk);
+      await this.#chunks.addRows(block.chunks, item);
       bytes += block.bytes;
       this.#session.advance('bytes', block.bytes);
     }
@@ -176,12 +184,8 @@ export class ManifestBuilder {
           item: name,
         }),
       );
-    this.#rows.truncate(firstRow);
+    await this.#chunks.truncate(firstRow);
     return this.#read(item, after, readings + 1);
-  }
-
-  #addRow(chunk: Chunk): void {
-    withinLimit('chunks', this.#rows.add(chunk) + 1);
   }
 }
 

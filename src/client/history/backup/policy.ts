@@ -52,7 +52,8 @@ export interface BackupPolicy {
   readonly database: SizedItem | undefined;
   readonly vacuumed?: Vacuumed | undefined;
   readonly databaseKey: string | undefined;
-  readonly isCorrupt: boolean;
+  /** The check of the database may run beside the upload. */
+  readonly isCorrupt: Promise<boolean>;
   /** The data's last known change, unless the app has written to the database since. */
   readonly change: DataChange | undefined;
   readonly appVersion: string | undefined;
@@ -70,5 +71,7 @@ export interface BackupPolicy {
   onLoss(loss: ReportedLoss): Promise<void>;
   /** Called if the storage's listing lacks a pack of the previous snapshot. */
   onMissingPacks(): void;
+  /** Lets the app run during long work. */
+  yieldToEventLoop(): Promise<void>;
   onPublished(published: Published, manifest: Manifest): void;
 }

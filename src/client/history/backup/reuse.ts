@@ -3,7 +3,7 @@
 import { type Catalogue, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
 import type { Entry } from '../entry.ts';
-import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
+import { type Chunk, ChunkIndex, ChunkTable, type Place } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Base, Descent } from '../lineage/descent.ts';
@@ -12,6 +12,7 @@ import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { type FullManifest, ManifestReader } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
+import type { BackupPolicy } from './policy.ts';
 
 /**
  * If checkpoints cover at least this fraction of a pack, the rest is assumed to be padding, and the pack's
@@ -20,6 +21,7 @@ import { sparsePacks } from './compaction.ts';
 const KNOWN_PART = 7 / 8;
 /** The most devices whose chunks a backup looks for. Each manifest takes time and memory. */
 const SHARED_BASES_MAX = 4;
+const ROWS_PER_TURN = 4096;
 
 export interface Reusable {
   readonly descent: Descent;
@@ -57,6 +59,7 @@ export async function findReusable(
   catalogue: Catalogue,
   unfinished: Manifest,
   rules: LineageRules,
+  policy: BackupPolicy | undefined,
 ): Promise<Reusable> {
   const { keys, inventory } = catalogue;
   const reader = new ManifestReader(session, catalogue, () => true);
@@ -82,7 +85,7 @@ export async function findReusable(
 
   const base = bases[0]?.manifest;
   const sparse = await choosePacksToCompact(session, catalogue, base);
-  const isReusable = (chunk: Chunk): boolean =>
+  const isReusable = (chunk: Place): boolean =>
     inventory.isUsable(chunk) &&
     !sparse.has(chunk.pack) &&
     !reader.damagedPacks.has(chunk.pack) &&
@@ -93,15 +96,16 @@ export async function findReusable(
     bases.flatMap(({ manifest, isBelieved }) => (isBelieved ? [] : tablesOf(manifest))),
   );
   let hasUnusable = false;
-  const indexes = [...tables, unfinished.chunks, loose].map((table) => {
-    const index = new ChunkIndex(table);
+  const indexes = [...tables, unfinished.chunks, loose].map((table) => new ChunkIndex(table));
+  for (const index of indexes) {
+    const { table } = index;
     for (let row = 0; row < table.length; row += 1) {
-      const chunk = table.get(row);
+      if (row % ROWS_PER_TURN === 0) await policy?.yieldToEventLoop();
+      const chunk = table.placeOf(row);
       if (isReusable(chunk) && !(mayBeForged.has(table) && keys.isCurrent(chunk.pack))) index.include(row);
       else hasUnusable = true;
     }
-    return index;
-  });
+  }
   const epochs = new Set([...named].map((pack) => keys.epochOf(pack)));
   const believed = bases.filter(({ isBelieved }) => isBelieved);
   return {

@@ -47,7 +47,6 @@ export class Upload {
     { skipUnreadable, mainName }: { readonly skipUnreadable: boolean; readonly mainName: string | undefined },
   ): Promise<Uploaded> {
     const session = this.#session;
-    const { manifest, skipped } = this.#builder;
     const { base } = this.#reusable;
     const sizes =
       session.reportsProgress || mainName ? await sizesOf(items.values()) : new Map<string, number>();
@@ -59,15 +58,17 @@ export class Upload {
       if (this.#reusable.hasUnusable) await this.#builder.compact(inOrder);
       for (const item of inOrder) {
         const read = await this.#builder.add(item, skipUnreadable || isPending(item));
-        if (read !== undefined && !this.#uploader.isRefused) await checkpoints.add(manifest, read);
+        if (read !== undefined && !this.#uploader.isRefused)
+          await checkpoints.add(read, () => this.#builder.manifest());
         leftBytes -= sizes.get(item.name) ?? 0;
         session.expectBytes(leftBytes);
         // Cap the count, so that a second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);
       }
+      const manifest = await this.#builder.manifest();
       this.unneeded = this.#unusedSoFar();
       await this.#packer.flush(manifest.chunks);
-      return { manifest, root: await this.#storeParts(manifest), skipped };
+      return { manifest, root: await this.#storeParts(manifest), skipped: this.#builder.skipped };
     } finally {
       await this.#uploader.settle();
     }
@@ -96,7 +97,7 @@ export class Upload {
   }
 
   #unusedSoFar(): string[] {
-    const used = new Set(this.#builder.manifest.chunks.packs);
+    const used = new Set(this.#builder.packs);
     return this.#reusable.unfinishedPacks.filter((pack) => !used.has(pack));
   }
 

@@ -61,12 +61,16 @@ export interface FileSystem {
    * @returns fewer bytes only at the end of the file
    */
   readDatabase?(path: string, offset: number, buffer: Uint8Array): Uint8Array;
+  /** Runs a statement on another thread, with the platform's own SQLite. So nothing else may have the database open. */
+  queryCopy?(path: string, sql: string): Promise<readonly object[]>;
   rename(from: string, to: string): void;
   /** Removes a file or an empty folder. A missing one is no error. */
   remove(path: string): void;
   /** Removes a file as `remove` does. For a large one, the app does not wait while the system frees its space. */
   removeLarge(path: string): Promise<void>;
   syncFile(path: string): Promise<void>;
+  /** Writes what waits for this folder's disk in one go, so that syncing many of its files is quick. It guarantees nothing. */
+  flushDisk?(folder: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   sha256(data: string | Uint8Array): Uint8Array;
   /**

@@ -5,18 +5,20 @@
 import { fail, HoldfastError, toHex } from '#protocol/base';
 import { inTurn } from '../../account/vault/call-queue.ts';
 import { throwIfAborted } from '../../transport/abort.ts';
-import { allEnded } from '../../transport/all-settled.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
-import { streamOf } from '../source.ts';
 import type { FailedItem, ItemInfo, Restored } from '../types.ts';
+import { Batches } from './batches.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
 import { bytesOnDisk, NoRoom, roomIn } from './room.ts';
 
 export const STAGING = '.holdfast-partial';
-/** How many files may wait for fsync while the download continues. */
+/** How many files are synced at once. */
 const SYNCS_AT_ONCE = 32;
-const BUFFERED_BYTES_MAX = 512 << 10;
+/** From this many files on, flushing their disk first saves time. */
+const FLUSH_FROM_FILES = 100;
+/** A large file is synced after each such amount, so that the disk works during the download. */
+const UNSYNCED_BYTES_MAX = 32 << 20;
 /** How much is written before the disk is measured again, because other apps write too. */
 const UNMEASURED_BYTES_MAX = 32 << 20;
 /** The suffixes of SQLite's logs. SQLite applies such a log to any database with the matching name. */
@@ -37,13 +39,6 @@ export function unlessFailing<T>(work: () => T, codes?: readonly string[]): T | 
     if (codes !== undefined && !codes.includes((error as { code?: string }).code ?? '')) throw error;
     return undefined;
   }
-}
-
-/** Reads all pieces into memory now, and returns an iterable that replays them. */
-async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
-  const all: Uint8Array[] = [];
-  for await (const piece of pieces) all.push(piece);
-  return streamOf(all);
 }
 
 /** Callbacks that let the caller control and observe how each restored file gets its final name. */
@@ -83,6 +78,12 @@ export function restoreFiles(
   );
 }
 
+interface Written {
+  readonly item: ItemInfo;
+  /** The path of its partial file. */
+  readonly part: string;
+}
+
 class FolderRestore {
   readonly #files: FileSystem;
   readonly #snapshot: Snapshot;
@@ -98,7 +99,8 @@ class FolderRestore {
   /** The items to download, each with its start offset. */
   readonly #offsets = new Map<string, number>();
   readonly #refused: FailedItem[] = [];
-  readonly #placing: Promise<void>[] = [];
+  /** The items that are written, and wait for their sync and their name. */
+  readonly #written = new Batches<Written>((batch) => this.#placeAll(batch));
   /** The room on the disk beyond the planned items. */
   #roomBytes = 0;
   /** The size of the items that do not fit. */
@@ -117,7 +119,7 @@ class FolderRestore {
 
   async run(): Promise<Restored> {
     const restored = await this.#download();
-    await Promise.all(this.#placing);
+    this.#written.throwIfFailed();
     if (this.#unfitBytes > 0) throw new NoRoom(this.#base, this.#unfitBytes - this.#roomBytes);
     // Keep the partial files of items that were not selected, because an app restores its database first on
     // every try.
@@ -151,7 +153,7 @@ class FolderRestore {
         { ...this.#options, plan: (chosen) => this.#plan(chosen) },
       );
     } finally {
-      await allEnded(this.#placing);
+      await this.#written.end();
       await mapConcurrently([...this.#folders], (folder) => this.#files.syncFolder(folder));
     }
   }
@@ -176,9 +178,8 @@ class FolderRestore {
     if (`${path}/`.toLowerCase().startsWith(`${this.#staging}/`.toLowerCase()))
       fail('path', 'the restore needs this name itself');
     this.#makeFolder(parentOf(path));
-    const mayExist = !this.#newFolders.has(parentOf(path));
-    if (mayExist) this.#refuseLogs(name);
-    const there = mayExist ? this.#files.find(path) : undefined;
+    this.#refuseLogs(name);
+    const there = this.#newFolders.has(parentOf(path)) ? undefined : this.#files.find(path);
     if (there?.kind === 'file' && there.bytes === bytes && (await compare(path)) === bytes) {
       this.#options.placement?.onPlaced(name);
       return this.#files.syncFile(path);
@@ -209,6 +210,8 @@ class FolderRestore {
   }
 
   #refuseLogs(name: string): void {
+    // A new folder has no leftover log. If the app makes one there, its database is in the item's place.
+    if (this.#newFolders.has(parentOf(`${this.#root}/${name}`))) return;
     for (const log of LOG_SUFFIXES.map((suffix) => name + suffix)) {
       // Ignore errors about the name: with the suffix, it may be too long for the file system.
       const there = unlessFailing(() => this.#files.find(`${this.#root}/${log}`), REFUSALS);
@@ -225,17 +228,37 @@ class FolderRestore {
     this.#requireRoom(item);
     const part = this.#partOf(item.name);
     const offset = this.#offsets.get(item.name) ?? 0;
-    // Buffer a small item in memory, so that the next item can begin while this one waits for the disk.
-    const isSmall = item.bytes <= BUFFERED_BYTES_MAX;
-    const written = this.#files.write(part, offset, isSmall ? await buffered(pieces) : pieces);
-    if (!isSmall) await written;
-    const placed = written.then(() => this.#place(item, part));
-    this.#placing.push(inBackground(placed.catch((error) => this.#noteRefusal(item, error))));
-    if (this.#placing.length > SYNCS_AT_ONCE) await this.#placing.shift();
+    const isLarge = item.bytes - offset > UNSYNCED_BYTES_MAX;
+    await this.#files.write(part, offset, isLarge ? this.#syncedOnTheWay(part, pieces) : pieces);
+    await this.#written.add({ item, part });
   }
 
-  async #place({ name, bytes }: ItemInfo, part: string): Promise<void> {
+  async *#syncedOnTheWay(part: string, pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let syncing: Promise<void> | undefined;
+    let unsyncedBytes = 0;
+    for await (const piece of pieces) {
+      unsyncedBytes += piece.length;
+      yield piece;
+      if (unsyncedBytes < UNSYNCED_BYTES_MAX) continue;
+      await syncing;
+      syncing = inBackground(this.#files.syncFile(part));
+      unsyncedBytes = 0;
+    }
+    // The system reports a failed write only to one sync.
+    await syncing;
+  }
+
+  async #placeAll(batch: readonly Written[]): Promise<void> {
+    if (batch.length >= FLUSH_FROM_FILES) await this.#files.flushDisk?.(this.#staging);
+    const place = (written: Written) =>
+      this.#place(written).catch((error) => this.#noteRefusal(written.item, error));
+    await mapConcurrently(batch, place, SYNCS_AT_ONCE);
+  }
+
+  async #place({ item, part }: Written): Promise<void> {
+    const { name, bytes } = item;
     await this.#files.syncFile(part);
+    await this.#files.yieldToEventLoop();
     this.#refuseLogs(name);
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
     // Check and rename without yielding in between, because some file systems map two names to the same file.

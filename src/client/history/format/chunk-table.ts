@@ -2,20 +2,24 @@
  * Provides `ChunkTable`, which lists chunks, and `ChunkIndex`, which finds them. Rows stay in their binary
  * form: as objects they would take five times the memory.
  */
-import { equalBytes, systemRandom } from '#protocol/base';
+import { systemRandom } from '#protocol/base';
 
 const HASH_BYTES = 32;
 export const ROW_BYTES = HASH_BYTES + 12;
 const PAGE_ROWS = 1024;
 const PAGE_BYTES = PAGE_ROWS * ROW_BYTES;
 
-export interface Chunk {
-  /** The keyed hash of the chunk's content, under the epoch of its pack. */
-  readonly hash: Uint8Array;
+/** Where a chunk is stored. */
+export interface Place {
   readonly pack: string;
   readonly offset: number;
   /** The stored length, including the tag. */
   readonly length: number;
+}
+
+export interface Chunk extends Place {
+  /** The keyed hash of the chunk's content, under the epoch of its pack. */
+  readonly hash: Uint8Array;
 }
 
 export type FindChunk = (hash: Uint8Array) => Chunk | undefined;
@@ -29,6 +33,9 @@ export interface Block {
 
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** Returns where a row begins in its page. */
+const startOf = (row: number): number => (row % PAGE_ROWS) * ROW_BYTES;
 
 export class ChunkTable {
   readonly packs: string[] = [];
@@ -48,16 +55,28 @@ export class ChunkTable {
     return table;
   }
 
-  /** Returns the chunk in a row. Its `pack` is empty if the row names none of the table's packs. */
   get(row: number): Chunk {
-    const page = this.#pages[Math.floor(row / PAGE_ROWS)] as DataView;
-    const at = (row % PAGE_ROWS) * ROW_BYTES;
+    const { buffer, byteOffset } = this.#pageOf(row);
+    const { pack, offset, length } = this.placeOf(row);
+    return { hash: new Uint8Array(buffer, byteOffset + startOf(row), HASH_BYTES), pack, offset, length };
+  }
+
+  /** Does `get` without the hash, which takes most of its time. `pack` is empty if the row names none of the table's packs. */
+  placeOf(row: number): Place {
+    const page = this.#pageOf(row);
+    const at = startOf(row) + HASH_BYTES;
     return {
-      hash: new Uint8Array(page.buffer, page.byteOffset + at, HASH_BYTES),
-      pack: this.packs[page.getUint32(at + HASH_BYTES)] ?? '',
-      offset: page.getUint32(at + HASH_BYTES + 4),
-      length: page.getUint32(at + HASH_BYTES + 8),
+      pack: this.packs[page.getUint32(at)] ?? '',
+      offset: page.getUint32(at + 4),
+      length: page.getUint32(at + 8),
     };
+  }
+
+  hasHash(row: number, hash: Uint8Array): boolean {
+    const page = this.#pageOf(row);
+    const start = startOf(row);
+    for (let at = 0; at < HASH_BYTES; at += 1) if (page.getUint8(start + at) !== hash[at]) return false;
+    return true;
   }
 
   /**
@@ -65,16 +84,13 @@ export class ChunkTable {
    * @returns its row
    */
   add({ hash, pack, offset, length }: Chunk): number {
-    const at = (this.length % PAGE_ROWS) * ROW_BYTES;
-    if (at === 0) this.#pages.push(new DataView(new ArrayBuffer(PAGE_BYTES)));
-    const page = this.#pages[this.#pages.length - 1] as DataView;
-    const packNumber = this.#packNumbers.get(pack) ?? this.packs.push(pack) - 1;
-    this.#packNumbers.set(pack, packNumber);
-    this.#firstRows[packNumber] ??= this.length;
-    new Uint8Array(page.buffer).set(hash, at);
-    page.setUint32(at + HASH_BYTES, packNumber);
-    page.setUint32(at + HASH_BYTES + 4, offset);
-    page.setUint32(at + HASH_BYTES + 8, length);
+    const start = startOf(this.length);
+    if (start === 0) this.#pages.push(new DataView(new ArrayBuffer(PAGE_BYTES)));
+    const page = this.#pageOf(this.length);
+    for (let at = 0; at < HASH_BYTES; at += 1) page.setUint8(start + at, hash[at] as number);
+    page.setUint32(start + HASH_BYTES, this.#packNumbers.get(pack) ?? this.#addPack(pack));
+    page.setUint32(start + HASH_BYTES + 4, offset);
+    page.setUint32(start + HASH_BYTES + 8, length);
     return this.length++;
   }
 
@@ -96,14 +112,14 @@ export class ChunkTable {
   bytesByPack(): Map<string, number> {
     const bytes = new Map<string, number>();
     for (let row = 0; row < this.length; row += 1) {
-      const { pack, length } = this.get(row);
+      const { pack, length } = this.placeOf(row);
       bytes.set(pack, (bytes.get(pack) ?? 0) + length + ROW_BYTES);
     }
     return bytes;
   }
 
-  every(holds: (chunk: Chunk) => boolean): boolean {
-    for (let row = 0; row < this.length; row += 1) if (!holds(this.get(row))) return false;
+  every(holds: (place: Place) => boolean): boolean {
+    for (let row = 0; row < this.length; row += 1) if (!holds(this.placeOf(row))) return false;
     return true;
   }
 
@@ -114,6 +130,17 @@ export class ChunkTable {
       return new Uint8Array(buffer, byteOffset, rows * ROW_BYTES);
     });
   }
+
+  #pageOf(row: number): DataView {
+    return this.#pages[Math.floor(row / PAGE_ROWS)] as DataView;
+  }
+
+  /** @returns its number */
+  #addPack(pack: string): number {
+    this.#packNumbers.set(pack, this.packs.length);
+    this.#firstRows.push(this.length);
+    return this.packs.push(pack) - 1;
+  }
 }
 
 /** Finds chosen rows of a table by their hash: a hash table with linear probing. */
@@ -122,15 +149,16 @@ export class ChunkIndex {
   /** Random factors of the hash function, so that whoever wrote a manifest cannot make its rows collide. */
   readonly #factors = new Uint32Array(systemRandom(4 * HASH_BYTES).buffer);
   /** Each slot holds a row number plus one, or zero if it is free. */
-  #slots = new Uint32Array(16);
+  #slots: Uint32Array;
   #count = 0;
 
   constructor(table = new ChunkTable()) {
     this.table = table;
+    this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(2 * table.length + 16)));
   }
 
   find(hash: Uint8Array): Chunk | undefined {
-    const row = this.rowOf(hash);
+    const row = this.#count === 0 ? -1 : this.rowOf(hash);
     return row < 0 ? undefined : this.table.get(row);
   }
 
@@ -168,7 +196,7 @@ export class ChunkIndex {
     const mask = this.#slots.length - 1;
     for (let slot = sum >>> Math.clz32(mask); ; slot = (slot + 1) & mask) {
       const entry = this.#slots[slot];
-      if (!entry || equalBytes(this.table.get(entry - 1).hash, hash)) return slot;
+      if (!entry || this.table.hasHash(entry - 1, hash)) return slot;
     }
   }
 }

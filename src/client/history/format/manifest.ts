@@ -6,7 +6,7 @@ import { fail, fromUtf8, isWellFormed, utf8 } from '#protocol/base';
 import { Reader, u8, u16, u32, u64 } from '#protocol/fields';
 import { TAG_BYTES } from '../primitives.ts';
 import type { ItemInfo } from '../types.ts';
-import { type Chunk, ChunkTable, ROW_BYTES, viewOf } from './chunk-table.ts';
+import { type Chunk, ChunkTable, type Place, ROW_BYTES, viewOf } from './chunk-table.ts';
 import { paddedSize } from './cipher.ts';
 import { ID_LENGTH, isObjectId } from './epoch.ts';
 import { PACK_BYTES } from './pack.ts';
@@ -219,7 +219,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
   return { items, chunks };
 }
 
-const isInPack = ({ pack, offset, length }: Chunk): boolean =>
+const isInPack = ({ pack, offset, length }: Place): boolean =>
   pack !== '' && length > TAG_BYTES && offset + length <= PACK_BYTES;
 
 const readText = (reader: Reader): string | undefined => fromUtf8(reader.take(u8.read(reader))) || undefined;
@@ -230,5 +230,12 @@ function readItem(reader: Reader, firstRow: number): StoredItem {
   checkLabels(name, version);
   const kind = u8.read(reader);
   if (kind > 1) fail('malformed', 'an item has an unknown size of chunks');
-  return { name, version, inPlace: kind === 1, bytes: Number(u64.read(reader)), firstRow };
+  return {
+    name,
+    version,
+    inPlace: kind === 1,
+    bytes: Number(u64.read(reader)),
+    firstRow,
+    fingerprint: undefined,
+  };
 }

@@ -130,7 +130,8 @@ export class LineageRules {
       { items: manifest.items, database: policy?.database },
       (name) => Boolean(policy?.isDeleted(name) || renamed?.has(name)),
     );
-    const isCorruption = policy?.isCorrupt === true && before !== undefined && !before.lineage?.isCorrupt;
+    const isCorrupt = (await policy?.isCorrupt) ?? false;
+    const isCorruption = isCorrupt && before !== undefined && !before.lineage?.isCorrupt;
     const loss = { ...measured, ...(isCorruption && { isCorruption, needsRollback: true }) };
     const skipped = new Set(contents.skipped.map(({ name }) => name));
     // A loss is unintended if the item was skipped without a copy, or a restore has only half written it.
@@ -147,6 +148,7 @@ export class LineageRules {
           ...loss,
           ...contents,
           parent,
+          isCorrupt,
           nowMs: this.#setup.clock(),
         })
       : lineageByMarks(catalogue, { ...draft, hasSkipped: skipped.size > 0, isExact: false });

@@ -19,6 +19,7 @@ interface Draft extends Contents {
   /** The snapshots to protect because of what this backup has found gone. */
   readonly holds: readonly string[];
   readonly needsRollback: boolean;
+  readonly isCorrupt: boolean;
   readonly nowMs: number;
 }
 
@@ -50,8 +51,8 @@ function reasonsFor(
 }
 
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
-  const { marks, parent, holds, nowMs, device, installation } = draft;
-  const { replacedBy, database, databaseKey, isCorrupt, appVersion } = policy;
+  const { marks, parent, holds, nowMs, device, installation, isCorrupt } = draft;
+  const { replacedBy, database, databaseKey, appVersion } = policy;
   const replaces = union(draft.replaces, replacedBy ? [] : replacedBefore(catalogue, draft, nowMs));
   const byMarks = lineageByMarks(catalogue, {
     ...draft,

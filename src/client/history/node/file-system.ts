@@ -1,7 +1,8 @@
 /**
- * Implements `FileSystem` for Node. Most calls are synchronous: only new files, writes, syncs and reads of
+ * Implements `FileSystem` for Node. Most calls are synchronous: only large writes, syncs and reads of
  * pipes are worth the wait for a worker thread.
  */
+import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   closeSync,
@@ -10,7 +11,6 @@ import {
   fsync,
   lstatSync,
   mkdirSync,
-  open,
   openSync,
   read,
   readdirSync,
@@ -30,16 +30,17 @@ import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { syncFolder } from '../../node/files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../../node/short-locks.ts';
+import { inBackground } from '../concurrency.ts';
 import type { DiskSpace, FileInfo, FileSystem } from '../files/file-system.ts';
 import { yieldingAfter } from '../files/turns.ts';
 import { free } from '../memory.ts';
 import { copyDatabaseFile, readDatabaseFile } from './database-file.ts';
+import { queryInThread } from './query-in-thread.ts';
 
 const PIECE_BYTES = 1 << 20;
-const WRITE_BYTES = 256 << 10;
+const WRITE_BYTES = 512 << 10;
 const TURN_MS = 2;
 const yieldToEventLoop = yieldingAfter(TURN_MS, setImmediate);
-const openAsync = promisify(open);
 const readAsync = promisify(read);
 const writevAsync = promisify(writev);
 const fsyncAsync = promisify(fsync);
@@ -81,6 +82,14 @@ async function syncFile(path: string): Promise<void> {
 }
 
 /**
+ * Calls `syncfs`, which only Linux has, and Node does not offer. Syncing each small file by itself takes about
+ * five times as long. A failure costs only time, because the files are synced afterwards anyway.
+ */
+async function flushDisk(folder: string): Promise<void> {
+  await new Promise((resolve) => execFile('/bin/sync', ['-f', folder], resolve)).catch(() => undefined);
+}
+
+/**
  * Reads synchronously, because a backup has nothing else to do meanwhile. It yields first, so that uploads
  * can advance.
  */
@@ -113,31 +122,45 @@ async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Writes pieces from an offset on. It joins small ones, because each write waits for a worker thread. */
+/** Writes pieces at a position, and frees them. @param doneBytes how much of them is written already */
+function finishWrite(fd: number, pieces: Uint8Array[], position: number, doneBytes = 0): void {
+  let at = 0;
+  for (const piece of pieces) {
+    const end = at + piece.length;
+    for (let done = Math.max(at, doneBytes); done < end;)
+      done += writeSync(fd, piece, done - at, end - done, position + done);
+    at = end;
+    free(piece);
+  }
+}
+
+/** Writes pieces from an offset on. Each full batch is written on a worker thread, while the next is gathered. */
 async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const { O_WRONLY, O_CREAT, O_NOFOLLOW } = constants;
   const flags = O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0);
-  const fd = await whenUnlocked(() => openAsync(path, flags, 0o600));
+  const fd = await whenUnlocked(() => openSync(path, flags, 0o600));
+  const write = async (batch: Uint8Array[], position: number): Promise<void> =>
+    finishWrite(fd, batch, position, (await writevAsync(fd, batch, position)).bytesWritten);
   const waiting: Uint8Array[] = [];
-  let position = offset;
-  let bytes = 0;
-  const flush = async (): Promise<void> => {
-    let { bytesWritten: done } = await writevAsync(fd, waiting, position);
-    while (done < bytes) done += writeSync(fd, Buffer.concat(waiting), done, bytes - done, position + done);
-    position += bytes;
-    for (const piece of waiting.splice(0)) free(piece);
-    bytes = 0;
-  };
+  let writing: Promise<void> | undefined;
+  let start = offset;
+  let end = offset;
   try {
     for await (const piece of pieces) {
       waiting.push(piece);
-      bytes += piece.length;
-      if (bytes >= WRITE_BYTES) await flush();
+      end += piece.length;
+      if (end - start < WRITE_BYTES) continue;
+      await writing;
+      writing = inBackground(write(waiting.splice(0), start));
+      start = end;
     }
-    if (bytes > 0) await flush();
+    await writing;
+    finishWrite(fd, waiting, start);
   } finally {
+    await writing?.catch(() => undefined);
     closeSync(fd);
   }
+  await yieldToEventLoop();
 }
 
 function append(path: string, bytes: Uint8Array): Promise<void> {
@@ -158,10 +181,13 @@ export const nodeFileSystem: FileSystem = {
   append,
   copy: copyDatabaseFile,
   readDatabase: readDatabaseFile,
+  // Open it for writing, or SQLite would leave a write-ahead log beside it.
+  queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
   rename: (from, to) => whenUnlockedSync(() => renameSync(from, to)),
   remove: (path) => whenUnlockedSync(() => remove(path)),
   removeLarge: (path) => whenUnlocked(() => rm(path, { force: true })),
   syncFile,
+  ...(process.platform === 'linux' && { flushDisk }),
   syncFolder,
   sha256: (data) => hash('sha256', data, 'buffer'),
   yieldToEventLoop,

@@ -1,9 +1,8 @@
 /** Lends a connection of node:sqlite or better-sqlite3 to `Backups`. */
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { Worker } from 'node:worker_threads';
 import { fail } from '#protocol/base';
 import type { AppDatabase } from '../../backups/options.ts';
+import { queryInThread } from './query-in-thread.ts';
 
 /** What node:sqlite's `DatabaseSync` and better-sqlite3's `Database` have in common. */
 export interface SqliteConnection {
@@ -32,35 +31,6 @@ export interface SqliteOptions {
 
 /** Each library spells the option in its own way. */
 const READ_ONLY = { node: { readOnly: true }, better: { readonly: true, timeout: 0 } };
-
-interface ThreadQuery {
-  readonly library: string | undefined;
-  readonly path: string;
-  readonly options: object;
-  readonly sql: string;
-}
-
-/** The thread's program. It is a string, because an app's bundle has no file for a thread. */
-const QUERY_PROGRAM = `
-  const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
-  const { library, path, options, sql } = workerData;
-  const Connection = library
-    ? process.getBuiltinModule('node:module').createRequire(library)(library)
-    : process.getBuiltinModule('node:sqlite').DatabaseSync;
-  const connection = new Connection(path, options);
-  try {
-    parentPort.postMessage(connection.prepare(sql).all());
-  } finally {
-    connection.close();
-  }`;
-
-async function queryInThread(workerData: ThreadQuery): Promise<object[]> {
-  // Keep the app's loaders and preloaded modules out of the thread.
-  const worker = new Worker(QUERY_PROGRAM, { eval: true, execArgv: [], workerData });
-  // Wait for the thread's end, so that its connection is closed.
-  const [[rows]] = await Promise.all([once(worker, 'message'), once(worker, 'exit')]);
-  return rows;
-}
 
 type Use = Parameters<NonNullable<AppDatabase['withReader']>>[0];
 type Constructor = new (path: string, options: object) => SqliteConnection;

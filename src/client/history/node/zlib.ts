@@ -1,99 +1,108 @@
 /**
- * Implements raw DEFLATE on Node's thread pool, with streams that are used again and again. Node's one-shot functions
- * build a stream for each call, which takes as long as a small chunk does.
+ * Implements raw DEFLATE on Node's thread pool. Setting zlib up for a call takes about as long as inflating a small
+ * chunk, so streams are used again, and many chunks are inflated in one call.
  */
-import {
-  constants,
-  createDeflateRaw,
-  createInflateRaw,
-  type DeflateRaw,
-  deflateRawSync,
-  type InflateRaw,
-  inflateRawSync,
-} from 'node:zlib';
+import { randomBytes } from 'node:crypto';
+import { promisify } from 'node:util';
+import { constants, createDeflateRaw, type DeflateRaw, inflateRaw, inflateRawSync } from 'node:zlib';
 
-type Stream = DeflateRaw | InflateRaw;
+/** Enough to keep the threads busy. More would push each other's tables out of the CPU's cache. */
+const STREAMS_MAX = 8;
+/** A full flush ends each write at a byte boundary, and keeps later writes from referring to it. */
+const STREAM_OPTIONS = { level: 1, flush: constants.Z_FULL_FLUSH, chunkSize: 128 << 10 };
+/** An empty last block (RFC 1951, section 3.2.3), which makes a flushed write a complete DEFLATE stream. */
+const LAST_BLOCK = Buffer.of(0x03, 0x00);
+/** How a result of `deflate` ends. Without their last blocks, such results can be joined into one stream. */
+const JOINABLE_END = Buffer.of(0x00, 0x00, 0xff, 0xff, ...LAST_BLOCK);
+/** The header of an uncompressed block of eight bytes (section 3.2.4). */
+const SEPARATOR_HEADER = Buffer.of(0x00, 0x08, 0x00, 0xf7, 0xff);
+const SEPARATOR_BYTES = 8;
+/** The uncompressed size of the chunks that are inflated together. Less than `min` is not worth a thread. */
+const BATCH_BYTES = { min: 64 << 10, max: 512 << 10 };
 
-/** Enough streams to keep the threads busy while the main thread hashes and encrypts. */
-const STREAMS_MAX = 32;
-const FASTEST = { level: 1 };
-/** Makes each write a complete DEFLATE stream. */
-const ONE_SHOT = { flush: constants.Z_FINISH, chunkSize: 128 << 10 };
+const idleStreams: DeflateRaw[] = [];
+const waitingForStream: (() => void)[] = [];
+let busyCount = 0;
 
-/** Passes the data through a stream. The stream is destroyed unless it can be used again. */
-function transform(stream: Stream, data: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+function deflateWith(stream: DeflateRaw, data: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const pieces: Buffer[] = [];
-    const end = stream.bytesWritten + data.length;
-    let bytes = 0;
-    function collect(piece: Buffer): void {
-      pieces.push(piece);
-      bytes += piece.length;
-      if (bytes > bytesMax) stream.destroy(new RangeError(`the result has more than ${bytesMax} bytes`));
-    }
+    const collect = (piece: Buffer): number => pieces.push(piece);
     stream.on('data', collect).on('error', reject);
-    stream.write(data, () => {
-      // The error event of a destroyed stream follows.
-      if (stream.destroyed) return;
+    stream.write(data, (error) => {
+      // The error event follows.
+      if (error) return;
       stream.off('data', collect).off('error', reject);
-      // Bytes after the end of the compressed data end the stream.
-      if (stream.bytesWritten < end) stream.destroy();
-      else stream.reset();
-      resolve(pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces));
+      resolve(Buffer.concat([...pieces, LAST_BLOCK]));
     });
   });
 }
 
-class StreamPool {
-  readonly #create: () => Stream;
-  readonly #idle: Stream[] = [];
-  readonly #waiting: (() => void)[] = [];
-  #busyCount = 0;
-
-  constructor(create: () => Stream) {
-    this.#create = create;
-  }
-
-  async run(data: Uint8Array, bytesMax: number): Promise<Uint8Array> {
-    if (this.#busyCount < STREAMS_MAX) this.#busyCount += 1;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      const stream = this.#idle.pop() ?? this.#create();
-      const result = await transform(stream, data, bytesMax);
-      if (!stream.destroyed) this.#idle.push(stream);
-      return result;
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#busyCount -= 1;
-      next?.();
-    }
-  }
-}
-
-const deflaters = new StreamPool(() => createDeflateRaw({ ...ONE_SHOT, ...FASTEST }));
-const inflaters = new StreamPool(() => createInflateRaw(ONE_SHOT));
-
-/** Less work than this takes longer to hand to other threads than to do. */
-const POOLED_FROM_BYTES = 128 << 10;
-
-let together: { bytes: number; readonly ended: Promise<void> } | undefined;
-
-/** Tells whether this call, and the others that are made with it, have enough uncompressed data for the thread pool. */
-async function isWorthThreads(plainBytes: number): Promise<boolean> {
-  together ??= { bytes: 0, ended: new Promise((resolve) => process.nextTick(resolve)) };
-  const calls = together;
-  calls.bytes += plainBytes;
-  await calls.ended;
-  if (together === calls) together = undefined;
-  return calls.bytes >= POOLED_FROM_BYTES;
-}
-
 export async function deflate(data: Uint8Array): Promise<Uint8Array> {
-  if (await isWorthThreads(data.length)) return deflaters.run(data, Number.POSITIVE_INFINITY);
-  return deflateRawSync(data, FASTEST);
+  if (busyCount < STREAMS_MAX) busyCount += 1;
+  else await new Promise<void>((resolve) => waitingForStream.push(resolve));
+  try {
+    const stream = idleStreams.pop() ?? createDeflateRaw(STREAM_OPTIONS);
+    const result = await deflateWith(stream, data);
+    idleStreams.push(stream);
+    return result;
+  } finally {
+    const next = waitingForStream.shift();
+    if (next === undefined) busyCount -= 1;
+    next?.();
+  }
+}
+
+interface Compressed {
+  readonly data: Uint8Array;
+  readonly bytesMax: number;
+}
+
+/**
+ * Inflates joinable chunks in one call. A random separator follows each, so that no chunk can shift another's result.
+ * @returns nothing unless each chunk has exactly its `bytesMax`
+ */
+async function inflateJoined(chunks: readonly Compressed[]): Promise<Uint8Array[]> {
+  const bytes = chunks.reduce((sum, { bytesMax }) => sum + bytesMax + SEPARATOR_BYTES, 0);
+  if (bytes < BATCH_BYTES.min) return [];
+  const separator = randomBytes(SEPARATOR_BYTES);
+  const block = Buffer.concat([SEPARATOR_HEADER, separator]);
+  const pieces = chunks.flatMap(({ data }) => [data.subarray(0, -LAST_BLOCK.length), block]);
+  // A buffer with room to spare takes one trip to the thread.
+  const options = { maxOutputLength: bytes, chunkSize: Math.min(bytes + 1, 4 * BATCH_BYTES.max) };
+  const output = await promisify(inflateRaw)(Buffer.concat([...pieces, LAST_BLOCK]), options);
+  const results: Uint8Array[] = [];
+  let end = 0;
+  for (const { bytesMax } of chunks) {
+    results.push(output.subarray(end, end + bytesMax));
+    end += bytesMax + SEPARATOR_BYTES;
+    if (!separator.equals(output.subarray(end - SEPARATOR_BYTES, end))) return [];
+  }
+  return results;
+}
+
+/** The chunks that are being gathered, until the caller has passed all that it has. */
+let batch:
+  | { readonly chunks: Compressed[]; bytes: number; readonly results: Promise<Uint8Array[]> }
+  | undefined;
+
+/** @returns undefined if this chunk, or another of its batch, must be inflated by itself */
+async function inflateInBatch(chunk: Compressed): Promise<Uint8Array | undefined> {
+  if (batch === undefined || batch.bytes >= BATCH_BYTES.max) {
+    const chunks: Compressed[] = [];
+    const results = new Promise((resolve) => process.nextTick(resolve)).then(() => {
+      if (batch?.chunks === chunks) batch = undefined;
+      return inflateJoined(chunks).catch(() => []);
+    });
+    batch = { chunks, bytes: 0, results };
+  }
+  batch.bytes += chunk.bytesMax;
+  const index = batch.chunks.push(chunk) - 1;
+  return (await batch.results)[index];
 }
 
 export async function inflate(data: Uint8Array, bytesMax: number): Promise<Uint8Array> {
-  if (await isWorthThreads(bytesMax)) return inflaters.run(data, bytesMax);
-  return inflateRawSync(data, { maxOutputLength: bytesMax });
+  const isJoinable = JOINABLE_END.equals(data.subarray(-JOINABLE_END.length));
+  const result = isJoinable ? await inflateInBatch({ data, bytesMax }) : undefined;
+  return result ?? inflateRawSync(data, { maxOutputLength: bytesMax });
 }

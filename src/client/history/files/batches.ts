@@ -1,0 +1,54 @@
+/** Provides `Batches`, which gathers values, and works on one batch while the next is gathered. */
+import { sleep } from '../../transport/abort.ts';
+
+const VALUES_MAX = 2048;
+/** How long a batch waits for more values. */
+const GATHER_MS = 200;
+
+export class Batches<T> {
+  readonly #work: (batch: readonly T[]) => Promise<void>;
+  readonly #waiting: T[] = [];
+  readonly #errors: unknown[] = [];
+  /** Ends when the last batch that has begun or is scheduled has ended. */
+  #lastBatch = Promise.resolve();
+  /** Ends when the waiting values have become a batch. */
+  #taken = Promise.resolve();
+  /** Aborted to end the wait for more values. */
+  #gathering = new AbortController();
+
+  constructor(work: (batch: readonly T[]) => Promise<void>) {
+    this.#work = work;
+  }
+
+  /**
+   * Adds a value, and waits if that fills the batch.
+   * @throws the error of an earlier batch
+   */
+  async add(value: T): Promise<void> {
+    if (this.#waiting.push(value) === 1) this.#schedule();
+    if (this.#waiting.length >= VALUES_MAX) {
+      this.#gathering.abort();
+      await this.#taken;
+    }
+    this.throwIfFailed();
+  }
+
+  /** Works on the remaining values. It never throws. */
+  end(): Promise<void> {
+    this.#gathering.abort();
+    return this.#lastBatch;
+  }
+
+  throwIfFailed(): void {
+    if (this.#errors.length > 0) throw this.#errors[0];
+  }
+
+  #schedule(): void {
+    this.#gathering = new AbortController();
+    const gathered = sleep(GATHER_MS, this.#gathering.signal).catch(() => undefined);
+    this.#taken = this.#lastBatch.then(() => gathered);
+    this.#lastBatch = this.#taken
+      .then(() => this.#work(this.#waiting.splice(0)))
+      .catch((error) => void this.#errors.push(error));
+  }
+}
