@@ -29,6 +29,7 @@ import { history, historyShapes } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { storageCost } from './history/storage-cost.ts';
 import { hsmCalls } from './hsm-calls.ts';
+import { interfaces } from './interfaces/main.ts';
 import { lastRelease } from './last-release.ts';
 import { kotlinBench } from './native/kotlin.ts';
 import { nativeBench } from './native/main.ts';
@@ -121,6 +122,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
   'storage-cost': () => storageCost(quick),
+  interfaces: () => interfaces(quick),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
@@ -140,6 +142,7 @@ const ON_REQUEST = [
   'history-night',
   'history-night-tenfold',
   'storage-cost',
+  'interfaces',
   'swift',
   'kotlin',
 ];

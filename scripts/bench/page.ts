@@ -29,7 +29,7 @@ const OTHERS = [
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
   '--only history,history-shapes,history-night,history-night-tenfold',
-  '--only kotlin,swift',
+  '--only interfaces,kotlin,swift',
   '--only counters --long',
   '--only slots --slots 100000,1000000',
 ];

@@ -1,17 +1,13 @@
-/** Measures the history of a messenger beside restic, over 60 days, in Chromium, and with other kinds of data. */
+/** Measures the history of a messenger beside restic, over 60 days, and with other kinds of data. */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
-import express from 'express';
 import { fileStorage } from '../../../src/client/node/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { launchBrowsers } from '../../pages/browser.ts';
-import { closing, temporaryFolder } from '../cleanup.ts';
+import { temporaryFolder } from '../cleanup.ts';
 import { logProgress, percentile, report, round } from '../report.ts';
 import type { Usage } from './app.ts';
 import { addDay, generate, type Size } from './messenger-data.ts';
@@ -19,7 +15,6 @@ import { addDay, generate, type Size } from './messenger-data.ts';
 const run = promisify(execFile);
 export const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
 const TURNS = 3;
-const FILES_IN_CHROMIUM = 500;
 
 export const sizeOf = (quick: boolean): Size => ({
   messages: quick ? 10_000 : 500_000,
@@ -28,12 +23,12 @@ export const sizeOf = (quick: boolean): Size => ({
 });
 
 /** Kinds of data that stress different parts. A message takes about 220 bytes of the database. */
-const SHAPES: Readonly<Record<string, Size>> = {
+export const SHAPES = {
   photos: { messages: 22_000, files: 300, meanFileBytes: 200_000 },
   mixed: { messages: 450_000, files: 5000, meanFileBytes: 40_000 },
   'small-files': { messages: 4500, files: 50_000, meanFileBytes: 4000 },
   database: { messages: 4_500_000, files: 1, meanFileBytes: 4000 },
-};
+} satisfies Record<string, Size>;
 
 type Timed = Readonly<Record<'seconds' | 'cpuSeconds', number>>;
 export const megabytes = (bytes: number): number => round(bytes / 1e6);
@@ -55,8 +50,8 @@ export function bytesIn(folder: string): number {
   return files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
 }
 
-function bundle(file: string, platform: 'node' | 'browser'): string {
-  const entryPoints = [join(import.meta.dirname, file)];
+export function bundle(file: string, platform: 'node' | 'browser'): string {
+  const entryPoints = [file];
   return (
     buildSync({ entryPoints, bundle: true, format: 'esm', platform, write: false }).outputFiles[0]?.text ?? ''
   );
@@ -74,7 +69,7 @@ class Site {
     if (!existsSync(RESTIC)) throw new Error('restic is missing: run scripts/setup.sh --restic');
     logProgress(`generating ${size.messages} messages and ${size.files} files`);
     generate(this.path('data'), size);
-    writeFileSync(this.path('app.mjs'), bundle('app.ts', 'node'));
+    writeFileSync(this.path('app.mjs'), bundle(join(import.meta.dirname, 'app.ts'), 'node'));
   }
 
   /** Turns backups on at a fleet in memory. The app then finds its key, and needs no fleet. */
@@ -212,33 +207,10 @@ async function overDays(site: Site, days: number): Promise<void> {
   });
 }
 
-async function inChromium(site: Site): Promise<void> {
-  const app = express()
-    .get('/', (_, response) => response.send('<title>bench</title>'))
-    .use(express.static(site.path('data')));
-  const server = app.listen(0, '127.0.0.1');
-  closing(() => server.close());
-  await once(server, 'listening');
-  const browser = await launchBrowsers();
-  const close = closing(() => browser.close());
-  const page = await browser.newPage();
-  await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  await page.evaluate(`{${bundle('page.ts', 'browser')}; undefined}`);
-  const media = readdirSync(site.path('data/media')).map((name) => `media/${name}`);
-  report('history-chromium', {
-    databaseMBPerSecond: await page.evaluate("measure(['messages.db'], true)"),
-    mediaMBPerSecond: await page.evaluate(
-      `measure(${JSON.stringify(media.slice(0, FILES_IN_CHROMIUM))}, false)`,
-    ),
-  });
-  await close();
-}
-
 export async function history(quick: boolean): Promise<void> {
   const site = new Site(sizeOf(quick));
   await site.turnOn();
   await besideRestic(site, 'history', TURNS);
-  await inChromium(site);
   await overDays(site, quick ? 10 : 60);
   await site.remove();
 }

@@ -12,7 +12,7 @@ import { generate } from '../history/messenger-data.ts';
 import { type Figures, logProgress, percentile, report, round } from '../report.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
+export const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
 
 /** A JVM's compilers stay busy for many rounds. */
 const VAULT_ROUNDS = { kotlin: 24, swift: 6 };

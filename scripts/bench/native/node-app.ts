@@ -5,15 +5,10 @@ import { openHistory, serverStorage } from '../../../src/client/history/node/mai
 import { generateKey } from '../../../src/client/index.ts';
 import { connect, fileStorage } from '../../../src/client/node/index.ts';
 import type { Settings } from '../../../test/native/backend.ts';
+import { timed } from '../interfaces/job.ts';
 
 const settings: Settings & { rounds: number } = JSON.parse(readFileSync(process.argv[3] ?? '', 'utf8'));
 const { profile, server, user, passcode, folder, data, rounds } = settings;
-
-async function timed(work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return performance.now() - began;
-}
 
 const vault = await connect({
   profile,
@@ -28,7 +23,7 @@ const vault = await connect({
   },
 });
 const key = generateKey();
-await vault.store(passcode, key);
+const store = await timed(() => vault.store(passcode, key));
 
 const items = [
   fileItem('messages.db', `${data}/messages.db`, { inPlace: true }),
@@ -54,4 +49,6 @@ for (let round = 0; round < rounds; round += 1) {
   backupMs.push(await timed(() => history.backup(items, { marks: [crypto.randomUUID()] })));
   restoreMs.push(await timed(async () => restoreToFolder(await history.open(), `${data}-${round}`)));
 }
-console.log(JSON.stringify({ backupMs, restoreMs }));
+const recover = await timed(() => vault.recover(passcode));
+const rotate = await timed(() => vault.rotate(key, `${passcode} again`));
+console.log(JSON.stringify({ backupMs, restoreMs, vaultMs: { store, recover, rotate } }));

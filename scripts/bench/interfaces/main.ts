@@ -1,0 +1,58 @@
+/** Times the same jobs through each interface that people call, with little data and with much. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { Backend, type Command, runApp } from '../../../test/native/backend.ts';
+import { buildVaultPage } from '../../pages/vault.ts';
+import { closing, temporaryFolder } from '../cleanup.ts';
+import { bytesIn, megabytes, SHAPES } from '../history/main.ts';
+import { generate } from '../history/messenger-data.ts';
+import { kotlinBench } from '../native/kotlin.ts';
+import { NODE_APP } from '../native/main.ts';
+import { swiftBench } from '../native/swift.ts';
+import { logProgress, report } from '../report.ts';
+import { inChromium, inWebClient } from './browser.ts';
+import { inCli } from './cli.ts';
+import type { Job, Times } from './job.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+
+/** Runs an app of the SDK that uploads to MinIO. */
+const inApp =
+  (app: Command) =>
+  async ({ backend, user, data }: Job): Promise<Times> => {
+    const device = { ...backend.newDevice(user), rounds: 1 };
+    execFileSync('cp', ['-al', data, device.data]);
+    const { backupMs, restoreMs, vaultMs } = await runApp(app, 'history', device);
+    return { ...vaultMs, backup: backupMs[0], restore: restoreMs[0] };
+  };
+
+export async function interfaces(quick: boolean): Promise<void> {
+  const tools = ['--store', '--chromium', '--kotlin', '--swift'];
+  execFileSync(join(ROOT, 'scripts/setup.sh'), ['--strict', ...tools]);
+  logProgress('building the apps');
+  buildVaultPage(ROOT, join(ROOT, 'share/vault'));
+  const all = {
+    node: inApp(NODE_APP),
+    chromium: inChromium,
+    kotlin: inApp((await kotlinBench()).command),
+    swift: inApp((await swiftBench()).command),
+    cli: inCli,
+    web: inWebClient,
+  };
+  const backend = await Backend.up(false);
+  const stop = closing(() => backend.down());
+  const { messages, files, meanFileBytes } = SHAPES.photos;
+  for (const scale of quick ? [0.1] : [0.1, 10]) {
+    const { folder, remove } = temporaryFolder();
+    const data = join(folder, 'data');
+    generate(data, { messages: scale * messages, files: scale * files, meanFileBytes });
+    for (const [name, measure] of Object.entries(all)) {
+      execFileSync('sync');
+      const times = await measure({ backend, user: `${name}-${scale * files}`, data, folder });
+      const ms = Object.fromEntries(Object.entries(times).map(([job, time]) => [job, Math.round(time)]));
+      report('interfaces', { name, dataMB: megabytes(bytesIn(data)), ms });
+    }
+    await remove();
+  }
+  await stop();
+}
