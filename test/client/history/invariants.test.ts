@@ -11,7 +11,7 @@ import { Epoch, Keyring } from '../../../src/client/history/format/epoch.ts';
 import type { History, HistoryStorage, StoredObject } from '../../../src/client/history/index.ts';
 import { primitives } from '../embedded/native.ts';
 import { Dice, Network } from './network.ts';
-import { contentOf, digestOf, type Given, noise, photo, Site } from './site.ts';
+import { contentOf, digestOf, type Given, noise, photo, restored, Site } from './site.ts';
 
 const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 14;
 const STEPS = 9;
@@ -169,7 +169,8 @@ class World {
     const rivals = [...this.#unique].filter((id) => order.isCurrent(id));
     const kept = new Set([...order.newestFirst(this.#recorded).slice(0, this.#scenario.keep), ...rivals]);
     for (const id of [...kept].filter((id) => !this.#deleted.has(id))) {
-      const content = await copy.restored(id).catch((error) => ({ [String(error)]: 'failed' }));
+      const opened = copy.device({ primitives }).open({ id });
+      const content = await opened.then(restored).catch((error) => ({ [String(error)]: 'failed' }));
       expect(Object.values(content), `a kept snapshot is lost: ${Object.keys(content)}`).not.toContain(
         'failed',
       );

@@ -9,6 +9,8 @@ export class Batches<T> {
   readonly #work: (batch: readonly T[]) => Promise<void>;
   readonly #waiting: T[] = [];
   readonly #errors: unknown[] = [];
+  /** It doubles with each batch, so that the first values need not wait. */
+  #size = 1;
   /** Ends when the last batch that has begun or is scheduled has ended. */
   #lastBatch = Promise.resolve();
   /** Ends when the waiting values have become a batch. */
@@ -26,7 +28,7 @@ export class Batches<T> {
    */
   async add(value: T): Promise<void> {
     if (this.#waiting.push(value) === 1) this.#schedule();
-    if (this.#waiting.length >= VALUES_MAX) {
+    if (this.#waiting.length >= this.#size) {
       this.#gathering.abort();
       await this.#taken;
     }
@@ -43,12 +45,17 @@ export class Batches<T> {
     if (this.#errors.length > 0) throw this.#errors[0];
   }
 
+  #take(): T[] {
+    this.#size = Math.min(2 * this.#size, VALUES_MAX);
+    return this.#waiting.splice(0);
+  }
+
   #schedule(): void {
     this.#gathering = new AbortController();
     const gathered = sleep(GATHER_MS, this.#gathering.signal).catch(() => undefined);
     this.#taken = this.#lastBatch.then(() => gathered);
     this.#lastBatch = this.#taken
-      .then(() => this.#work(this.#waiting.splice(0)))
+      .then(() => this.#work(this.#take()))
       .catch((error) => void this.#errors.push(error));
   }
 }
