@@ -21,6 +21,20 @@ has_newer_shares() {
 }
 newer_shares="this folder is from before a change of custody, and today's cards would no longer open the node. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 
+# Certificates are not generated with the folder, so they have a record of their own, with the newest last.
+is_new_certificate() { [ "$(tail -n 1 "$record/certificates")" != "$(checksum tls.pem)" ]; }
+has_older_certificate() {
+  [ -z "$allow_older" ] && [ -f tls.pem ] && grep -qs "$(checksum tls.pem)" "$record/certificates" && is_new_certificate
+}
+record_certificate() {
+  [ ! -f tls.pem ] || { cat "$record/certificates" 2>/dev/null || true; checksum tls.pem; } | uniq | write_record certificates
+}
+
+# Installers before release 0.9 did not record the token. $1 is how often the installed one had been replaced.
+record_earlier_token() {
+  [ -f "$record/revision.attempted" ] || [ "$1" != "$replaced" ] || echo "$token_name" | write_record token
+}
+
 # Waits until the node is ready, and then ends the script. It returns if only custodians or other nodes are missing,
 # unless the file $1 says that the node was ready before: so a loop over the hosts stops no second node.
 # That file outlasts a failure, and the next run waits too.

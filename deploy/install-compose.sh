@@ -46,7 +46,8 @@ refuse_older() {
 [ -n "$overwrite_shares" ] || [ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
   refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
-! is_older || refuse_older "$older"
+{ ! is_older && { has_acme || ! has_older_certificate; }; } || refuse_older "$older"
+[ ! -s .installed/replaced ] || record_earlier_token "$(cat .installed/replaced)"
 begin_revision
 
 if has_acme; then
@@ -56,13 +57,14 @@ else
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
   # The one in etc may have been renewed on this host.
   { [ -f etc/tls.pem ] && cmp -s tls.pem .installed/tls.pem; } || cp tls.pem etc/
+  record_certificate
 fi
 chmod -R a+rX etc
 # Not in place: half a copy of the shares would pass for newer ones.
 rm -rf .installing .previous
 mkdir .installing
 cp -R etc compose.yaml .installing
-rm -f .installing/etc/tls.pem .installing/etc/revision* .installing/etc/token .installing/etc/installing
+rm -f .installing/etc/tls.pem .installing/etc/revision* .installing/etc/certificates .installing/etc/token .installing/etc/installing
 has_acme || cp tls.pem .installing
 echo "$replaced" >.installing/replaced
 [ ! -d .installed ] || mv .installed .previous

@@ -33,7 +33,10 @@ checksum() { sha256sum <"$1" | cut -d' ' -f1; }
 
 # A machine of release 0.8 or earlier has no record, so the folder brings the checksums of that release's files.
 recorded_checksums() { cat "$record/revision.checksums" 2>/dev/null || echo "$inherited_checksums"; }
-is_recorded() { recorded_checksums | grep -q "$(checksum "$1")"; }
+is_recorded() {
+  sum=$(checksum "$1")
+  recorded_checksums | grep -q "$sum"
+}
 
 # Refuses to replace or delete the file $1, unless "holdfast deploy" has written it. The file $2 would replace it.
 require_unedited() {

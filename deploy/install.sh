@@ -38,7 +38,7 @@ elif [ -f $etc/node.json ]; then
   refuse "$etc/node.json was not installed by this script: move it away if it may be replaced"
 fi
 ! has_newer_shares $etc || refuse "$newer_shares"
-! is_older || refuse "$older"
+{ ! is_older && ! has_older_certificate; } || refuse "$older"
 for file in etc/* $(find units -type f); do require_unedited "$(destination "$file")" "$file"; done
 require_unedited /etc/sysusers.d/holdfast.conf holdfast.sysusers.conf
 require_unedited /etc/needrestart/conf.d/holdfast.conf needrestart.conf
@@ -52,6 +52,7 @@ if [ "$store_pin" = tpm ]; then
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
+[ ! -f $etc/installed ] || record_earlier_token "$before"
 begin_revision
 ! is_ready >/dev/null 2>&1 || touch $etc/was-ready
 printf '%s\n' "$node" "$before" >$etc/installed
@@ -116,8 +117,9 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
 # The certificate may have been renewed on this host, so the folder's is installed only once. Without a record, the newer one wins.
-is_new_certificate() { if [ -f $record/revision ]; then ! is_recorded tls.pem; else [ tls.pem -nt $etc/tls.pem ]; fi; }
-if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || is_new_certificate; }; then install -m 0644 tls.pem $etc; fi
+brings_certificate() { if [ -f $record/certificates ]; then is_new_certificate; else [ tls.pem -nt $etc/tls.pem ]; fi; }
+if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || brings_certificate; }; then install -m 0644 tls.pem $etc; fi
+record_certificate
 
 install -d -m 0700 -o holdfast $state
 install -d -m 0700 -o holdfast-server $state-server
@@ -163,7 +165,7 @@ elif [ -f $etc/restart-server ]; then
 fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart $etc/restart-server $etc/certify
-finish_revision tls.pem
+finish_revision
 [ -z "$unlock" ] || /usr/local/bin/holdfast custodian give --all
 wait_until_ready $etc/was-ready
 echo "${node%% *} is installed, and waits for its custodians: holdfast custodian give"

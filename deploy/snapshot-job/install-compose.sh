@@ -26,5 +26,5 @@ docker compose run --rm -T job 'rm -f /var/lib/holdfast/last-run
   /opt/holdfast/container-start snapshots run --config /etc/holdfast-snapshot/snapshots.json &&
   touch /var/lib/holdfast/last-run' || status=$?
 docker compose up -d --force-recreate
-[ $status = 0 ] || { echo 'error: the job runs, but there is no whole snapshot yet: see docker compose logs' >&2; exit $status; }
+[ $status = 0 ] || { echo 'error: the job runs, but it has no whole snapshot yet, or its report was not accepted: see docker compose logs' >&2; exit $status; }
 echo "The project holdfast-snapshot-$fleet takes a snapshot every day."

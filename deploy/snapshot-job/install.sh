@@ -68,6 +68,7 @@ log=$(journalctl --quiet --output=cat --identifier=holdfast-snapshot ${cursor:+"
 echo "$log"
 case $log in
   *'would not restore every key'* | *'It lacks records'*) refuse 'the timer is installed, but there is no whole snapshot yet' ;;
+  *'Stored and verified'*'the report did not reach'*) refuse 'the timer is installed, but nobody would be alerted: correct "alerts" in the deployment file' ;;
   *'Stored and verified'*) echo "$unit.timer takes a snapshot every day." ;;
   *) refuse "the timer is installed, but there is no snapshot yet: see journalctl -u $unit" ;;
 esac

@@ -17,7 +17,12 @@ command -v softhsm2-util >/dev/null || refuse 'the log needs the package softhsm
 if [ "$acme" = yes ]; then rm -f etc/tls.pem; else rm -f service/acme.env; fi
 ! is_older || refuse "$older"
 for file in $(cd etc && find . -type f -printf '%P\n'); do require_unedited "$home/etc/$file" "etc/$file"; done
-[ ! -f "$record/revision" ] || require_unedited $unit
+# service/install.sh appends five lines to the generated unit.
+is_generated_unit() {
+  head -n -5 $unit | is_recorded /dev/stdin &&
+    [ "$(tail -n 5 $unit | checksum /dev/stdin)" = "$(sh service/install.sh --print-settings $user | checksum /dev/stdin)" ]
+}
+[ ! -f $unit ] || is_generated_unit || require_unedited $unit
 
 # Prints the member $2 of the newest tree in the state $1.
 tree() { sed -n "s/^{.*\"$2\":\"*\([^\",}]*\).*/\1/p" "$1/data/log/decided.json"; }
@@ -53,4 +58,4 @@ for file in $(cd etc && find . -type f); do
   mv -T "$home/etc/$file.new" "$home/etc/$file"
 done
 sh service/install.sh
-finish_revision $unit
+finish_revision

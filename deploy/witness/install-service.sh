@@ -8,6 +8,13 @@ cd "$(dirname "$0")"
 refuse() { echo "error: $*" >&2; exit 1; }
 units=/etc/systemd/system etc=/etc/holdfast-witness unit=holdfast-witness renewal=holdfast-witness-certificate
 
+# Prints the lines of the unit that depend on this machine, for the user $1.
+settings() {
+  printf '%s\n' "User=$1" "WorkingDirectory=$folder" "ExecStart=$command witness start --config $config" "ReadWritePaths=$folder"
+  echo "InaccessiblePaths=-$folder/witness-root.pin"
+}
+if [ "${1:-}" = --print-settings ]; then settings "$2"; exit; fi
+
 [ "$(id -u)" = 0 ] || refuse 'run this as root'
 owner=$(stat -c %U "$folder")
 [ "$owner" != root ] || refuse "$folder belongs to root, and the witness would run as root: give it to another user"
@@ -16,11 +23,7 @@ owner=$(stat -c %U "$folder")
 [ ! -f acme.env ] || [ -x /usr/bin/lego ] || refuse 'renewal by ACME needs the package lego'
 [ -f acme.env ] || [ -s "$certificate" ] || refuse "$certificate is missing: have tls.csr certified, and save the chain there"
 
-{
-  cat $unit.service
-  printf '%s\n' "User=$owner" "WorkingDirectory=$folder" "ExecStart=$command witness start --config $config" "ReadWritePaths=$folder"
-  echo "InaccessiblePaths=-$folder/witness-root.pin"
-} >$units/$unit.service
+{ cat $unit.service; settings "$owner"; } >$units/$unit.service
 
 if [ -f acme.env ]; then
   install -d $etc /etc/sysusers.d

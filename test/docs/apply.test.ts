@@ -165,6 +165,12 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     });
   });
 
+  test('no node restarts while another shows its flag, although that one is still ready', async () => {
+    await fleet.host(2).type('touch /etc/holdfast/installing');
+    expect(await apply(0, '--wait 0', 6)).toContain('because node-3 is being installed');
+    await fleet.host(2).type('rm /etc/holdfast/installing');
+  });
+
   test('a second command leaves a host to the first', async () => {
     const second = new Machine(
       beside('second'),
@@ -197,12 +203,45 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await expect.poll(() => existsSync(join(host.root, 'etc/holdfast/installing'))).toBe(false);
   });
 
+  test('a change that cuts a node off from the others is no success, and leaves the others alone', async () => {
+    const before = (await invocations()).slice(1);
+    const peers = { 'node-2': '127.0.0.1:1', 'node-3': '127.0.0.1:1' };
+    fleet.edit(({ sites }) =>
+      Object.assign(sites[0].node, { peers, peer: { host: '127.0.0.2' }, tokenTimeoutSeconds: 31 }),
+    );
+    await fleet.type('holdfast deploy generate');
+    expect(await fleet.apply(`${APPLY} ${NODES.join(' ')} --wait 15`, 6)).toContain(
+      'Not finished: node-1, node-2, node-3.',
+    );
+    expect((await invocations()).slice(1)).toEqual(before);
+    fleet.edit(({ sites }) =>
+      Object.assign(sites[0].node, { peers: undefined, peer: { host: '127.0.0.1' } }),
+    );
+    await handOut();
+    await apply(0);
+  });
+
+  test("a machine without an address, two nodes at one, and another node's host are reported", async () => {
+    const withMachines = async (machines: object, code: number) => {
+      const saved = readFileSync(fleet.vault('holdfast.yaml'));
+      fleet.edit((file) => Object.assign(file.machines, machines));
+      const screen = await fleet.apply(`${APPLY} --dry-run`, code);
+      writeFileSync(fleet.vault('holdfast.yaml'), saved);
+      return screen;
+    };
+    const [first, second] = [{ ssh: 'node-1.example.org' }, { ssh: 'node-2.example.org' }];
+    expect(await withMachines({ 'snapshot-job': {} }, 9)).toContain('lacks machines.snapshot-job.ssh');
+    expect(await withMachines({ 'node-2': first }, 1)).toContain('are both at node-1.example.org');
+    expect(await withMachines({ 'node-1': second, 'node-2': first }, 1)).toContain('runs node-2');
+  });
+
   test('a host that has lost its disk gets no second copy of its token, and all advice names the spare', async () => {
     const repair = /holdfast deploy replace (node-1|NODE) --dead/;
     const wipe = `systemctl stop ${UNITS} && rm -r /etc/holdfast /var/lib/holdfast* ~/node-1`;
     const host = fleet.host(0);
     await host.type(wipe);
     expect(await apply(0, '', 1)).toMatch(repair);
+    expect(await fleet.apply(APPLY, 1)).toMatch(repair);
     expect(await doctor()).toMatch(repair);
 
     await expect(fleet.install(0)).rejects.toThrow(

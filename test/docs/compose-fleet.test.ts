@@ -136,7 +136,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
       await fleet.type(
         at(
           'node-1',
-          'diff -r -x tls.pem -x "revision*" -x token etc .installed/etc && cmp tls.pem .installed/tls.pem',
+          'diff -r -x tls.pem -x "revision*" -x token -x certificates etc .installed/etc && cmp tls.pem .installed/tls.pem',
         ),
       );
       const again = await fleet.operator.try('sh ~/node-1/install.sh --overwrite-shares');
@@ -153,6 +153,8 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
       at('node-1', 'cmp etc/tls.pem ~/renewed.pem && echo >>tls.pem && echo >>tls.pem && sh install.sh'),
     );
     await fleet.type(at('node-1', 'cmp etc/tls.pem tls.pem'));
+    expect(await install('node-1', 1)).toContain('--allow-older');
+    await install('node-1', 0, '--allow-older');
   });
 
   test('switching storePin off revokes the PIN, and says that copies stay valid', async () => {

@@ -115,6 +115,12 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     expect(await host.try('cmp node-1/tls.pem /etc/holdfast/tls.pem')).toMatchObject({ code: 1 });
   });
 
+  test('a folder with an earlier certificate is refused, although its other files are current', async () => {
+    bring();
+    expect(await host.try(INSTALL)).toEqual({ code: 1, screen: expect.stringContaining('--allow-older') });
+    await host.type(`${INSTALL} --allow-older && cmp node-1/tls.pem /etc/holdfast/tls.pem`);
+  });
+
   test('install.sh restarts exactly what the plan says', async () => {
     const withoutAcme = someEdits.filter((edits) => !JSON.stringify(edits).includes('acme'));
     const seen = new Set<string>();

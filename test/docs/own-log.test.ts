@@ -292,6 +292,22 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await outsider()(DAILY)).toBe('');
   });
 
+  test.for([
+    ['log-host', '/etc/systemd/system/holdfast-witness.service'],
+    ['log-host', '/var/lib/holdfast-log/etc/witness.json'],
+    ['publisher', '/var/lib/holdfast-publisher/etc/operator.json'],
+    ['snapshot-job', '/etc/holdfast-snapshot/*/snapshots.json'],
+  ] as const)(
+    'the installer of %s erases no edit of %s, and refuses an older folder',
+    async ([folder, file]) => {
+      const host = folder === 'log-host' ? log : publisher;
+      await host.type(`cp ${file} saved && echo >>${file}`);
+      expect((await host.try(`sh ${folder}/install.sh`)).screen).toContain('was edited');
+      await host.type(`cat saved >${file} && cp -r ${folder} older && echo revisions= >>older/revision.env`);
+      expect((await host.try('sh older/install.sh; rm -r older')).screen).toContain('--allow-older');
+    },
+  );
+
   test('a rebuilt log never replaces a log that has other entries', async () => {
     const head = 'log-host/first-state/data/log/decided.json';
     await log.type(`cp ${head} head && sed -i 's/"size":3/"size":4/' ${head}`);

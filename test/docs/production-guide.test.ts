@@ -77,7 +77,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       expect(users.match(/\S+/g)?.sort()).toEqual(['holdfast', 'holdfast', 'holdfast-server']);
     }
     await fleet.makeFirstBackup();
-    expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(67);
+    expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(68);
   });
 
   test('the journal records the priority of each log line', async () => {
@@ -136,10 +136,13 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       /error +files of node-1 +it has the revision 1-.*ok +files of snapshot-job/s,
     );
     const { InvocationID } = await host.show('holdfast-core');
-    expect(await fleet.apply(`${APPLY} --wait 0`, 6)).toMatch(/with etc\/node.json.*node-2 .*: up to date/s);
-    await fleet.apply();
+    expect(await fleet.apply()).toMatch(/with etc\/node.json.*node-2 .*: up to date/s);
     expect(await doctor()).toMatch(/ok +files of node-1 +revision 2-/);
     expect((await fetch(`${fleet.metricsUrl(0)}/ready`)).status).toBe(200);
+    // By hand too, an installer that has restarted a node fails until the node is ready again.
+    await host.type('touch /etc/holdfast/restart-server');
+    expect(await host.try('sh node-1/install.sh --wait=0')).toMatchObject({ code: 6 });
+    expect(await host.type('sh node-1/install.sh')).toContain('installed, and ready');
     expect(await host.show('holdfast-core')).toMatchObject({ InvocationID });
   });
 

@@ -27,7 +27,16 @@ export async function apply(
   options: ApplyOptions,
 ): Promise<number> {
   const targets = chooseTargets(source.inventory, names, options);
-  await using connections = new AsyncDisposableStack();
+  const connections = new AsyncDisposableStack();
+  return applyTo(targets, source, options, connections).finally(() => connections.disposeAsync());
+}
+
+async function applyTo(
+  targets: readonly Target[],
+  source: Source,
+  options: ApplyOptions,
+  connections: AsyncDisposableStack,
+): Promise<number> {
   const run: Run = { source, fleet: connections.use(new FleetView(source.inventory)), options };
   const steps = await makePlan(run, targets.filter(hasAddress), connections);
   showPlan(run, steps);
@@ -36,6 +45,8 @@ export async function apply(
     say(`warning: ${name} is not installed, because the deployment file lacks machines.${name}.ssh`);
   const whenDone = unnamed.length > 0 ? EXIT.incomplete : EXIT.ok;
   if (options.dryRun) return whenDone;
+  // A host may have got its token by hand, or from another copy of this folder.
+  for (const { host, changes } of steps) if (changes.token === 'installed') source.markDelivered(host.target);
 
   if ((options.publish || steps.some(hasWork)) && !(await agrees(options))) {
     print('Nothing is installed.');
@@ -110,6 +121,10 @@ async function installAll(run: Run, steps: readonly Step[]): Promise<string[]> {
     if (!mustWait && (await run.fleet.forbidsRelease())) refuseRelease();
     if (mustWait || !(await installNode(run, step))) left.push(name);
   }
+  // A publisher that came first has reported to nodes that were then upgraded, and nodes of release 0.8 keep no report.
+  const publisher = steps.findIndex(({ host }) => host.target.kind === PUBLISHER);
+  if (publisher >= 0 && steps.slice(publisher).some(({ host }) => host.target.kind === 'node'))
+    await steps[publisher]?.host.refresh();
   return left;
 }
 

@@ -40,11 +40,11 @@ export interface Overrides {
 }
 
 /** The files that people edit. Under Compose, the containers read them in the machine's copy of the folder. */
-const SETTINGS = /^(etc\/|units\/|compose\b|job\.env$|\.env$)/;
+const SETTINGS = /^(etc\/|units\/|compose\b|job\.env$)/;
 /** The files that are not in a folder's list of checksums, and that an installer must not find from an earlier one. */
 const UNLISTED = /^(tls\.pem$|tokens-|first-state\/)/;
 /** The files that stay on the machine when the folder here lacks them. An installer or an admin puts them there. */
-const KEPT = /^(etc\/tls\.pem$|compose\.override\.|job\.env$|\.env$|release\.tar$|softhsm\/|new-token\/)/;
+const KEPT = /^(etc\/tls\.pem$|compose\.override\.|job\.env$|release\.tar$|softhsm\/|new-token\/)/;
 
 /**
  * @param files the machine's folder here. It has the token only if that may still be sent.
@@ -101,10 +101,7 @@ export function changesFor(target: Target, files: Checksums, found: Found, overr
 function tokenState({ name, token }: Target, files: Checksums, found: Found): Changes['token'] {
   if (!token?.isInFiles) return undefined;
   // The installers of release 0.8 did not record the token's name.
-  const hasOldInstallation =
-    found.stagedToken === undefined &&
-    found.installedToken === undefined &&
-    found.replaced === token.replaced;
+  const hasOldInstallation = found.attempted === undefined && found.replaced === token.replaced;
   if (found.installedToken === token.name || hasOldInstallation) return 'installed';
   if (found.stagedToken === token.name) return 'staged';
   if ([...files.keys()].some(isTokenFile)) return 'to-send';

@@ -35,6 +35,16 @@ export class FleetView {
     return found.flat();
   }
 
+  /** Returns whether each node that answers is ready, by name. */
+  async readiness(): Promise<ReadonlyMap<string, boolean>> {
+    const answers = await Promise.allSettled(
+      this.#inventory.nodes.map(
+        async ({ name, url }) => [name, (await fetchReadiness(`${url}/ready`, this.#client)).ready] as const,
+      ),
+    );
+    return new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])));
+  }
+
   /** Whether a node serves an entry of the log that does not permit the release. A node refuses to start with that. */
   async forbidsRelease(): Promise<boolean> {
     const { nodes, fleet, measurement } = this.#inventory;

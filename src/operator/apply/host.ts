@@ -54,7 +54,7 @@ export class Host {
     const { record, remoteFolder, config, isCompose, kind } = this.target;
     const text = async (file: string): Promise<string | undefined> =>
       (await this.#shell.read(`[ ! -e ${file} ] || cat ${file}`)) || undefined;
-    const listing = `[ ! -d ${remoteFolder} ] || (cd ${remoteFolder} && find . -path './.*' ! -name .env -prune -o -type f -printf '%P\\0' | xargs -0r sha256sum)`;
+    const listing = `[ ! -d ${remoteFolder} ] || (cd ${remoteFolder} && find . -path './.*' -prune -o -type f -printf '%P\\0' | xargs -0r sha256sum)`;
     const known = `${await text(`${remoteFolder}/${CHECKSUMS_FILE}`)} ${await text(`${remoteFolder}/${SENT}`)}`;
     const configListing = await this.#shell.read(
       `[ ! -e ${config.installed} ] || sha256sum ${config.installed}`,
@@ -167,6 +167,11 @@ export class Host {
       ? `cd ${remoteFolder} && docker compose exec core holdfast`
       : '/usr/local/bin/holdfast';
     await this.#shell.interact(`${holdfast} custodian give --all`);
+  }
+
+  /** Runs the publisher's timer now, which also tells the nodes what is installed there. */
+  async refresh(): Promise<void> {
+    await this.#shell.run('systemctl start holdfast-refresh');
   }
 
   /** Keeps the flag of `announce` fresh while this connection's shell lives, and removes it afterwards. */

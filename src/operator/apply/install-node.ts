@@ -64,7 +64,8 @@ async function waitWhile(host: Host, states: readonly NodeState[], endMs: number
  * @param hasVoted whether the node was in service, so that the next one must wait for it
  * @returns whether it serves, or lacks only the other nodes
  */
-async function bringUp({ options }: Run, host: Host, hasVoted: boolean): Promise<boolean> {
+async function bringUp(run: Run, host: Host, hasVoted: boolean): Promise<boolean> {
+  const { options } = run;
   const { name } = host.target;
   let endMs = performance.now() + options.wait * 1000;
   if ((await waitWhile(host, ['unsettled'], endMs)) === 'waits-for-custodians') {
@@ -78,7 +79,34 @@ async function bringUp({ options }: Run, host: Host, hasVoted: boolean): Promise
   }
   // Run the installer again. It changes nothing now, but waits for the node, and says why that is not ready.
   const seconds = Math.max(0, Math.ceil((endMs - performance.now()) / 1000));
-  return (await host.install([`--wait=${seconds}`])) === 0;
+  if ((await host.install([`--wait=${seconds}`])) !== 0) return false;
+  return (await host.nodeState()).state === 'ready' || waitForPeers(run, name, hasVoted, endMs);
+}
+
+/**
+ * Waits for a node that does not reach enough others. That is expected only at its first start, while too few of them
+ * run.
+ * @returns whether it is ready, or that is the case
+ */
+async function waitForPeers(
+  { fleet, source, options }: Run,
+  name: string,
+  hasVoted: boolean,
+  endMs: number,
+): Promise<boolean> {
+  for (;;) {
+    const readiness = await fleet.readiness();
+    const running = [...readiness.keys()].filter((other) => other !== name);
+    if (readiness.get(name)) return true;
+    if ((!hasVoted || options.force) && running.length < source.inventory.othersNeeded) return true;
+    if (performance.now() >= endMs) {
+      say(
+        `${name} does not reach enough other nodes. Check their addresses, and the firewalls between them.`,
+      );
+      return false;
+    }
+    await sleep(POLL_MS);
+  }
 }
 
 /**

@@ -4,7 +4,7 @@ import { readAuthorities, readConfiguration } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { TlsEndpoint } from '../clients/node-pages.ts';
 import { ping } from '../clients/ping.ts';
-import { findProblems } from '../doctor/daily-check.ts';
+import { findProblems, type Problems } from '../doctor/daily-check.ts';
 import { readSnapshotSecret } from '../fleet-snapshots/client.ts';
 import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
 import { describe } from '../report.ts';
@@ -39,12 +39,20 @@ export async function runDaily(file: string, takeSnapshot: () => Promise<boolean
 }
 
 async function checkAndReport(settings: Settings, alerts: Alerts, known: readonly string[]): Promise<void> {
-  const found = await check(settings, alerts).catch((error: unknown) => [`check: ${describe(error)}`]);
+  const { faults, duties } = await check(settings, alerts).catch(
+    (error: unknown): Problems => ({ faults: [`check: ${describe(error)}`], duties: [] }),
+  );
+  const found = [...faults, ...duties];
   for (const problem of found) say(`warning: ${problem}`);
   const problems = [...known, ...found];
   const hasFailed = problems.length > 0;
   const summary = `The fleet ${shortFleetId(settings.fleet)} ${hasFailed ? 'needs attention' : 'is in order'}.`;
   try {
+    // The service alerts only when the result changes, and a duty may have kept it failing. So change it for a fault.
+    if (duties.length > 0 && problems.length > duties.length)
+      await ping(alerts.url, false, 'A failure follows. This ping makes sure that you are alerted.').catch(
+        () => undefined,
+      );
     await ping(alerts.url, hasFailed, [summary, ...problems].join('\n'));
     print(`Reported to ${new URL(alerts.url).host}: ${summary}`);
   } catch (error) {
@@ -53,7 +61,7 @@ async function checkAndReport(settings: Settings, alerts: Alerts, known: readonl
   }
 }
 
-async function check(settings: Settings, { names, rootFile, entryFile }: Alerts): Promise<string[]> {
+async function check(settings: Settings, { names, rootFile, entryFile }: Alerts): Promise<Problems> {
   const { at, caFile } = settings;
   return findProblems({
     entryFile: at(entryFile),

@@ -14,6 +14,13 @@ export interface CheckedFleet {
   readonly endpoints: ReadonlyMap<string, Endpoint>;
 }
 
+export interface Problems {
+  /** What is wrong now. */
+  readonly faults: readonly string[];
+  /** What is due. A duty can stay due for weeks. */
+  readonly duties: readonly string[];
+}
+
 /**
  * Returns a line for each thing that somebody must attend to: errors, troubles of nodes, and duties that are due.
  * Warnings about the fleet's design are left out, because the check would never pass.
@@ -23,7 +30,7 @@ export async function findProblems({
   rootFile,
   caFile,
   endpoints,
-}: CheckedFleet): Promise<string[]> {
+}: CheckedFleet): Promise<Problems> {
   const report = new Report();
   await report.check('fleet', () => {
     const entry = parseEntry(readJsonLine(entryFile, 'alerts.entryFile'));
@@ -37,5 +44,5 @@ export async function findProblems({
   const duties = report.duties
     .filter(({ level }) => level !== 'ok')
     .map(({ what, due, command }) => `${what}${due ? `, due on ${due.slice(0, 10)}` : ''}. ${command}`);
-  return [...findings, ...duties];
+  return { faults: findings, duties };
 }

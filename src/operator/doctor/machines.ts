@@ -86,8 +86,12 @@ function compareReports(report: Report, revision: Revision, answers: readonly An
     .flatMap(({ reports }) => reports?.[revision.machine.kind] ?? [])
     .toSorted((a, b) => a.atMs - b.atMs)
     .at(-1);
-  if (newest === undefined || Date.now() - newest.atMs < REPORT_AGE_MAX_MS)
-    return compare(report, revision, newest);
+  if (newest === undefined) {
+    const { admin, name } = revision.machine;
+    const next = `${admin} runs: holdfast deploy apply ${name}. If it is up to date, it reports at its next daily run.`;
+    return report.add('error', subjectOf(revision), 'no node has a report of it', next);
+  }
+  if (Date.now() - newest.atMs < REPORT_AGE_MAX_MS) return compare(report, revision, newest);
   report.add(
     'error',
     subjectOf(revision),

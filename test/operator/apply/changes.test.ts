@@ -77,7 +77,7 @@ test.each(['3-c', '2-other'])(
   },
 );
 
-test.each(['etc/node.json', 'compose.yaml', 'job.env'])(
+test.each(['etc/node.json', 'units/holdfast-core.service', 'compose.yaml', 'job.env'])(
   'an edit of %s is erased only with a flag',
   (path) => {
     const [here, there] = ['new', 'edited'].map((checksum) => ({ ...FILES, [path]: checksum }));
@@ -105,10 +105,16 @@ describe('a token', () => {
   test.each<[string, Partial<Found>]>([
     ['installed', {}],
     ['installed', { installedToken: undefined, revision: undefined, attempted: undefined }],
-    ['staged', { ...BLANK, stagedToken: 'node-1', replaced: 0 }],
+    ['staged', { ...BLANK, attempted: '2-b', stagedToken: 'node-1', replaced: 0 }],
   ])('is not sent again to a host on which it is %s', (state, found) => {
     const { token, send } = changes({ ...FILES, ...TOKEN }, found);
     expect([token, send.filter((path) => path in TOKEN)]).toEqual([state, []]);
+  });
+
+  test('goes to a host whose first installation by hand has failed before it', () => {
+    expect(changes({ ...FILES, ...TOKEN }, { ...BLANK, attempted: '2-b', replaced: 0 }).token).toBe(
+      'to-send',
+    );
   });
 
   test('that was handed out leaves a blank host to the spare', () => {

@@ -23,12 +23,11 @@ const backend = createServer((request, response) => {
 });
 await once(backend.listen(0, '127.0.0.1'), 'listening');
 
-/** Runs the job, and returns its outcome with the one ping that it has sent. */
+/** Runs the job, and returns its outcome with its last ping, and the signals of all its pings. */
 async function runJob() {
   const outcome = await fleet.try('holdfast snapshots run');
-  const [ping, ...more] = service.pings.splice(0);
-  expect(more).toEqual([]);
-  return { ...outcome, ...ping };
+  const pings = service.pings.splice(0);
+  return { ...outcome, ...pings.at(-1), signals: pings.map(({ signal }) => signal) };
 }
 
 async function change(keys: object): Promise<void> {
@@ -76,17 +75,22 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
     await expect.poll(() => events, PATIENT).toContain('POST /events');
   });
 
-  test('the job reports a duty that is due, and then success', async () => {
+  test('the job reports a duty that is due, a fault beside it, and then success', async () => {
     await expect.poll(runJob, PATIENT).toMatchObject({
       code: 0,
       signal: 'fail',
       body: expect.stringMatching(/attention.\nlast drill of node-1/),
     });
+    // The duty alone has left the check failing, so a fault must change the result to raise an alert.
+    await expect.poll(runJob, PATIENT).toMatchObject({ signals: ['fail'] });
+    renameSync(store, `${store}.unmounted`);
+    expect(await runJob()).toMatchObject({ signals: ['success', 'fail'] });
+    renameSync(`${store}.unmounted`, store);
     await fleet.type('holdfast deploy drill', fleet.room.inTurn(['Carl', 'Eve'], 'nodes'));
     service.limit.refusals = 1;
     expect(await runJob()).toMatchObject({
       code: 0,
-      signal: 'success',
+      signals: ['success'],
       body: expect.stringContaining('in order'),
     });
   });

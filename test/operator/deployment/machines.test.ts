@@ -101,6 +101,11 @@ test("an admin's folder has only their own machines, no spare, and each token on
   ]);
   expect(statSync(join(stick, 'ada')).mode & 0o077).toBe(0);
 
+  await expect(paper.generate({ export: stick })).rejects.toThrow(
+    /still has the token of node-1.*--resend-token node-1/,
+  );
+  expect(tokensOn('ada')).toEqual(['node-1']);
+  rmSync(stick, { recursive: true });
   await paper.generate({ export: stick });
   expect(['ada', 'bea'].flatMap(tokensOn)).toEqual([]);
   await paper.generate({ export: stick, resendToken: ['node-2'] });
@@ -109,6 +114,11 @@ test("an admin's folder has only their own machines, no spare, and each token on
 
 test('an export warns of an admin with a majority of the nodes', async () => {
   expect(await paper.generate({ export: stick })).toContain('Ada has root on a majority of the nodes');
+});
+
+test('two admins never share a folder', async () => {
+  paper.edit({ machines: { 'node-2': { admin: 'B C' }, 'node-3': { admin: 'B-C' } } });
+  await expect(paper.generate({ export: stick })).rejects.toThrow('B C and B-C would share');
 });
 
 test('an export replaces no other folder, and then hands out no token', async () => {

@@ -37,6 +37,7 @@ describe('a readmission of a pinned fleet', { timeout: 300_000 }, () => {
   });
 
   test('brings the survivors back, and doctor shows it', async () => {
+    await fleet.type('cp -r . ../before-readmission');
     await fleet.stop(['node-2']);
     await fleet.install(undefined, ['node-2']);
     await expect.poll(() => fleet.try(READMIT), PATIENT).toMatchObject({ code: 0 });
@@ -46,6 +47,11 @@ describe('a readmission of a pinned fleet', { timeout: 300_000 }, () => {
     expect((await fleet.try('holdfast doctor')).screen).toMatch(
       /warning +readmission +the readmission 2 of node-., node-. is active.*deploy readmit --end/s,
     );
+  });
+
+  test('is not repeated from a copy of the folder that does not know it', async () => {
+    const { screen } = await fleet.try(`(cd ../before-readmission && ${READMIT} --force)`);
+    expect(screen).toMatch(/readmission 2, which this folder does not know.*--again 2/);
   });
 
   test('is begun again only with its number, and only once', async () => {

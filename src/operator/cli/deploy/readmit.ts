@@ -13,6 +13,7 @@ import { askListeners, askRestoreStates } from '../../deployment/restore/hosts.t
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import {
   approvePinnedReadmission,
+  latestApproval,
   endPinnedReadmission,
   isPinned,
   pinnedEntryOf,
@@ -107,11 +108,17 @@ async function readmitPinned(context: Context, options: ReadmitOptions): Promise
   await requireOutage(listed, ({ name }) => isReady(deployment, name), options);
   const survivors = await findSurvivors(context, options);
   if (survivors === undefined) return;
+  // Ask the nodes, because only they know of a readmission from another copy of this folder, or one made by hand.
+  const above = await latestReadmission(survivors.listeners);
+  if (above > latestApproval(deployment, ceremonies.entry) && above !== options.again)
+    fail(
+      'not-allowed',
+      `the nodes have had the readmission ${above}, which this folder does not know, so no other has begun. Use the newest copy of the folder. Only if that is lost, pass --again ${above}`,
+    );
   approvePinnedReadmission(deployment, ceremonies.entry, {
     fleet: ceremonies.fleetId,
     absent: survivors.absent.map(({ id, name }) => ({ id, name })),
-    // Ask the nodes, because only they know of a readmission that was made by hand.
-    above: await latestReadmission(survivors.listeners),
+    above,
   });
   generate(deployment, ceremonies, release);
   print(`The nodes' new entry readmits them. Next: ${apply} --force\n${endingStep(context)}`);

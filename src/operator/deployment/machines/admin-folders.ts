@@ -15,13 +15,11 @@ import { INVENTORY_FILE, type Inventory, type Target } from './inventory.ts';
 
 /**
  * Writes the folders into `destination`, in place of those that an earlier run has written there.
- * @throws `path` if one would replace other files
+ * @throws as `requireReplaceable`, before anything is written
  */
 export function exportAdminFolders(deployment: Deployment, inventory: Inventory, destination: string): void {
   const byAdmin = Map.groupBy(inventory.machines, ({ admin }) => join(destination, fileNameOf(admin)));
-  for (const folder of byAdmin.keys())
-    if (existsSync(folder) && readdirSync(folder).length > 0 && !existsSync(join(folder, INVENTORY_FILE)))
-      fail('path', `--export: ${folder} exists, and is not an admin's folder`);
+  for (const [folder, machines] of byAdmin) requireReplaceable(deployment, machines, folder);
 
   for (const [folder, machines] of byAdmin) {
     const tokens = writeAdminFolder(deployment, { ...inventory, machines }, folder);
@@ -34,6 +32,29 @@ export function exportAdminFolders(deployment: Deployment, inventory: Inventory,
         `warning: ${machines[0]?.admin} has root on a majority of the nodes, and so can guess passcodes without limit`,
       );
   }
+}
+
+/** @throws `path` if the folder is another person's, has other files, or has a token that would be lost */
+function requireReplaceable(deployment: Deployment, machines: readonly Target[], folder: string): void {
+  const admins = [...new Set(machines.map(({ admin }) => admin))];
+  if (admins.length > 1)
+    fail('path', `--export: ${admins.join(' and ')} would share ${folder}: spell one name differently`);
+  if (!existsSync(folder)) return;
+  if (readdirSync(folder).length > 0 && !existsSync(join(folder, INVENTORY_FILE)))
+    fail('path', `--export: ${folder} exists, and is not an admin's folder`);
+  const delivered = deliveredTokens(deployment);
+  const withTokens = machines
+    .filter(
+      ({ token, folder: own }) =>
+        token && delivered.includes(token.name) && filesIn(join(folder, own)).some(isTokenFile),
+    )
+    .map(({ name }) => name)
+    .join(' ');
+  if (withTokens !== '')
+    fail(
+      'path',
+      `--export: ${folder} still has the token of ${withTokens}, which a new folder would lack. If it is on its host, delete that folder. Otherwise run "holdfast deploy generate" with --resend-token ${withTokens}`,
+    );
 }
 
 /** @returns the names of the tokens in the folder */

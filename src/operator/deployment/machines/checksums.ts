@@ -30,9 +30,9 @@ export function generatedChecksums(files: Files): Checksums {
   return checksums;
 }
 
-/** Lists the files of a machine's folder. Hidden ones belong to the installer, except for Compose's .env. */
+/** Lists the files of a machine's folder. Hidden ones, such as Compose's .env, belong to the machine. */
 export const filesIn = (folder: string): string[] =>
-  globSync(['**', '.env'], { cwd: folder })
+  globSync('**', { cwd: folder })
     .filter((path) => statSync(join(folder, path)).isFile())
     .sort();
 

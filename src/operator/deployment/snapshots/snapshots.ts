@@ -107,6 +107,10 @@ export function approvePinnedReadmission(
   });
 }
 
+/** Returns the number of the latest readmission or restore that this folder has approved. */
+export const latestApproval = (deployment: Deployment, first: FleetEntry): number =>
+  numberOf(first, readRestores(deployment).plans);
+
 /** Whether the restore under way had an earlier approval, for other sites. */
 export function hasChangedApproval(deployment: Deployment): boolean {
   const { plans, isReadmitting } = readRestores(deployment);

@@ -56,8 +56,11 @@ test('the flag of an installation counts only while it is kept fresh', async () 
   const { page } = await serve(folder);
   writeFileSync(join(folder, 'installing'), '');
   expect(await page()).toMatchObject({ isInstalling: true });
-  utimesSync(join(folder, 'installing'), 0, Date.now() / 1000 - 120);
-  expect(await page()).toMatchObject({ isInstalling: false });
+  // A date in the future is from a clock that has since been corrected.
+  for (const seconds of [-120, 120]) {
+    utimesSync(join(folder, 'installing'), 0, Date.now() / 1000 + seconds);
+    expect(await page()).toMatchObject({ isInstalling: false });
+  }
 });
 
 test("a report needs the machine's own secret for this node, and outlasts a restart", async () => {
