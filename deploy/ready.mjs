@@ -31,15 +31,17 @@ function stateOf({ ready, membership, quorum, troubles = [] }) {
   const others = Object.keys(peers).length;
   // A node needs the answers of n - quorum + 1 of the n - 1 others to return to service.
   const isTooMany = (missing) => others - missing < others + 2 - quorum;
+  const unreachable = named('peer-unreachable').length;
   const [resync] = named('resync-waits');
   if (ready) return 'ready';
-  if (resync !== undefined)
-    return isTooMany(resync.split(/does not answer|is no full voter/).length - 1)
-      ? 'resyncBlocked'
-      : 'unsettled';
+  if (resync !== undefined) {
+    // The trouble names no peer until the node has heard enough of them to begin.
+    const missing = Math.max(unreachable, resync.split(/does not answer|is no full voter/).length - 1);
+    return isTooMany(missing) ? 'resyncBlocked' : 'unsettled';
+  }
   if (membership === 'quarantined') return 'quarantined';
   if (named('waits-for-custodians').length > 0) return 'waitsForCustodians';
-  return isTooMany(named('peer-unreachable').length) ? 'waitsForOthers' : 'unsettled';
+  return isTooMany(unreachable) ? 'waitsForOthers' : 'unsettled';
 }
 
 const { host = '127.0.0.1', port } = metrics;
