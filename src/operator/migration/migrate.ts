@@ -1,4 +1,4 @@
-/** Rewrites a configuration file of an earlier release with today's keys (docs/operate/migrate-config.md). */
+/** Rewrites a configuration file of an earlier release with today's keys (CHANGELOG.md lists them). */
 import { realpathSync, statSync } from 'node:fs';
 import { configSchema as nodeSchema, OLD_NODE_KEYS } from '#node/config';
 import {
