@@ -1,6 +1,6 @@
 /** `Backups` with the database that a host lends. */
-import { Backups } from '../backups/backups.ts';
-import type { BackupsState } from '../backups/state/types.ts';
+import { Backups } from '../history/backups/backups.ts';
+import type { BackupsState } from '../history/backups/state/types.ts';
 import type { MobileBackupAccount } from '../mobile/backup-account.ts';
 import type { MobileBackupsOptions } from '../mobile/backups.ts';
 import type { HostDatabase } from './api/describe.ts';

@@ -3,7 +3,7 @@
  * so that all of them run on the thread that holds the app's connection.
  */
 import { systemRandom, toHex } from '#protocol/base';
-import type { AppDatabase, Query } from '../backups/options.ts';
+import type { AppDatabase, Query } from '../history/backups/options.ts';
 import { abortable } from '../transport/abort.ts';
 import type { HostDatabase, LoanKind } from './api/describe.ts';
 

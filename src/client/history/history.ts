@@ -2,7 +2,6 @@
 import { fail, systemClock } from '#protocol/base';
 import { secretOf } from '../account/vault/account.ts';
 import { memoryTexts } from '../device-state/versioned-json.ts';
-import { backUp } from './backup/backup.ts';
 import { Cache } from './cache.ts';
 import { chooseEntry, describeEntry, readCatalogue, rivalsIn } from './catalogue.ts';
 import { check } from './check.ts';
@@ -31,6 +30,7 @@ import type {
   SnapshotInfo,
   Usage,
 } from './types.ts';
+import { backUp } from './writer/backup.ts';
 
 /**
  * The snapshots of one person's data in one storage. Any calls may run at once, on any devices. Each can throw

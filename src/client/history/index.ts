@@ -2,7 +2,7 @@
  * Incremental, encrypted backups of an app's data: `@holdfast/client/history`.
  * @module client-history
  */
-export type { Backups } from '../backups/backups.ts';
+export type { Backups } from './backups/backups.ts';
 export type {
   AppDatabase,
   BackupsActionOptions,
@@ -11,7 +11,7 @@ export type {
   BackupsRestoreOptions,
   DatabaseKey,
   Query,
-} from '../backups/options.ts';
+} from './backups/options.ts';
 export type {
   Answer,
   AnswerId,
@@ -23,7 +23,7 @@ export type {
   DataAlert,
   DataAlertDetails,
   SpaceHolder,
-} from '../backups/state/types.ts';
+} from './backups/state/types.ts';
 export { type History, openHistory } from './history.ts';
 export type { Primitives } from './primitives.ts';
 export type { ItemWriter } from './restore.ts';

@@ -5,7 +5,7 @@ import type { BackupAccountOptions } from '../account/options.ts';
 import type { ConnectOptions } from '../account/vault/connect.ts';
 import { changes } from '../account/vault/connection.ts';
 import type { CallOptions } from '../account/vault/results.ts';
-import type { Backups } from '../backups/backups.ts';
+import type { Backups } from '../history/backups/backups.ts';
 import { type MobileBackupsOptions, openMobileBackups } from './backups.ts';
 import { type MobileVault, rootIn } from './connect.ts';
 import type { MobilePlatform } from './platform.ts';

@@ -1,7 +1,7 @@
 /** `Backups` with the files of a phone, and the app's server as its storage. */
 import type { BackupAccount } from '../account/backup-account.ts';
-import { Backups } from '../backups/backups.ts';
-import type { BackupsOptions } from '../backups/options.ts';
+import { Backups } from '../history/backups/backups.ts';
+import type { BackupsOptions } from '../history/backups/options.ts';
 import { absolutePath, fileSystemOf } from './files.ts';
 import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';

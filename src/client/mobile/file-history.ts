@@ -2,7 +2,6 @@
 import { fail } from '#protocol/base';
 import type { CallOptions } from '../account/vault/results.ts';
 import type { Vault } from '../account/vault/vault.ts';
-import { knownAsNew } from '../history/backup/single-use.ts';
 import { explainFileError, type FileSystem } from '../history/files/file-system.ts';
 import { type BackupItem, FileList } from '../history/files/list-files.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
@@ -17,6 +16,7 @@ import type {
   OpenOptions,
   SnapshotInfo,
 } from '../history/types.ts';
+import { knownAsNew } from '../history/writer/single-use.ts';
 import { absolutePath, fileSystemOf } from './files.ts';
 import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';

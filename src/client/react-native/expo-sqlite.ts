@@ -1,5 +1,5 @@
 /** Lends a database of expo-sqlite to `Backups`. */
-import type { AppDatabase } from '../backups/options.ts';
+import type { AppDatabase } from '../history/backups/options.ts';
 
 /** The parts of expo-sqlite's `SQLiteDatabase` that the SDK uses. */
 export interface ExpoConnection {

@@ -2,8 +2,8 @@
 import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { beyondLimits } from '../../../src/client/history/backup/limits.ts';
 import { ChunkTable } from '../../../src/client/history/format/chunk-table.ts';
+import { beyondLimits } from '../../../src/client/history/writer/limits.ts';
 import { World } from './world.ts';
 
 const data = new Uint8Array();

@@ -12,8 +12,8 @@ import {
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished } from 'vitest';
-import { Backups } from '../../../src/client/backups/backups.ts';
-import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
+import { Backups } from '../../../src/client/history/backups/backups.ts';
+import { RecordStore } from '../../../src/client/history/backups/local/record-store.ts';
 import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
 import {
   type AnswerId,

@@ -1,5 +1,5 @@
 /** The state, the results and the calls of `Backups`, for native apps. */
-import type { Backups } from '../../backups/backups.ts';
+import type { Backups } from '../../history/backups/backups.ts';
 import { withProgress } from '../progress.ts';
 import { accept } from './backup-account.ts';
 import { accountProblem, actionResult, alertMembers, message } from './backup-account-types.ts';

@@ -2,7 +2,7 @@
 import { fail, toId } from '#protocol/base';
 import type { CallOptions } from '../../account/vault/results.ts';
 import type { Vault } from '../../account/vault/vault.ts';
-import type { Backups } from '../../backups/backups.ts';
+import type { Backups } from '../../history/backups/backups.ts';
 import { inBackground } from '../../history/concurrency.ts';
 import type { MobileConnectOptions } from '../../mobile/connect.ts';
 import type { FileHistory, FileHistoryOptions } from '../../mobile/file-history.ts';

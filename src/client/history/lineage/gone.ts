@@ -1,7 +1,8 @@
 /** Measures what a snapshot has lost compared with its parent. Only names and sizes count. */
-import type { Loss } from '../backup/policy.ts';
+
 import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
+import type { Loss } from '../writer/policy.ts';
 
 interface Sizes {
   readonly items: ReadonlyMap<string, SizedItem>;

@@ -7,13 +7,14 @@
  *    large or unintended. It then builds the record's lineage.
  * 3. `beforeRecord` reports or saves the loss, so that an interruption cannot hide it.
  */
-import type { BackupPolicy } from '../backup/policy.ts';
+
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { type Entry, lineageOf } from '../entry.ts';
 import { foldersOf } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
 import type { GoneItem } from '../types.ts';
+import type { BackupPolicy } from '../writer/policy.ts';
 import { renamedSince } from './contents.ts';
 import type { Base, Contents, Descent, Judgement, ReadBase } from './descent.ts';
 import { goneFrom, measureLoss } from './gone.ts';

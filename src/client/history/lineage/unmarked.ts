@@ -3,10 +3,11 @@
  * Nothing proves that the data has grown from such a snapshot. So the backup never descends from it, and it
  * stays until the app names it in `replaces`.
  */
-import type { BackupPolicy } from '../backup/policy.ts';
+
 import type { Catalogue } from '../catalogue.ts';
 import { type Entry, markOf } from '../entry.ts';
 import type { Setup } from '../session.ts';
+import type { BackupPolicy } from '../writer/policy.ts';
 import type { Base, ReadBase } from './descent.ts';
 
 /** Notes that the device reads from this snapshot, if that has no marks to show it later. */

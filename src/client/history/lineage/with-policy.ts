@@ -1,9 +1,10 @@
 /** Builds the lineage of a snapshot that `Backups` makes, which knows more about the data than a history does. */
-import type { BackupPolicy } from '../backup/policy.ts';
+
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { lineagesOf } from '../entry.ts';
 import { clampTime, type DataChange, type Lineage } from '../format/record.ts';
+import type { BackupPolicy } from '../writer/policy.ts';
 import { hasSameItems } from './contents.ts';
 import type { Base, Contents } from './descent.ts';
 import { type IsKnown, lineageByMarks } from './marks.ts';

@@ -1,11 +1,11 @@
 /** Provides `openBackups` for Node's file system. */
 import { hash } from 'node:crypto';
 import { join, resolve, sep } from 'node:path';
-import { Backups } from '../../backups/backups.ts';
-import type { BackupsPlatform } from '../../backups/call.ts';
-import type { BackupsOptions } from '../../backups/options.ts';
 import { defaultFolder, fileStorage } from '../../node/files.ts';
 import { withFileLock } from '../../node/lock.ts';
+import { Backups } from '../backups/backups.ts';
+import type { BackupsPlatform } from '../backups/call.ts';
+import type { BackupsOptions } from '../backups/options.ts';
 import { nodeFileSystem } from './file-system.ts';
 import { folderStorage } from './folder-storage.ts';
 import { nodePrimitives } from './primitives.ts';

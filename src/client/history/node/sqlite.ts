@@ -1,7 +1,7 @@
 /** Lends a connection of node:sqlite or better-sqlite3 to `Backups`. */
 import { fileURLToPath } from 'node:url';
 import { fail } from '#protocol/base';
-import type { AppDatabase } from '../../backups/options.ts';
+import type { AppDatabase } from '../backups/options.ts';
 import { queryInThread } from './query-in-thread.ts';
 
 /** What node:sqlite's `DatabaseSync` and better-sqlite3's `Database` have in common. */

@@ -153,7 +153,7 @@ test('the first site to take over already gets its final folder, and sites with 
   const entry = onHost('node-3', 'fleet-entry.json');
   expect(installedTokens()).toEqual(['node-1', 'node-2', 'node-3-spare-1']);
   expect(await adviceOn('restore')).toMatch(
-    /hosts\/node-3 .*due for node-1, node-2.*Then run: holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3/,
+    /deploy apply node-3 .*due for node-1, node-2.*Then run: holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3/,
   );
   await restore();
   expect(await adviceOn('node-1')).toMatch(/tls.csr certified.*deploy apply node-1 --force/);
@@ -277,7 +277,8 @@ test('a readmission and a later restore each get a number above those that the n
   const empty = await listenerOf('node-3', 0, true);
   await expect(readmit({ file, metrics: [...metrics, empty] })).rejects.toThrow('lacks the accounts');
 
-  await readmit({ file, metrics, without: ['node-3'] });
+  await expect(readmit({ file, metrics, without: ['node-3'] })).rejects.toThrow('--again 4');
+  await readmit({ file, metrics, without: ['node-3'], again: 4 });
   expect(listed()).toMatchObject({ readmitted: { entry: 5, nodes: { length: 2 } }, absent: { length: 1 } });
   await expect(readmit({ file, metrics, without: ['node-3'] })).rejects.toThrow('--again 5');
   await readmit({ file, end: true });

@@ -1,0 +1,59 @@
+/** Chooses the snapshot for a restore. It never guesses: among several backups, the person chooses. */
+import type { Loss } from '../../../account/results.ts';
+import { markOf } from '../../entry.ts';
+import type { Call } from '../call.ts';
+import { findSource, listBackups, type Source } from '../remote/sources.ts';
+import { listOf, nameOf, skippedIn } from '../state/messages.ts';
+import { ask, refuse } from '../state/problems.ts';
+
+/** What the person has asked for. */
+export interface Wish {
+  readonly id?: string | undefined;
+  readonly accept?: readonly Loss[] | undefined;
+  /** They have answered the alert `other-backup`, so they do not mean this device's own backup. */
+  readonly wantsOther?: boolean;
+  /** They have answered the alert `corrupt-database`. */
+  readonly wantsIntact?: boolean;
+}
+
+function questionAbout({ info }: Source, all: readonly Source[]): string {
+  const warning = info.earlierKey
+    ? ' It has an earlier key. If that key was stolen, the thief may have made it.'
+    : '';
+  const damage = info.isCorrupt ? ' Some of its data is damaged.' : '';
+  const hasNewer = all.some((other) => (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0));
+  const newer = hasNewer ? ' Another backup has newer data.' : '';
+  const list = all.length > 1 ? ` You have ${all.length} backups, and a restore takes only one:` : '';
+  return `Restore ${nameOf(info)}?${warning}${damage}${skippedIn(info)}${newer}${list}${listOf(all.map((source) => source.info))}`;
+}
+
+async function chooseBackup(call: Call, { accept, wantsOther, wantsIntact }: Wish): Promise<Source> {
+  const all = await listBackups(call);
+  if (!['on', 'off'].includes(call.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
+  const { last, mark, otherBackup, proposed } = call.record;
+  const isOwn = ({ entry }: Source): boolean =>
+    entry.id === last?.id || (mark !== undefined && markOf(entry) === mark);
+  const others = all.filter((source) => !isOwn(source));
+  const wanted = all.find(({ entry, info }) =>
+    wantsOther ? entry.id === otherBackup?.backup.id : wantsIntact && !info.isCorrupt,
+  );
+  // A backup that ran before the first restore has the newest data, and is not the one that the person means.
+  const first = wanted ?? (otherBackup && others[0]) ?? all[0];
+  if (first === undefined) return refuse('no-backup', 'There is no backup that your key opens.');
+  const isOnly = (wantsOther ? others : all).length === 1 && !first.info.earlierKey && !first.info.isCorrupt;
+  // The answer covers only the snapshot that the question has named. Another device may have backed up since.
+  if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
+  await call.update(() => ({ proposed: first.entry.id }), true);
+  return ask('several-backups', questionAbout(first, all), accept);
+}
+
+/** Returns the snapshot with the id, or that of an unfinished restore, or else a device's backup. */
+export async function choose(call: Call, wish: Wish): Promise<Source> {
+  const id = wish.id ?? call.record.chosen;
+  const source = id === undefined ? undefined : await findSource(call, id);
+  if (source === undefined && wish.id !== undefined)
+    refuse('no-backup', 'That backup is gone, or your key does not open it.');
+  // If the key was replaced after this restore began, the person has not yet been warned of a thief.
+  const needsWarning = wish.id === undefined && source?.info.earlierKey && !call.record.source?.earlierKey;
+  return source && !needsWarning ? source : chooseBackup(call, wish);
+}

@@ -1,0 +1,41 @@
+/** Notes what the person should know of the other devices' backups. Devices that are in use raise no alert. */
+
+import { describeEntry } from '../../catalogue.ts';
+import type { Published } from '../../lineage/descent.ts';
+import { ancestorsOf } from '../../lineage/marks.ts';
+import type { Call } from '../call.ts';
+import { idleAmong, othersIn } from '../remote/devices.ts';
+import type { Remote } from '../remote/remote.ts';
+import type { BackupRecord, Change } from '../state/record.ts';
+
+/** Looks for a backup that new data lacks. Call it before the first upload, which may never finish. */
+export async function noteOtherBackup(call: Call, remote: Remote, marks: readonly string[]): Promise<void> {
+  if (!call.record.isNew) return;
+  const catalogue = await remote.catalogue();
+  const own = ancestorsOf(catalogue, marks).map(({ id }) => id);
+  const others = othersIn(catalogue, own);
+  // Name the device's own last backup first: its data was then made anew, or rolled back. Other data with a past has
+  // come from another device, and lacks nothing.
+  const found =
+    others.find(({ id }) => id === call.record.last?.id) ?? (own.length === 0 ? others[0] : undefined);
+  const otherBackup = found && { backup: describeEntry(catalogue, found), noticedAtMs: call.clock() };
+  await call.update(() => ({ isNew: false, otherBackup }));
+}
+
+/** Brings the alerts about other devices up to date after a backup. */
+export function withOthers(
+  { otherBackup }: BackupRecord,
+  { catalogue, lineage }: Published,
+  nowMs: number,
+): Change {
+  const { continues, held = [], onOffer = [] } = lineage;
+  const others = [
+    ...othersIn(catalogue, [...continues, ...held]),
+    ...catalogue.backups.filter(({ id }) => onOffer.includes(id)),
+  ];
+  const found = others.find(({ id }) => id === otherBackup?.backup.id) ?? others[0];
+  return {
+    otherBackup: otherBackup && found && { ...otherBackup, backup: describeEntry(catalogue, found) },
+    idle: idleAmong(catalogue, others, lineage, nowMs),
+  };
+}

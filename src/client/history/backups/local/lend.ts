@@ -1,0 +1,33 @@
+/** Runs work inside one of the app's callbacks, which lend the database. */
+import { fail, HoldfastError } from '#protocol/base';
+import { inBackground } from '../../concurrency.ts';
+
+/**
+ * Runs the work when the app's callback lends the database. The work's error bypasses the app, so that the
+ * app always ends the loan.
+ * @param name the callback's name, for error messages
+ * @throws what the work throws; `store-unavailable` if the callback does
+ */
+export async function lend<Lent, T>(
+  name: string,
+  callback: (use: (lent: Lent) => Promise<void>) => unknown,
+  work: (lent: Lent) => Promise<T>,
+): Promise<T> {
+  let result: Promise<T> | undefined;
+  let hasEnded = false;
+  async function use(lent: Lent): Promise<void> {
+    if (hasEnded || result !== undefined) return;
+    result = inBackground(work(lent));
+    await result.catch(() => undefined);
+  }
+  try {
+    await callback(use);
+  } catch (error) {
+    await result;
+    if (error instanceof HoldfastError && error.code === 'aborted') throw error;
+    fail('store-unavailable', `the app's "${name}" has failed: ${String(error)}`, {}, error);
+  } finally {
+    hasEnded = true;
+  }
+  return result ?? fail('configuration', `"${name}" must call its argument, and await it`);
+}

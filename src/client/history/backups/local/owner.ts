@@ -1,0 +1,34 @@
+/** Keeps one account's `Backups` away from the folder of another, as after a login that ended without `signOut`. */
+
+import { secretOf } from '../../../account/vault/account.ts';
+import { Epoch, keyIdOf } from '../../format/epoch.ts';
+import type { Call } from '../call.ts';
+import { asOwnedBy, clearedFor } from '../state/record.ts';
+import { hasAnything } from './app-data.ts';
+
+/**
+ * Finds the owner of a folder whose record names none. Release 0.8 wrote no owner, but the key of its last backup
+ * tells.
+ * @returns undefined while this account has no key to compare
+ */
+async function ownerByKey({ record: { last }, account, owner }: Call): Promise<string | undefined> {
+  if (last === undefined) return owner;
+  const keyIds = (await account.keysForRestore()).map((key) => Epoch.of(secretOf(key)).keyId);
+  if (keyIds.length === 0) return undefined;
+  return keyIds.includes(keyIdOf(last.id)) ? owner : 'another account';
+}
+
+/** Reads the record, and notes the folder's owner. An empty folder passes to this account. */
+export async function claimFolder(call: Call): Promise<void> {
+  await call.update(() => ({}));
+  const { owner } = call.record;
+  if (owner === call.owner) return;
+  if (owner !== undefined) {
+    if (!(await hasAnything(call))) await call.update((record) => clearedFor(record, call.owner));
+    return;
+  }
+  const found = await ownerByKey(call);
+  if (found === undefined) return;
+  await call.update((record) => asOwnedBy(record, found), true);
+  await claimFolder(call);
+}

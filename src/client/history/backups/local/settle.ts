@@ -1,0 +1,62 @@
+/** Finishes or undoes what an interrupted call has left on the device. Every call begins with this. */
+import { STAGING } from '../../files/restore-files.ts';
+import type { Call } from '../call.ts';
+import { afterCommit } from '../state/record.ts';
+import { hasAnything } from './app-data.ts';
+import { asideMainOf, removeEmptyAside, swapMainFile } from './aside.ts';
+import { handOverKey, readKey, unsealKey } from './database-key.ts';
+import { settleDelivered } from './delivered.ts';
+import { lend } from './lend.ts';
+import { removeTree } from './text-files.ts';
+
+/** Gives the app its database's key again, if an interrupted restore has handed it another one. */
+async function handKeyBack(call: Call, asideId: string): Promise<void> {
+  const aside = call.record.aside.find(({ id }) => id === asideId);
+  const key = aside && (await unsealKey(call, aside));
+  const { database } = call.options;
+  if (!database || key === undefined || key === (await readKey(call)) || (await call.database?.opens()))
+    return;
+  await lend<void, unknown>(
+    'whileClosed',
+    (use) => database.whileClosed(use),
+    () => handOverKey(call, key),
+  );
+}
+
+/** Finishes a restore's replacement of the database if it has begun, and forgets it otherwise. */
+async function settleCommit(call: Call): Promise<void> {
+  const { files, layout } = call;
+  const { commit } = call.record;
+  if (commit === undefined) return;
+  const { staged, asideId } = commit;
+  const isStaged = (): boolean => staged !== undefined && files.find(staged) !== undefined;
+  // If the app has made a new database since, the old one stays aside, and the restore must ask again.
+  const isHalfDone = asideId && files.find(asideMainOf(call, asideId)) && !files.find(layout.main.path);
+  if (staged && isStaged() && isHalfDone) await swapMainFile(call, staged, commit);
+  if (isStaged() && asideId && !files.find(asideMainOf(call, asideId))) await handKeyBack(call, asideId);
+  await call.update((record) =>
+    isStaged() ? { commit: undefined } : afterCommit(record, commit, undefined, call.clock()),
+  );
+}
+
+/** Removes copies and downloads that no restore will use. */
+export function removeLeftovers({ files, layout, record }: Call): void {
+  files.remove(layout.copy);
+  const entries = files.find(layout.temporary) ? files.list(layout.temporary) : [];
+  for (const entry of entries) if (entry !== record.chosen) removeTree(files, `${layout.temporary}/${entry}`);
+}
+
+export function removePartialFiles({ files, layout, record }: Call): void {
+  if (record.awaited.length > 0) return;
+  for (const volume of layout.volumes) removeTree(files, layout.inVolume(volume, STAGING));
+}
+
+export async function settle(call: Call): Promise<void> {
+  // Settle the commit before removing leftovers: the staged file is what tells whether it happened.
+  await settleCommit(call);
+  removeLeftovers(call);
+  await settleDelivered(call);
+  await removeEmptyAside(call);
+  if (call.record.sinceMs === undefined && (call.account.state.canBackUp || (await hasAnything(call))))
+    await call.update(() => ({ sinceMs: call.clock() }), true);
+}

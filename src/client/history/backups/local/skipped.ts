@@ -1,0 +1,63 @@
+/** Sorts the files that a backup has skipped by what the person is told about them. */
+
+import { unlessFailing } from '../../files/restore-files.ts';
+import { foldersOf } from '../../format/manifest.ts';
+import type { Item, SkippedItem } from '../../types.ts';
+import { KEEPS_CHANGING, NO_ROOM } from '../../writer/items.ts';
+import { BEYOND_LIMITS } from '../../writer/limits.ts';
+import type { Call } from '../call.ts';
+import { sizeOfFile } from './app-data.ts';
+
+export interface Skipped {
+  /** The files for which there was no room. */
+  readonly leftOut: readonly string[];
+  /** The files that cannot be read, and the links. A name that ends with `/` stands for a whole folder. */
+  readonly unreadable: readonly string[];
+  /** The files that were written while they were read. */
+  readonly changing: readonly string[];
+  /** True if some of the unreadable files are only beyond the limits of a snapshot. */
+  readonly isTooLarge: boolean;
+}
+
+export const namesOfSkipped = ({ leftOut, unreadable, changing }: Skipped): string[] => [
+  ...leftOut,
+  ...unreadable,
+  ...changing,
+];
+
+/** Returns an item for a link that is not followed. The files that were behind it stay in the snapshot. */
+export const itemOfLink = (name: string): Item => ({
+  name,
+  mayBeFolder: true,
+  data: () => Promise.reject(new Error('it is a link, or no regular file')),
+});
+
+/** @param misnamed the files that are no items, because no snapshot can hold their names */
+export function sortSkipped(
+  call: Call,
+  items: readonly Item[],
+  skipped: readonly SkippedItem[],
+  misnamed: readonly string[],
+): Skipped {
+  // Ignore what does not exist: it is awaited, or was deleted during the backup.
+  const exists = ({ name }: { readonly name: string }): boolean => sizeOfFile(call, name) !== undefined;
+  const unopened = new Set(items.filter((item) => item.mayBeFolder && exists(item)).map(({ name }) => name));
+  const isFolder = (name: string): boolean =>
+    unlessFailing(() => call.files.stat(call.layout.pathOf(name)).kind) === 'folder' ||
+    skipped.some((item) => item.name.startsWith(`${name}/`));
+  const files = skipped
+    .filter(({ name }) => ![name, ...foldersOf(name)].some((path) => unopened.has(path)))
+    .filter(exists);
+  const namesWhere = (test: (why: string) => boolean): string[] =>
+    files.filter(({ why }) => test(why)).map(({ name }) => name);
+  return {
+    leftOut: namesWhere((why) => why === NO_ROOM),
+    isTooLarge: files.some(({ why }) => why === BEYOND_LIMITS),
+    changing: namesWhere((why) => why.endsWith(KEEPS_CHANGING)),
+    unreadable: [
+      ...[...unopened].map((name) => (isFolder(name) ? `${name}/` : name)),
+      ...namesWhere((why) => why !== NO_ROOM && !why.endsWith(KEEPS_CHANGING)),
+      ...misnamed,
+    ],
+  };
+}

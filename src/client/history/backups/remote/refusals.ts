@@ -1,0 +1,26 @@
+/** Tells a storage's refusal from a wrong option of the app. */
+import { fail } from '#protocol/base';
+import type { HistoryStorage } from '../../storage/storage.ts';
+import { hasCode } from '../state/problems.ts';
+
+function explainRefusal(error: unknown): never {
+  if (!hasCode(error, 'configuration')) throw error;
+  return fail('storage-refused', error.message, error.evidence, error);
+}
+
+/**
+ * Makes a storage throw `storage-refused` in place of `configuration`. A spending cap or a deployment can cause that at
+ * any time, so it must be a result, which has the alerts.
+ */
+export function withRefusals(storage: HistoryStorage): HistoryStorage {
+  const attempt = <T>(call: () => Promise<T>): Promise<T> =>
+    Promise.resolve().then(call).catch(explainRefusal);
+  return {
+    put: (name, bytes, options) => attempt(() => storage.put(name, bytes, options)),
+    get: (name, range, options) => attempt(() => storage.get(name, range, options)),
+    list: (prefix, options) => attempt(() => storage.list(prefix, options)),
+    delete: (name, options) => attempt(() => storage.delete(name, options)),
+    copies: storage.copies ?? false,
+    keepsDeleted: () => storage.keepsDeleted?.() ?? false,
+  };
+}
