@@ -22,12 +22,12 @@ has_newer_shares() {
 newer_shares="this folder is from before a change of custody, and today's cards would no longer open the node. Generate it from the newest copy of the deployment's folder, or pass --overwrite-shares"
 
 # Certificates are not generated with the folder, so they have a record of their own, with the newest last.
-is_new_certificate() { [ "$(tail -n 1 "$record/certificates")" != "$(checksum tls.pem)" ]; }
+is_new_certificate() { [ "$(tail -n 1 "$record/tls.history")" != "$(checksum tls.pem)" ]; }
 has_older_certificate() {
-  [ -z "$allow_older" ] && [ -f tls.pem ] && grep -qs "$(checksum tls.pem)" "$record/certificates" && is_new_certificate
+  [ -z "$allow_older" ] && [ -f tls.pem ] && grep -qs "$(checksum tls.pem)" "$record/tls.history" && is_new_certificate
 }
 record_certificate() {
-  [ ! -f tls.pem ] || { cat "$record/certificates" 2>/dev/null || true; checksum tls.pem; } | uniq | write_record certificates
+  [ ! -f tls.pem ] || { cat "$record/tls.history" 2>/dev/null || true; checksum tls.pem; } | uniq | write_record tls.history
 }
 
 # Installers before release 0.9 did not record the token. $1 is how often the installed one had been replaced.

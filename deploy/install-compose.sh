@@ -64,7 +64,7 @@ chmod -R a+rX etc
 rm -rf .installing .previous
 mkdir .installing
 cp -R etc compose.yaml .installing
-rm -f .installing/etc/tls.pem .installing/etc/revision* .installing/etc/certificates .installing/etc/token .installing/etc/installing
+rm -f .installing/etc/tls.pem .installing/etc/revision* .installing/etc/tls.history .installing/etc/token .installing/etc/installing
 has_acme || cp tls.pem .installing
 echo "$replaced" >.installing/replaced
 [ ! -d .installed ] || mv .installed .previous

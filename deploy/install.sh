@@ -117,7 +117,7 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
 # The certificate may have been renewed on this host, so the folder's is installed only once. Without a record, the newer one wins.
-brings_certificate() { if [ -f $record/certificates ]; then is_new_certificate; else [ tls.pem -nt $etc/tls.pem ]; fi; }
+brings_certificate() { if [ -f $record/tls.history ]; then is_new_certificate; else [ tls.pem -nt $etc/tls.pem ]; fi; }
 if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || brings_certificate; }; then install -m 0644 tls.pem $etc; fi
 record_certificate
 

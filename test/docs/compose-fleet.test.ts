@@ -136,7 +136,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
       await fleet.type(
         at(
           'node-1',
-          'diff -r -x tls.pem -x "revision*" -x token -x certificates etc .installed/etc && cmp tls.pem .installed/tls.pem',
+          'diff -r -x tls.pem -x "revision*" -x token -x tls.history etc .installed/etc && cmp tls.pem .installed/tls.pem',
         ),
       );
       const again = await fleet.operator.try('sh ~/node-1/install.sh --overwrite-shares');
