@@ -308,6 +308,29 @@ describe.each(['WAL', 'DELETE'])('without a reader, in journal mode %s,', (mode)
     expect(readdirSync(join(app.own, 'temporary'))).toEqual([]);
   });
 
+  it('damage in the copy is reported, although the app repairs its database before the check', async () => {
+    const app = await start();
+    app.db.exec('CREATE INDEX bodies ON messages(body); PRAGMA wal_checkpoint(TRUNCATE)');
+    const root = Number(
+      app.db.prepare("SELECT rootpage FROM sqlite_master WHERE name = 'bodies'").get()?.['rootpage'],
+    );
+    app.db.close();
+    const file = await open(app.path, 'r+');
+    await file.write(Buffer.alloc(4096, 7), { position: (root - 1) * 4096 }).finally(() => file.close());
+    app.open();
+    const queryCopy = nodeFileSystem.queryCopy!;
+    const repairing = vi.spyOn(nodeFileSystem, 'queryCopy').mockImplementationOnce((path, sql) => {
+      app.db.enableDefensive(false);
+      app.db.exec(
+        "PRAGMA writable_schema = ON; DELETE FROM sqlite_master WHERE name = 'bodies'; PRAGMA writable_schema = RESET; VACUUM",
+      );
+      return queryCopy(path, sql);
+    });
+    onTestFinished(() => repairing.mockRestore());
+    await app.backups.backUp();
+    expect(await app.world.history().list()).toMatchObject([{ isCorrupt: true }]);
+  });
+
   it.each([
     ['its own connection', (app: App) => app.db],
     ['another connection', (app: App) => new DatabaseSync(app.path)],

@@ -13,13 +13,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import {
   type HistoryProgress,
   type HistoryStorage,
   memoryStorage,
   testStorage,
 } from '../../../src/client/history/index.ts';
+import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
 import {
   folderStorage,
   hasUnfinishedRestore,
@@ -84,6 +85,33 @@ it.each([
   expect(seen.at(-1)?.downloadedBytes).toBeLessThan(bytesMax);
   for (const { name, data } of items) expect(digestOf(readFileSync(join(folder, name)))).toBe(digestOf(data));
   expect(readdirSync(folder)).toEqual(['media']);
+});
+
+it.each([
+  ['a small file', MIB],
+  ['a file that is synced while it arrives', 48 * MIB],
+])('a restore whose sync of %s fails gives it no name, and downloads it again', async (_, bytes) => {
+  const [snapshot, folder] = [await snapshotOf([photo(1, bytes)]), newFolder()];
+  const failing = vi
+    .spyOn(nodeFileSystem, 'syncFile')
+    .mockRejectedValueOnce(Object.assign(new Error('EIO'), { code: 'EIO' }));
+  await expect(restoreToFolder(snapshot, folder).finally(() => failing.mockRestore())).rejects.toThrow();
+  expect(existsSync(join(folder, 'media/1'))).toBe(false);
+  const seen: HistoryProgress[] = [];
+  await restoreToFolder(snapshot, folder, { onProgress: (one) => seen.push(one) });
+  expect(seen.at(-1)?.downloadedBytes).toBeGreaterThanOrEqual(bytes);
+});
+
+it('a file that is read again leaves none of its first chunks in the snapshot', async () => {
+  const [before, after] = ['first ', 'second '].map((word) => Buffer.from(word.repeat(50_000)));
+  let readings = 0;
+  const data = () => [readings++ === 0 ? before! : after!];
+  const history = new Site().device();
+  await history.backup([
+    { name: 'notes', data, fingerprint: () => String(Math.min(readings, 1)) },
+    photo(1, MIB),
+  ]);
+  expect(digestOf(await (await history.open()).read('notes'))).toBe(digestOf(after!));
 });
 
 it('restoreToFolder overwrites nothing, follows no link, and may run twice at once', async () => {

@@ -49,8 +49,8 @@ export function expectDone(result: ActionResult): Done {
 export function explainChange(error: unknown): never {
   if (!(error instanceof HoldfastError)) throw error;
   const { code, message, evidence } = error;
-  if (code === 'cancelled') fail(code, 'the owner of the account cancelled this change');
-  if (code === 'held-elsewhere') fail(code, HELD_ELSEWHERE);
+  if (code === 'cancelled') fail(code, 'the owner of the account cancelled this change', evidence, error);
+  if (code === 'held-elsewhere') fail(code, HELD_ELSEWHERE, evidence, error);
   if (code === 'no-quorum')
     fail(
       code,

@@ -62,8 +62,12 @@ export async function readHealth(account: Account, ownerKey: Uint8Array | undefi
   const isReplaced = (passcode: Slot): boolean => keyStateOf(passcode, isCurrent) === 'replaced';
   const isEnough = (passcode: Slot): boolean =>
     passcode.isLost || isReplaced(passcode) || passcodeStateOf(passcode) === 'usable';
-  const whole = joinParts(await readParts(account.isActive ? account : await account.home(), { isEnough }));
+  const parts = await readParts(account.isActive ? account : await account.home(), { isEnough });
+  const whole = joinParts(parts);
   const { current, home } = whole;
+  // An active fleet that is down may have a later key than the retiring fleet which has answered.
+  const missed = parts.failures.find(({ at }) => at.isActive);
+  if (missed !== undefined && !home.at.isActive) throw missed.error;
   const { fleet, client, pendingStore } = home.at;
   const access =
     current && isReplaced(current) ? await replacedAt(home, current, isOwn) : accessTo(whole, isOwn);

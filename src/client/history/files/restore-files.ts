@@ -236,16 +236,29 @@ class FolderRestore {
   async *#syncedOnTheWay(part: string, pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let syncing: Promise<void> | undefined;
     let unsyncedBytes = 0;
-    for await (const piece of pieces) {
-      unsyncedBytes += piece.length;
-      yield piece;
-      if (unsyncedBytes < UNSYNCED_BYTES_MAX) continue;
+    try {
+      for await (const piece of pieces) {
+        unsyncedBytes += piece.length;
+        yield piece;
+        if (unsyncedBytes < UNSYNCED_BYTES_MAX) continue;
+        await syncing;
+        syncing = inBackground(this.#syncPart(part));
+        unsyncedBytes = 0;
+      }
+    } finally {
+      // The system reports a failed write only to one sync.
       await syncing;
-      syncing = inBackground(this.#files.syncFile(part));
-      unsyncedBytes = 0;
     }
-    // The system reports a failed write only to one sync.
-    await syncing;
+  }
+
+  /** Deletes a partial file whose sync fails. The next restore would read it from the cache, and take it for stored. */
+  async #syncPart(part: string): Promise<void> {
+    try {
+      await this.#files.syncFile(part);
+    } catch (error) {
+      this.#files.remove(part);
+      throw error;
+    }
   }
 
   async #placeAll(batch: readonly Written[]): Promise<void> {
@@ -257,7 +270,7 @@ class FolderRestore {
 
   async #place({ item, part }: Written): Promise<void> {
     const { name, bytes } = item;
-    await this.#files.syncFile(part);
+    await this.#syncPart(part);
     await this.#files.yieldToEventLoop();
     this.#refuseLogs(name);
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');

@@ -249,10 +249,13 @@ export class Database {
     return { hasCipher, stampBeforeMark };
   }
 
-  /** The app's connection has the last word, because the other SQLite lacks its key, functions and extensions. */
+  /**
+   * Checks the copy, which the app's later repairs do not reach. The app's connection is asked only if that gives no
+   * result, because the other SQLite lacks its key, functions and extensions.
+   */
   async #checkCopy(copy: Connection): Promise<Integrity> {
     const found = await runSteps(checkWhole(copy)).catch(unlessUnavailable);
-    return found?.isCorrupt === false ? found : this.#whenFree(checkIntegrity);
+    return found ?? this.#whenFree(checkIntegrity);
   }
 
   /**
