@@ -141,7 +141,7 @@ test('a dry run writes nothing, and prints the plan that generate then prints', 
     'Down while they restart: node-2, node-3\\.',
     'deploy custody release',
     'deploy spare node-2',
-    'holdfast deploy apply\n +node-1: restart its core, with its custodians\n +node-2: restart its core\n',
+    'holdfast deploy apply\n +node-1: restart its core, with its custodians\n +node-2: restart its server\n',
     ' snapshot-job\n',
     'Give users the folder',
   ];
@@ -230,7 +230,7 @@ test('adding a tenant needs no flag, but renaming one needs --hide-accounts even
   const report = new Report();
   checkChanges(report, { deployment, ceremonies }, release);
   expect(report.findings).toMatchObject([
-    { level: 'warning', message: expect.stringContaining('node.tenants') },
+    { level: 'error', message: expect.stringContaining('node.tenants') },
   ]);
   for (const folder of ['hosts', 'clients']) rmSync(paper.at(folder), { recursive: true });
   paper.edit({ login: { tenant: 'other' } });
