@@ -19,7 +19,7 @@ if [ "$acme" = yes ]; then rm -f etc/tls.pem; else rm -f service/acme.env; fi
 for file in $(cd etc && find . -type f -printf '%P\n'); do require_unedited "$home/etc/$file" "etc/$file"; done
 # service/install.sh appends five lines to the generated unit.
 is_generated_unit() {
-  head -n -5 $unit | is_recorded /dev/stdin &&
+  { head -n -5 $unit | cmp -s - service/holdfast-witness.service || head -n -5 $unit | is_recorded /dev/stdin; } &&
     [ "$(tail -n 5 $unit | checksum /dev/stdin)" = "$(sh service/install.sh --print-settings $user | checksum /dev/stdin)" ]
 }
 [ ! -f $unit ] || is_generated_unit || require_unedited $unit

@@ -180,6 +180,7 @@ export class ProductionFleet {
     }
     const ended = await this.operator.try(line, this.room.applying());
     expect(ended.code, `${line}\n${ended.screen.slice(-3000)}`).toBe(code);
+    expect(ended.screen).not.toMatch(/^\(node:\d+\)/m);
     return ended.screen;
   }
 

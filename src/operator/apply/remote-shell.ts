@@ -7,7 +7,6 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { pipeline } from 'node:stream/promises';
 import { fail } from '#protocol/base';
 
 /** The remote shell ends after this long without a command, so that a vanished laptop does not keep its lock. */
@@ -82,10 +81,11 @@ export class RemoteShell {
     this.#send(
       `head -c ${size} >${quoted(to)} || exit; touch -d @${Math.floor(mtimeMs / 1000)} ${quoted(to)}`,
     );
-    const outcome = this.#outcome();
-    const sent =
-      size > 0 && pipeline(createReadStream(from, { end: size - 1 }), this.#ssh.stdin, { end: false });
-    await Promise.race([outcome, Promise.allSettled([sent]).then(() => outcome)]);
+    for await (const piece of size > 0 ? createReadStream(from, { end: size - 1 }) : []) {
+      const error = await new Promise((resolve) => this.#ssh.stdin.write(piece, resolve));
+      if (error) break;
+    }
+    await this.#outcome();
   }
 
   /**
