@@ -39,7 +39,7 @@ const LAYERS = {
 /** The folders of src/operator, from the lowest up. Each may import those before it. */
 const OPERATOR_ORDER = [
   ...['clients', 'status-page', 'web', 'appliance', 'ceremony', 'publish', 'fleet-snapshots'],
-  ...['deployment', 'migration', 'evidence', 'doctor', 'local', 'dev', 'cli', 'exports'],
+  ...['deployment', 'apply', 'migration', 'evidence', 'doctor', 'local', 'dev', 'cli', 'exports'],
 ].map((name) => `operator/${name}`);
 
 /** Rules and formats that lie beside their only user. Like the protocol, they reach no I/O. */
