@@ -13,9 +13,9 @@ import { askListeners, askRestoreStates } from '../../deployment/restore/hosts.t
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import {
   approvePinnedReadmission,
-  latestApproval,
   endPinnedReadmission,
   isPinned,
+  latestApproval,
   pinnedEntryOf,
 } from '../../deployment/snapshots/snapshots.ts';
 import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
