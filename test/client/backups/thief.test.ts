@@ -47,6 +47,7 @@ async function forge(
     policy: {
       ...{ held: [], heldForRollback: [], onOffer: [], awaited: [], isDeleted: () => true, ...policy },
       ...{ databaseIn: nothing, onLoss: nothing, onMissingPacks: nothing, onPublished: nothing },
+      yieldToEventLoop: nothing,
     },
   };
   await thiefIn(world).backup([{ name: 'messages.db', data: new Uint8Array(1) }, ...items], forged);
