@@ -136,7 +136,7 @@ export class ProductionFleet {
     for (const line of commandsOf('2.')) printed.push((await this.operator.type(line)).trim());
     const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
     const written = parse(readFileSync(this.vault('holdfast.yaml'), 'utf8'));
-    // The template has `machines` as a comment.
+    // The template leaves `machines` out.
     expect(Object.keys(file).filter((key) => key !== 'machines')).toEqual(Object.keys(written));
     expect(file.tls).toEqual(written.tls);
     [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];

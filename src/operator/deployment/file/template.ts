@@ -49,10 +49,6 @@ logged:
   cosigners: [third-offer.json] # from "holdfast witness init"
   imagesUrl: ${FILL_IN} # where you will serve the folder "images", for upgrades`;
 
-const MACHINES = `# machines: # how "holdfast deploy apply" reaches them. A site's default is the host of its URL.
-#   snapshot-job: { ssh: root@backup.example.org } # a machine that stays on, and has no node
-`;
-
 const TPM_TOKENS = `custody: tpm
     token: { module: softhsm } # on a partition whose key the TPM keeps
     spare: { module: softhsm, agent: ${FILL_IN} } # such as "https://spare.example.org:8445"`;
@@ -128,6 +124,6 @@ ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : 
 webhook: ${FILL_IN} # the URL at which your backend hears of account events, and warns users; or none
 alerts: ${FILL_IN} # the ping URL of a service such as Healthchecks, which tells you when the fleet fails; or none
 snapshots: { secrets: per-node } # the daily job also takes keepDays: 30, and to: a folder or s3://BUCKET/PREFIX
-${['systemd', 'compose'].includes(runtime) ? MACHINES : ''}sites: # 5 or 7; 3 for a trial, or on tokens of class "device". A site without a spare cannot be repaired.
+sites: # 5 or 7; 3 for a trial, or on tokens of class "device". A site without a spare cannot be repaired.
 ${Array.from({ length: sites }, site).join('')}`;
 }
