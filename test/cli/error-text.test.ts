@@ -1,5 +1,6 @@
 /** Tests how the CLI words an error for a person: no internal fields, and advice that fits the cause. */
 import { describe, expect, it } from 'vitest';
+import { explainChange } from '../../src/backup/device/account/results.ts';
 import { adviceForProgram, describeError } from '../../src/platform/terminal/error-text.ts';
 import { type Code, codes, type Evidence, HoldfastError } from '../../src/protocol/base/errors.ts';
 
@@ -86,3 +87,11 @@ describe('the advice of describeError', () => {
 it("adviceForProgram returns the error registry's advice even where a person gets none", () => {
   expect(adviceForProgram(new HoldfastError('superseded', 'it failed'))).toBe(codes.superseded.next);
 });
+
+it.each(['cancelled', 'held-elsewhere', 'no-quorum'] as const)(
+  'the CLI’s own message for %s keeps the doubt whether the change took effect',
+  (code) => {
+    const error = new HoldfastError(code, 'as the SDK says it', { mayBeInForce: true });
+    expect(() => explainChange(error)).toThrow(expect.objectContaining({ code, evidence: error.evidence }));
+  },
+);

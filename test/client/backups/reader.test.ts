@@ -6,12 +6,13 @@ import {
   rmSync,
   statSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/history/node/index.ts';
@@ -349,6 +350,41 @@ describe.each(['WAL', 'DELETE'])('without a reader, in journal mode %s,', (mode)
     });
     await app.backUp();
     expect(await app.inBackup((db) => [integrityOf(db), countIn(db, 'now')])).toEqual(['ok', 9000]);
+  });
+
+  it('a copy is discarded if the file is touched meanwhile, which SQLite’s counters do not show', async () => {
+    const app = await start();
+    const copyAtOnce = vi.spyOn(nodeFileSystem, 'copy');
+    onTestFinished(() => copyAtOnce.mockRestore());
+    let isChanged = false;
+    afterEachRead((offset) => {
+      if (isChanged || offset + (1 << 20) < statSync(app.path).size) return;
+      isChanged = true;
+      utimesSync(app.path, 1, 1);
+    });
+    await app.backUp();
+    expect(copyAtOnce).toHaveBeenCalledOnce();
+  });
+
+  it('a backup that fails ends only after its check, which still reads the copy', async () => {
+    const app = await start();
+    const failed = Promise.withResolvers<void>();
+    const copyExists: boolean[] = [];
+    const slow = vi.spyOn(nodeFileSystem, 'queryCopy').mockImplementation(async (path) => {
+      await failed.promise;
+      await setTimeout(200);
+      copyExists.push(existsSync(path));
+      return [{ quick_check: 'ok' }];
+    });
+    onTestFinished(() => slow.mockRestore());
+    const controller = new AbortController();
+    app.onRequest = (verb) => {
+      if (verb !== 'put') return;
+      controller.abort();
+      failed.resolve();
+    };
+    expect(await app.backups.backUp({ signal: controller.signal })).toMatchObject({ kind: 'failed' });
+    expect(copyExists).toEqual([true]);
   });
 
   it('damage is found, and protects the snapshot before', async () => {

@@ -213,6 +213,16 @@ describe('an unfinished restore', () => {
     expect(store.record.deleted).toEqual(['b']);
   });
 
+  it('is forgotten once the app has deleted the folder with its record', async () => {
+    const path = join(newFolder(), 'record');
+    const store = RecordStore.at(path);
+    const files = [{ name: 'a', bytes: 1 }];
+    await store.update(nodeFileSystem, () => ({ awaited: [{ snapshot: '', files, hasEnded: false }] }));
+    nodeFileSystem.remove(path);
+    await store.update(nodeFileSystem, () => ({}));
+    expect(store.record.awaited).toEqual([]);
+  });
+
   it('keeps the record if another process replaces it just before noteDeleted appends', async () => {
     const world = new World();
     const old = await world.device('old');

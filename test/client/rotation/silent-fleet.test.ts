@@ -121,3 +121,20 @@ test('cancel stops every change that it can, and reports those that are pending 
   expect(await later.cancel(first)).toBe(1);
   expect(await later.announced()).toEqual([]);
 });
+
+test('health() does not call a retiring fleet’s key current while an active fleet that may have a later one is down', async () => {
+  const { fleet, vault: old, key } = await plainAccount();
+  fleet.replace();
+  const active = await fleet.connect('bob');
+  let isDown = false;
+  let failsLater = false;
+  const vault = await connectThrough(fleet, (request) => {
+    // The fleet fails after the search for the account, when the reading begins.
+    isDown ||= failsLater && request.op === 'events';
+    return isDown && silencing(active)(request);
+  });
+  expect(vault.client.fleet).toBe(old.client.fleet);
+  expect((await vault.account.health(key)).access.kind).toBe('passcode');
+  failsLater = true;
+  await expect(vault.account.health(key)).rejects.toMatchObject(refused('no-quorum'));
+});
