@@ -123,18 +123,19 @@ test('cancel stops every change that it can, and reports those that are pending 
 });
 
 test('health() does not call a retiring fleet’s key current while an active fleet that may have a later one is down', async () => {
-  const { fleet, vault: old, key } = await plainAccount();
+  const { fleet, key } = await plainAccount();
   fleet.replace();
-  const active = await fleet.connect('bob');
+  const second = await fleet.connect('bob');
+  fleet.replace();
+  const third = await fleet.connect('bob');
+  const { entry, ...others } = fleet.optionsFor('alice').profile as { entry: string; tenant: string };
+  const twoActive = { ...others, entry: entry.replace('"retiring"', '"active"') };
   let isDown = false;
-  let failsLater = false;
-  const vault = await connectThrough(fleet, (request) => {
-    // The fleet fails after the search for the account, when the reading begins.
-    isDown ||= failsLater && request.op === 'events';
-    return isDown && silencing(active)(request);
+  const { account } = await connectThrough(fleet, (request) => isDown && silencing(third)(request), {
+    profile: twoActive,
+    fleet: second.client.fleet,
   });
-  expect(vault.client.fleet).toBe(old.client.fleet);
-  expect((await vault.account.health(key)).access.kind).toBe('passcode');
-  failsLater = true;
-  await expect(vault.account.health(key)).rejects.toMatchObject(refused('no-quorum'));
+  expect((await account.health(key)).access.kind).toBe('passcode');
+  isDown = true;
+  await expect(account.health(key)).rejects.toMatchObject(refused('no-quorum'));
 });
