@@ -126,7 +126,7 @@ test('the command lists each old key of a node', async () => {
   ]);
 });
 
-test('no proxies need no addresses', async () => {
+test('a file with zero proxies is migrated without --proxies', async () => {
   expect(await migrate(at('node-0.1-defaults.json'))).toMatchObject({ code: 0 });
   expect(readConfig(at('node-0.1-defaults.json')).public.proxies).toEqual([]);
 });

@@ -152,7 +152,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     expect(await doctor()).toMatch(/ok +files of node-2/);
   });
 
-  test('no node restarts while another is down, and two of three never go without the third', async () => {
+  test('no node restarts while another is down, and in a fleet of three not even with --without', async () => {
     await changeCores();
     await fleet.without(2, async () => {
       const before = await invocations();
@@ -165,13 +165,13 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     });
   });
 
-  test('no node restarts while another shows its flag, although that one is still ready', async () => {
+  test('no node restarts while another shows that it is being installed, although that one is still ready', async () => {
     await fleet.host(2).type('touch /etc/holdfast/installing');
     expect(await apply(0, '--wait 0', 6)).toContain('because node-3 is being installed');
     await fleet.host(2).type('rm /etc/holdfast/installing');
   });
 
-  test('a second command leaves a host to the first', async () => {
+  test('a second command does not touch a host that the first is installing', async () => {
     const second = new Machine(
       beside('second'),
       beside('Ada'),
@@ -203,7 +203,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await expect.poll(() => existsSync(join(host.root, 'etc/holdfast/installing'))).toBe(false);
   });
 
-  test('a change that cuts a node off from the others is no success, and leaves the others alone', async () => {
+  test('apply fails if a change cuts a node off from the others, and does not install those', async () => {
     const before = (await invocations()).slice(1);
     const peers = { 'node-2': '127.0.0.1:1', 'node-3': '127.0.0.1:1' };
     fleet.edit(({ sites }) =>

@@ -122,7 +122,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await host.type('test ! -e /usr/local/bin/node');
   });
 
-  test('a change is planned, doctor misses it on the host, and apply ends only when the node is ready again', async () => {
+  test('a change is planned, doctor reports that the host lacks it, and apply ends only when the node is ready again', async () => {
     const host = fleet.host(0);
     const setMetrics = (metrics: string) => fleet.edit(({ sites }) => Object.assign(sites[0], { metrics }));
     setMetrics('127.0.0.1:9465');

@@ -180,7 +180,7 @@ test('a fleet restore needs an approval when it begins, stays listed in later en
     expect(checkRestored(next, begun)?.message).toContain('drops, changes or repeats');
 });
 
-test('a restore is refused neither in a fleet that serves, nor during a readmission', async () => {
+test('a restore is allowed in a fleet that serves, and during a readmission', async () => {
   await publish(at.context, { readmit: [idOf(1)] });
   for (const { url } of fleet.nodes) at.ready.add(url);
   const fleets = [{ ...fleet, ...mergeSuccessions(fleet, [ceremony(0, 2)]) }];

@@ -106,7 +106,7 @@ test('an unlock without guesses left says at once that nodes are missing, names 
   expect(laptop.lines[0]).toEqual(truth);
 }, 60_000);
 
-test('a recovery code is replaced only after the question, which comes before the passcode', async () => {
+test('a recovery code is replaced only after a confirmation, which is asked for before the passcode', async () => {
   const { laptop } = await setUp();
   const codes: string[] = [];
   const generate = (confirm: () => Promise<void>, how = withPin) =>
@@ -162,7 +162,7 @@ test('a device that keeps the key still prints it after a deletion', async () =>
   expect(printed.map((secret) => toHex(secret.reveal()))).toEqual([key, key]);
 });
 
-test('a device that prints its kept key says if that was replaced', async () => {
+test('a device that prints its saved key warns if the account has replaced that key', async () => {
   const { laptop, other, key } = await setUp();
   await laptop.run((session) => keepKey(session, withPin));
   await other.rotate(key, NEW_PIN);

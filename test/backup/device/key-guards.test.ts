@@ -57,7 +57,7 @@ test('a rotation never uses the last guess', async () => {
   expect(await other.recover(PIN)).toMatchObject({ key });
 });
 
-test('a mistyped key is refused, and the device remembers nothing of it', async () => {
+test('a mistyped key is refused, and the device saves nothing of it', async () => {
   const { laptop } = await setUp();
   const { error } = await laptop.try((session) => moveWithKey(session, keyOfDigits(generateKey())));
   expect(error?.message).toBe('this is not the backup key of your account');

@@ -280,7 +280,7 @@ test('a passcode whose record is lost shows as locked, and another method lets t
   expect(await world.wayTo(key)).toEqual({ passcode: world.passcodes[0] });
 });
 
-test('another key over a lost record waits, and is not refused', async () => {
+test('storing another key over a lost record starts a waiting time, and is not refused', async () => {
   const { world, phone } = await turnedOn();
   await phone.account.addMethod(world.choose('recovery-code') as never);
   world.fleet.loseRecords('passcode');

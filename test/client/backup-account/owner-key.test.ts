@@ -64,7 +64,7 @@ test('the device backs up and cancels without the key, and changes a method only
   expectNoKeyWritten();
 });
 
-test('a backup after an unlock takes two requests, as before it', async () => {
+test('a backup takes two requests, both before and after an unlock', async () => {
   const { laptop, passcode } = await turnedOn();
   await laptop.account.unlock({ passcode });
   laptop.restart();
@@ -104,7 +104,7 @@ test('`lock` keeps the key in memory while nothing else would give it back', asy
   expect(await account.keysForRestore()).toEqual([key]);
 });
 
-test('a rotation that is killed anywhere is finished with the new passcode, although a thief has locked it', async () => {
+test('a rotation that is killed at any step is finished with the new passcode, although a thief has locked it', async () => {
   let finishedWhileLocked = 0;
   for (let at = 0, isReached = true; isReached; at += 3) {
     const { world, laptop, passcode, key, expectNoKeyWritten } = await turnedOn();
@@ -128,7 +128,7 @@ test('a rotation that is killed anywhere is finished with the new passcode, alth
   expect(finishedWhileLocked).toBeGreaterThan(1);
 }, 300_000);
 
-test('a setup with only a recovery code that is killed anywhere can be repeated', async () => {
+test('a setup with only a recovery code can be repeated after a kill at any step', async () => {
   for (let at = 0, isReached = true; isReached; at += 2) {
     const { world, laptop } = withLaptop();
     const method = world.choose('recovery-code') as { recoveryCode: string };
@@ -144,7 +144,7 @@ test('a setup with only a recovery code that is killed anywhere can be repeated'
   }
 }, 300_000);
 
-test('a report pauses backups through a failed unlock, and can be taken back until a rotation begins', async () => {
+test('the report of a lost device pauses backups even if the unlock fails, and can be withdrawn until a rotation begins', async () => {
   const { world, laptop, passcode } = await turnedOn();
   const takeBack = await laptop.account.noteLostDevice();
   expect(await laptop.account.refresh()).toMatchObject({ canBackUp: false });

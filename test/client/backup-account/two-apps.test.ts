@@ -126,7 +126,7 @@ describe('a changed profile of the same service', () => {
     expect(await open(fleet).keysForRestore()).toEqual([key]);
   });
 
-  it('neither shows nor clears a new record while the way to the known one cannot be read', async () => {
+  it('neither shows nor clears a new record while the link to the known one cannot be read', async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(open(fleet));
     fleet.replace();

@@ -68,7 +68,7 @@ describe('with several backups, restore', () => {
   });
 });
 
-it('a device that has not restored is told once of another’s backup, and that device of nothing', async () => {
+it('a device that has not restored gets one alert about another device’s backup, and that device gets none', async () => {
   const world = new World();
   const desktop = await world.device('desktop');
   const laptop = await world.phone({ device: 'laptop' });
@@ -245,7 +245,7 @@ describe('deleteBackup', () => {
     ]);
   });
 
-  it('frees what usage has promised, and leaves the snapshots that another device has grown from', async () => {
+  it('frees the space that `usage` reported, and keeps the ancestors of another device’s snapshots', async () => {
     const world = new World();
     const { desktop, laptop } = await desktopAndLaptop(world);
     laptop.shoot('film', 1, 1e6);

@@ -197,7 +197,7 @@ it('a file that is renamed over another has not vanished', async () => {
   expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
 });
 
-it('a dismissed alert about an unreadable file comes back if that file is readable, and then is not', async () => {
+it('a dismissed alert about an unreadable file comes back if the file becomes readable, and later unreadable again', async () => {
   const phone = await new World().device('phone');
   for (const _ of [1, 2]) {
     symlinkSync('media', join(phone.folder, 'link'));

@@ -323,7 +323,7 @@ it('files that are left out raise an alert even if each backup fails after its p
   expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'storage-full', names }]);
 });
 
-it('the restore of a partial backup says how many files that has skipped', async () => {
+it('the restore of a partial backup says how many files the backup has skipped', async () => {
   const world = new World();
   const former = await world.device('former');
   world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;

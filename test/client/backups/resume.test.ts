@@ -201,7 +201,7 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(2), []]);
   });
 
-  it('lets noteDeleted append to no record that is torn, or another account’s', async () => {
+  it('does not let noteDeleted append to a half-written record, or to another account’s', async () => {
     const path = join(newFolder(), 'record');
     const store = RecordStore.at(path);
     const files = ['a', 'b', 'c'].map((name) => ({ name, bytes: 1 }));

@@ -84,7 +84,7 @@ describe('after a rotation', () => {
     expect(backups.map(({ id }) => id)).toContain(last);
   });
 
-  it('a thief’s twin of the last snapshot cannot hide another device’s backup, or let it expire', async () => {
+  it('a thief’s snapshot with the mark of the last one cannot hide another device’s backup, or let it expire', async () => {
     const world = new World();
     const laptop = await world.phone({ device: 'laptop' });
     await laptop.live(1, 'laptop');
@@ -111,7 +111,7 @@ describe('after a rotation', () => {
     expect(await namesIn(phone)).toEqual(['phone', 'tablet', 'laptop']);
   });
 
-  it('a thief’s twin hides no loss, and makes up none', async () => {
+  it('a thief’s snapshot with a copied mark hides no loss, and raises no false alert', async () => {
     const world = new World();
     const phone = await world.device('phone');
     await forgeTwin(world, phone, [{ name: 'planted', data: new Uint8Array(9) }]);
@@ -121,7 +121,7 @@ describe('after a rotation', () => {
     expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'vanished-files', names }]);
   });
 
-  it('a thief’s twin cannot keep a new phone from asking about an emptied database', async () => {
+  it('a thief’s snapshot with a copied mark cannot keep a new phone from asking about an emptied database', async () => {
     const world = new World();
     const lost = await world.device('phone');
     lost.say('old', 1000);
@@ -152,7 +152,7 @@ describe('after a rotation', () => {
     expect(await phone.restore()).toMatchObject({ kind: 'done' });
   });
 
-  it('a restore whose snapshot is gone takes no file from a thief’s', async () => {
+  it('a restore whose snapshot is gone takes no file from a thief’s snapshot', async () => {
     const world = new World();
     const former = await world.device('former');
     const id = await former.newestId();

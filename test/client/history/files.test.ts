@@ -50,7 +50,7 @@ it('backup never stores a mixture of two states of a file, and keeps the last co
   expect(await site.restored()).toEqual(content);
 });
 
-it('a file that has changed since its listing is read only once a write would change its fingerprint', async () => {
+it('a file that has changed since its listing is read only after the file system’s clock has ticked', async () => {
   const { path } = withFile();
   writeFileSync(path, 'one');
   let changedMs = 1;

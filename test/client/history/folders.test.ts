@@ -62,7 +62,7 @@ async function snapshotOf(items: readonly Given[]) {
 
 it.each([
   ['keeps what it has', false, 3 * MIB],
-  ['replaces what a power interrupt has spoiled', true, 9 * MIB],
+  ['replaces what a power cut has spoiled', true, 9 * MIB],
 ])('restoreToFolder after an interruption %s', async (_, isSpoiled, bytesMax) => {
   const items = [photo(0, 0), photo(1, MIB), photo(2, 8 * MIB)];
   const [snapshot, folder] = [await snapshotOf(items), newFolder()];

@@ -54,7 +54,7 @@ function listingButAnswering(status: number, body: string): HistoryStorage {
 const get = (storage: HistoryStorage, name = 'packs/a') =>
   storage.get(name, { offset: 1, length: 1 }, { retryDelaysMs: [] });
 
-it('httpStorage takes a whole object, or a bare 404, that agrees with the listing', async () => {
+it('httpStorage accepts a whole object, or a 404 without a body, if the listing agrees', async () => {
   expect(await get(listingButAnswering(200, 'abc'))).toEqual(Uint8Array.of(98));
   expect(await get(listingButAnswering(404, ''), 'packs/b')).toBeUndefined();
   expect(await get(listingButAnswering(404, '<Error><Code>NoSuchKey</Code></Error>'))).toBeUndefined();
@@ -66,14 +66,14 @@ it.each([
   [200, ''],
   [404, '<h1>Not Found</h1>'],
   [404, '<Error><Code>NoSuchBucket</Code></Error>'],
-])('httpStorage takes the answer %i %s to a download for an outage', async (status, body) => {
+])('httpStorage treats the answer %i %s to a download as an outage', async (status, body) => {
   await expect(get(listingButAnswering(status, body))).rejects.toMatchObject({ code: 'unreachable' });
 });
 
 it.each([
   [200, '\ufeff<!-- gateway --><html>'],
   [404, 'no such route'],
-])('httpStorage does not take the answer %i %s for a deletion', async (status, body) => {
+])('httpStorage does not treat the answer %i %s as a successful deletion', async (status, body) => {
   const deletion = listingButAnswering(status, body).delete('packs/a', { retryDelaysMs: [] });
   await expect(deletion).rejects.toMatchObject({ code: 'unreachable' });
 });

@@ -57,7 +57,7 @@ describe('open without an id', () => {
   });
 });
 
-it('a thief’s twin of the parent ends no protection, and lets no other backup expire', async () => {
+it('a thief’s snapshot with the parent’s mark ends no protection, and lets no other backup expire', async () => {
   const { phone, site, id } = await usedPhone();
   await phone.backUp([]);
   const other = await new Phone(site).backUp();

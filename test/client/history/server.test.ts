@@ -165,7 +165,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
     }
   });
 
-  it('waits for no request that never ends, as in a Worker that has lost its connection', async () => {
+  it('does not wait for another call’s request that never ends, as in a Worker that has lost its connection', async () => {
     const { promise: asked, resolve: onAsked } = Promise.withResolvers<void>();
     const { promise: held, resolve: release } = Promise.withResolvers<void>();
     let listings = 0;
@@ -219,7 +219,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
   });
 
   // Cloudflare R2 answers 403 to a key that may only handle objects, according to its users' reports.
-  it.each([403, 400])('needs isVersioned if the question about versions gets %d', async (status) => {
+  it.each([403, 400])('needs isVersioned if GetBucketVersioning gets %d', async (status) => {
     const user = `rita${status}`;
     const bucket = { ...(await makeBucket(store, 'histories')), fetch: refusingToTell(status) };
     const [unsure, told] = [handlerOf(bucket), handlerOf({ ...bucket, isVersioned: false })];
@@ -299,7 +299,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
 
   if (kind !== 'minio') return;
 
-  it('signs downloads, but no upload, while the question about versions gets no answer', async () => {
+  it('signs downloads, but no upload, while GetBucketVersioning gets no answer', async () => {
     const bucket = await makeBucket(store, 'histories');
     const log = vi.spyOn(console, 'error').mockReturnValue();
     onTestFinished(() => log.mockRestore());

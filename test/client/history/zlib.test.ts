@@ -67,7 +67,7 @@ it('inflate returns an intact chunk whatever is wrong with the others in its bat
   await fc.assert(property, { numRuns: 50 });
 });
 
-it('inflate takes one zlib call for many results of deflate, and each is valid alone', async () => {
+it('inflate decompresses many chunks in one zlib call, and each chunk is valid by itself', async () => {
   const pages = Array.from({ length: 40 }, (_, at) => Buffer.alloc(8192, `page ${at % 3}`));
   const deflated = await Promise.all(pages.map(deflate));
   expect(deflated.map((one) => inflateRawSync(one))).toEqual(pages);

@@ -117,11 +117,11 @@ describe('a token', () => {
     );
   });
 
-  test('that was handed out leaves a blank host to the spare', () => {
+  test('is not sent to a blank host if it was handed out before, and the error names the spare', () => {
     expect(() => changes(FILES, BLANK)).toThrow('holdfast deploy replace node-1 --dead');
   });
 
-  test('in an HSM is not missed', () => {
+  test('is not required in the folder if it is in an HSM', () => {
     const inHsm = { token: { name: 'node-1', replaced: 0, isInFiles: false } };
     expect(changes(FILES, BLANK, {}, inHsm).token).toBeUndefined();
   });

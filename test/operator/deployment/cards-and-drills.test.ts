@@ -106,7 +106,7 @@ describe('cards and drills', { timeout: 300_000 }, () => {
     expect(records()).toEqual(before);
   });
 
-  test('a dead spare does not keep the others untested, and a given file stays', async () => {
+  test('a drill tests the other spares if one is dead, and keeps a snapshot that it was given', async () => {
     await fleet.type('holdfast deploy snapshot monday.snapshot');
     const tokens = fleet.at('ceremonies/1-deployment/node-1-spare-1/tokens');
     renameSync(tokens, `${tokens}.moved`);

@@ -108,7 +108,7 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
     expect([signal, body]).toEqual(['fail', expect.stringContaining('node-2: not ready')]);
   });
 
-  test('an address that the service does not know is no success, and is not printed', async () => {
+  test('the job fails if the alert service does not know its address, and does not print that address', async () => {
     await change({ alerts: service.unknownUrl });
     const { code, screen } = await runJob();
     expect([code, screen]).toEqual([9, expect.stringContaining('answers "not found"')]);

@@ -25,7 +25,7 @@ test('the lock is released if the work fails', async () => {
   expect(await enter()).toBe('in');
 });
 
-test('the file that a killed command left keeps nobody out', async () => {
+test('the lock file of a killed command blocks no later command', async () => {
   writeFileSync(file, '');
   expect(await enter()).toBe('in');
 });

@@ -44,7 +44,7 @@ test("the native check of an element's proof accepts exactly what the JavaScript
   same(concatBytes(G, G, ...[2n, 1n, 1n].map((scalar) => numberToBytesBE(scalar, 32))));
 });
 
-test('the native product of a point and a public scalar is that of JavaScript', async () => {
+test('native code and JavaScript compute the same product of a point and a public scalar', async () => {
   const scalars = fc.bigInt(1n, ORDER - 1n);
   await fc.assert(
     fc.property(scalars, scalars, (a, b) => {

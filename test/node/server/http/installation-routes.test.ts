@@ -51,7 +51,7 @@ test('a node shows its revision only once an installer has finished', async () =
   expect(await page()).toMatchObject({ installed: REPORT });
 });
 
-test('the flag of an installation counts only while it is kept fresh', async () => {
+test('a node shows that it is being installed only while the command keeps renewing that note', async () => {
   const folder = newHost();
   const { page } = await serve(folder);
   writeFileSync(join(folder, 'installing'), '');
