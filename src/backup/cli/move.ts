@@ -84,7 +84,8 @@ const SUPERSEDED =
 async function moveAll(options: Options): Promise<readonly Move[]> {
   const { passcodeFd, recoveryCode, recoveryCodeFd, onlyRecoveryCode, withKey, keyFd, from, endSuperseded } =
     options;
-  // A device that keeps its key would move while it reads the account, and leave nothing to report.
+  // A device that keeps its key would already move the account while reading it, and the command would have no
+  // move to report.
   const asAsked = { keep: 'owner-key' } as const;
   if (withKey || keyFd !== undefined) {
     const key = readBackupKey(await askFor('Backup key', keyFd, '--key-fd')());

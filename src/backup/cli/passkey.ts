@@ -54,7 +54,7 @@ function add(): Command {
       const before = await names();
       await askWebClient(session.home, 'passkey');
       const fresh = (await names()).filter((name) => !before.includes(name));
-      // To the account, the web client is another device.
+      // The account treats the web client as another device.
       const own = session.account.state.alerts.filter(
         (alert) => alert.kind === 'method-added' && fresh.some((name) => name === alert.name),
       );

@@ -56,7 +56,7 @@ export function rotate(): Command {
     .addOption(yesOption())
     .action(async (options: Options) => {
       const rotateHere = async (session: Session): Promise<void> => {
-        // The person has agreed to a rotation that only remains to be finished.
+        // Do not ask again for a rotation that has begun: the person has already agreed to it.
         if (!options.finish) await confirmLoss(options)(BEFORE);
         const result = await rotateKey(session, dialogOf(options));
         if (options.json) printJson(result);

@@ -76,7 +76,7 @@ async function* packAll(
     const path = names.join('/');
     // Skip the folder that the backup is written to.
     if (isWithin(absolute, except)) continue;
-    // A listed folder stays one, because the entries that follow need it.
+    // Store a listed folder as a folder even if it has changed since, because the entries that follow need it.
     const stat = found.stat ?? statOf(found, observer.leftOut);
     if (stat === undefined) continue;
     if (stat.isDirectory() && found.stat === undefined) {

@@ -48,7 +48,7 @@ const PAGES = {
 
 type Shown = () => JSX.Element;
 
-/** These pages have no task, so they give way as soon as the state calls for another. */
+/** These pages run no task, so they are replaced as soon as the account's state needs another page. */
 const STATUS_PAGES: readonly Shown[] = [Overview, Account, RecordLost, Unavailable];
 
 function pageFor({ state: { screen }, reading }: AccountView, hash: string): Shown {
@@ -138,7 +138,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     setVisit(({ count }) => ({ hash: location.hash, count: count + 1 }));
   };
   const go = (to: Place) => {
-    // No event tells of a visit to the address that the page has already.
+    // The browser sends no event for a link to the address that the page already has.
     if (location.hash === `#${to}`) turn();
     else location.hash = to;
   };

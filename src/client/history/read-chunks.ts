@@ -70,7 +70,7 @@ export async function* readChunks(
       opening = group.map((chunk) => inBackground(openAndRelease(chunk)));
       for (const read of earlier) yield read;
     }
-    // Hold the last group back only if the next window is there, because its download may be slow, or fail.
+    // Yield the last group now unless the next window has arrived, because that download may be slow, or fail.
     const isNextThere = await Promise.race([next, opening[0]]).then(
       (first) => first && 'spans' in first,
       () => false,

@@ -14,7 +14,7 @@ import type { Source } from './local-folder.ts';
 import { makePlan, refuseRelease, showPlan } from './plan.ts';
 import { type ApplyOptions, hasWork, installerOptions, type Run, type Step } from './run.ts';
 
-/** How long the two timers wait for nodes that have just started. */
+/** How long the snapshot job and the publisher wait for nodes that have just started. */
 const NODES_WAIT_SECONDS = 30;
 
 /**
@@ -116,12 +116,13 @@ async function installAll(run: Run, steps: readonly Step[]): Promise<string[]> {
       continue;
     }
     if (!hasWork(step)) continue;
-    // Leave the nodes in service alone once one is not back, because the change may be what stopped it.
+    // Install no further serving node after one has not come back, because the change may be what stopped it.
     const mustWait = left.length > 0 && step.mayVote && !run.options.force;
     if (!mustWait && (await run.fleet.forbidsRelease())) refuseRelease();
     if (mustWait || !(await installNode(run, step))) left.push(name);
   }
-  // A publisher that came first has reported to nodes that were then upgraded, and nodes of release 0.8 keep no report.
+  // Let the publisher report again if it was installed before the nodes, because nodes of release 0.8 keep no
+  // report.
   const publisher = steps.findIndex(({ host }) => host.target.kind === PUBLISHER);
   if (publisher >= 0 && steps.slice(publisher).some(({ host }) => host.target.kind === 'node'))
     await steps[publisher]?.host.refresh();
@@ -136,7 +137,8 @@ async function installProgram(run: Run, { host, changes }: Step): Promise<boolea
   const { name, kind } = host.target;
   const publishes = kind === PUBLISHER && run.options.publish;
   if (!changes.needsInstaller && !publishes) return true;
-  // The snapshot job takes a snapshot at once. A publication may be what the nodes wait for, so it goes ahead.
+  // Wait for the nodes, because the snapshot job takes a snapshot at once. A publication does not wait, because
+  // the nodes may need it to start.
   if (kind === SNAPSHOT_JOB && !(await nodesServe(run, name))) return false;
   await host.upload(changes);
   await host.commit(changes);

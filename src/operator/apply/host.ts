@@ -11,7 +11,7 @@ import type { Changes, Found } from './changes.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { quoted, type RemoteShell } from './remote-shell.ts';
 
-/** The exit codes of deploy/ready.mjs. Any other code means that the node does not answer, or is on its way. */
+/** The exit codes of deploy/ready.mjs. Any other code means that the node does not answer, or is still starting. */
 const NODE_STATES = {
   0: 'ready',
   10: 'waits-for-custodians',
@@ -98,7 +98,7 @@ export class Host {
     await this.#inFolder([
       `echo yes >${PENDING}`,
       `printf %s ${quoted(formatChecksums(this.folder.files))} >>${SENT}`,
-      // Keep the token's files only if they are known to be whole, and have never been installed.
+      // Keep the token's files only if their upload was complete, and they have never been installed.
       ...(token === 'staged' ? [] : [`rm -rf ${STAGED_TOKEN} ${TOKEN_FOLDERS.join(' ')}`]),
       ...remove.map((path) => `rm -f -- ${quoted(path)}`),
       ...(send.length === 0 ? [] : [`mkdir -p -- ${foldersOf(send)}`]),
@@ -124,7 +124,7 @@ export class Host {
     return (await this.#shell.run(this.#installer(options), show)).status;
   }
 
-  /** As `install`, at this terminal. */
+  /** Runs the installer as `install` does, but at this terminal, so that custodians can type their cards. */
   installAtTerminal(options: readonly string[]): Promise<number> {
     return this.#shell.interact(this.#installer(options));
   }

@@ -50,7 +50,7 @@ async function waitForTurn(run: Run, step: Step): Promise<void> {
   });
 }
 
-/** Waits until the node's state is none of these, or the time is over. */
+/** Waits until the node has left these states, or the time is over. */
 async function waitWhile(host: Host, states: readonly NodeState[], endMs: number): Promise<NodeState> {
   for (;;) {
     const { state } = await host.nodeState();

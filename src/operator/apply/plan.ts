@@ -49,7 +49,10 @@ export function refuseRelease(): never {
   );
 }
 
-/** Nodes that are out of service come before the others, which wait for them. The two timers need the nodes. */
+/**
+ * Nodes that are out of service come before the others, which wait for them. The snapshot job and the publisher
+ * come last, because they need the nodes.
+ */
 function rankOf({ host, mayVote }: Step, publishesFirst: boolean): number {
   const ranks = {
     [LOG_HOST]: 0,

@@ -11,7 +11,7 @@ export interface ApplyOptions extends Overrides {
   readonly force?: boolean | undefined;
   /** The nodes that are down, and are neither installed nor waited for. */
   readonly without: readonly string[];
-  /** How many seconds to wait for a turn, and for a node. */
+  /** How many seconds to wait until a node may be installed, and until it is ready again. */
   readonly wait: number;
 }
 

@@ -19,7 +19,7 @@ export interface Turn {
 }
 
 /**
- * Returns with the flag raised, once nothing is in the way.
+ * Waits until the node may be installed, and returns with its flag raised.
  * @throws `cooling-off` if that takes too long
  */
 export async function takeTurn({ name, announce, withdraw, obstacles, pause, say }: Turn): Promise<void> {

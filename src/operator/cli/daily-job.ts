@@ -48,7 +48,8 @@ async function checkAndReport(settings: Settings, alerts: Alerts, known: readonl
   const hasFailed = problems.length > 0;
   const summary = `The fleet ${shortFleetId(settings.fleet)} ${hasFailed ? 'needs attention' : 'is in order'}.`;
   try {
-    // The service alerts only when the result changes, and a duty may have kept it failing. So change it for a fault.
+    // The service alerts only when the result changes, and a duty that is due may have kept it at failure. So
+    // report a success first, which makes the fault raise a new alert.
     if (duties.length > 0 && problems.length > duties.length)
       await ping(alerts.url, false, 'A failure follows. This ping makes sure that you are alerted.').catch(
         () => undefined,

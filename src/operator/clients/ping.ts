@@ -8,7 +8,7 @@ import { isExample } from './https.ts';
 const ANSWER_MS = 10_000;
 const PAUSES_MS = [1_000, 4_000];
 
-/** Healthchecks answers so, with status 200, if it has ignored a ping. */
+/** The answers, with status 200, by which Healthchecks says that it has ignored a ping. */
 const IGNORED = /^OK \((not found|rate limited)\)/;
 
 /**

@@ -34,7 +34,8 @@ export function requireNoDroppedRelease(state: OperatorState, last: FleetEntry, 
   for (const { fleet, measurements } of signingFleets(next)) {
     const own = (entry: FleetEntry) => entry.fleets.filter((listed) => listed.fleet.id === fleet.id);
     for (const { digest } of measurements) {
-      // Judge by the other fleets if this one never had the release, so that a new fleet does not bring it back.
+      // If this fleet never had the release, use the history of the other fleets, so that a new fleet does not
+      // bring it back.
       const newest =
         entries.find((entry) => permits(own(entry), digest)) ??
         entries.find((entry) => permits(entry.fleets, digest));

@@ -76,7 +76,7 @@ function readable(event: AccountEvent, events: readonly AccountEvent[]): Readabl
     const count = event.count - (wasRight ? 1 : 0);
     return count === 0 ? undefined : { ...event, count, timeMs: event.firstTimeMs };
   }
-  // A node that came later takes the first registration that it sees for the first of the slot.
+  // A node that joined later wrongly records the first registration that it sees as the slot's first.
   if (event.kind === 'registered' && related('replaced').length + related('freed').length > 0)
     return undefined;
   // The nodes also record a method as replaced if its slot was emptied before.

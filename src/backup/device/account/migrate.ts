@@ -93,7 +93,7 @@ export async function unlockWithOldRotation(
   if (saved.length === 0) return undefined;
   const passcode = await askPasscode();
   const { openSavedKey } = await import('../rotation/pending-keys.ts');
-  // Damage must not hold the rotation up, because the fleet has the key too.
+  // A damaged copy must not block the rotation, because the fleet has the key too.
   const key = await openSavedKey(saved, passcode).catch(warnOf(log));
   if (key !== undefined) expectDone(await account.unlock({ key: toHex(key.reveal()) }));
   return key !== undefined;

@@ -37,7 +37,10 @@ export interface RotationDialog {
 }
 
 const TO_FINISH = 'If a rotation was interrupted, finish it with its new passcode: holdfast rotate --finish';
-/** Errors of a recovery method that has ended. Without a terminal, a kept key that was replaced gives the last. */
+/**
+ * The errors of a recovery method that has ended. The last one occurs without a terminal, if the saved key was
+ * replaced.
+ */
 const ENDED: readonly string[] = ['wrong-passcode', 'not-found', 'configuration'];
 /** Errors after which the person may give up: they have typed nothing usable, or there is no key to replace. */
 const GIVEN_UP: readonly string[] = ['weak-passcode', 'malformed', 'too-large', 'configuration', 'not-found'];

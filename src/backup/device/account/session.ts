@@ -60,7 +60,7 @@ export async function withAccount<T>(
       about: [profile.user],
       keep: savesKeys && keep === undefined ? 'backup-key' : 'owner-key',
       recipientOf: async (key: string) => (await import('./recipient.ts')).describeRecipient(key),
-      // Whoever has the shell has the files.
+      // The CLI needs no screen lock: whoever can run it can also read its files.
       verifyPerson: () => true,
     } as const;
     const connect = () => connector.connect(profile, fleet);

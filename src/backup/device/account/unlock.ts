@@ -102,7 +102,7 @@ export async function unlockWithKey(session: Session, key: BackupKey, unknown: s
 const IS_CODE = 'this is a recovery code, and no guess was made. Run the command again with --recovery-code';
 const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';
 
-/** Tries the second form of a passcode only aloud, and never with the last guess. */
+/** Tells the person before it tries the second form of a passcode, and never uses the last guess for that. */
 async function unlockWithPasscode(session: Session, typed: Uint8Array): Promise<Unlocked> {
   const { account, log } = session;
   const registered = async () => (await account.vault()).account.registration(PASSCODE).catch(unlessLost);

@@ -79,7 +79,10 @@ export async function recordKeysOf(session: Session): Promise<RecordKeys> {
   return { current: own ? [own] : [], earlier: others.map(recordKeyIn) };
 }
 
-/** Returns the key of an earlier release, for as long as no reading can judge it. */
+/**
+ * Returns the key that an earlier release has saved, as long as the account's state cannot tell whether it is
+ * current.
+ */
 async function migratedKey(
   session: Session,
   reading: AccountReading | undefined,

@@ -37,7 +37,10 @@ export function inKeyFleet(session: Session): Session {
     : session;
 }
 
-/** Refuses a change if the account's fleet runs release 0.1. A reading there shows methods, but no owner key. */
+/**
+ * Refuses a change if the account's fleet runs release 0.1. The account's state there has methods, but no owner
+ * key.
+ */
 export async function refuseV1Fleet({ account }: Session): Promise<void> {
   const reading = await account.lastReading();
   if (reading?.owner === undefined && reading?.methods.length)
@@ -53,7 +56,10 @@ export async function leaveV1Fleet(home: DeviceHome): Promise<void> {
   if (backup !== undefined) await home.save(rest);
 }
 
-/** Tells a rotation of an unfinished move. No entry names a fleet of release 0.1, so the SDK does not know of it. */
+/**
+ * Lets a rotation know of an unfinished move. No entry names a fleet of release 0.1, so the SDK does not know of
+ * it.
+ */
 export function unfinishedV1Move({ previous }: Profile): Rotated['unfinished'] {
   const message = 'the move out of this fleet of release 0.1 is not finished (holdfast move)';
   return previous === undefined ? [] : [{ fleet: previous.fleet, code: 'not-allowed', message }];

@@ -59,7 +59,7 @@ export async function* writeEntry(entry: EntryToWrite): AsyncGenerator<Uint8Arra
   if (size % BLOCK_BYTES !== 0) yield new Uint8Array(paddedSize(size) - size);
 }
 
-/** Copying a content of this size takes less time than passing it on as a chunk of its own. */
+/** Files up to this size are copied into the chunk of their header, which is faster than a chunk of their own. */
 const COPIED_BYTES_MAX = 32_768;
 
 type SmallEntry = EntryToWrite & { readonly content: Uint8Array };

@@ -99,7 +99,7 @@ export function Problem() {
   return <Failure error={problem && errorOfProblem(problem)} />;
 }
 
-/** Home says these in its own words. */
+/** The alerts for which the page Home has texts of its own. */
 const SHOWN_OTHERWISE: readonly AccountAlert['kind'][] = ['passcode-locked', 'no-second-method'];
 
 export function Notices() {

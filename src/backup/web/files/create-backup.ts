@@ -83,7 +83,7 @@ export function saveToStore(job: BackupJob, store: Store): Promise<Saved> {
 /** Asks the vault first, so that no backup has a key that was replaced. During an outage, the last answer counts. */
 async function keysForBackup(account: BackupAccount) {
   const { problem } = await account.refresh();
-  // A user who rotates the key ends all logins first, so an ended login must not pass for an outage.
+  // A user who rotates the key ends all logins first, so an ended login must not be treated as an outage.
   if (problem?.code === 'pass-refused') throw errorOfProblem(problem);
   const { ownerKey, place } = await account.prepareBackup({ skipRefresh: true });
   if (ownerKey?.recipient === undefined || place === undefined) throw new UserError(texts.backUp.notSaved);
@@ -93,7 +93,7 @@ async function keysForBackup(account: BackupAccount) {
 
 async function writeVersion(target: Target, job: BackupJob) {
   const { files, signal } = job;
-  // Only now, because a picker opens only right after a click.
+  // Do this after the picker, which opens only right after a click.
   const { owner, header, recordKey } = await keysForBackup(job.account);
   const version = newVersion();
   const archive = await writeArchive(target.subfolder(version), header.recipient, job);

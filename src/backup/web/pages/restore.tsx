@@ -101,7 +101,7 @@ export function Restore() {
   );
 }
 
-/** Goes by the backups' headers, which name the account. An archive alone has none. */
+/** Uses the backups' headers, which name the account. An archive alone has none. */
 function explainOtherKey(versions: readonly Version[], accountId: string | undefined): string {
   const owners = versions.flatMap(({ header }) => (header && 'slot' in header ? header.slot : []));
   if (accountId === undefined || owners.length === 0) return strings.otherKey.unknown;

@@ -32,7 +32,7 @@ export class Progress {
     const before = this.#phases.get(phase);
     if (before === undefined) return;
     const { totalBytes } = before;
-    // Go by what is left, so that bytes that need no transfer count as done. A check counts only snapshots.
+    // Count what is left, so that bytes that need no transfer count as done. A check counts only snapshots.
     const leftBytes =
       step.totalBytes > 0
         ? step.totalBytes - step.bytes

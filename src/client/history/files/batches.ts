@@ -9,11 +9,11 @@ export class Batches<T> {
   readonly #work: (batch: readonly T[]) => Promise<void>;
   readonly #waiting: T[] = [];
   readonly #errors: unknown[] = [];
-  /** It doubles with each batch, so that the first values need not wait. */
+  /** The size of a full batch. It doubles with each batch, so that the first values need not wait. */
   #size = 1;
-  /** Ends when the last batch that has begun or is scheduled has ended. */
+  /** Resolves when all batches that are running or scheduled have ended. */
   #lastBatch = Promise.resolve();
-  /** Ends when the waiting values have become a batch. */
+  /** Resolves when the waiting values have become a batch. */
   #taken = Promise.resolve();
   /** Aborted to end the wait for more values. */
   #gathering = new AbortController();

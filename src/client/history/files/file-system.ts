@@ -69,7 +69,10 @@ export interface FileSystem {
   /** Removes a file as `remove` does. For a large one, the app does not wait while the system frees its space. */
   removeLarge(path: string): Promise<void>;
   syncFile(path: string): Promise<void>;
-  /** Writes what waits for this folder's disk in one go, so that syncing many of its files is quick. It guarantees nothing. */
+  /**
+   * Writes all cached data of this folder's disk at once, so that syncing many of its files is quick. It
+   * guarantees nothing.
+   */
   flushDisk?(folder: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   sha256(data: string | Uint8Array): Uint8Array;

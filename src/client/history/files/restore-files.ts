@@ -210,7 +210,8 @@ class FolderRestore {
   }
 
   #refuseLogs(name: string): void {
-    // A new folder has no leftover log. If the app makes one there, its database is in the item's place.
+    // A folder that this restore has created has no leftover log. If the app writes a log there, it has also
+    // created the database, and that already blocks the item.
     if (this.#newFolders.has(parentOf(`${this.#root}/${name}`))) return;
     for (const log of LOG_SUFFIXES.map((suffix) => name + suffix)) {
       // Ignore errors about the name: with the suffix, it may be too long for the file system.
@@ -246,12 +247,15 @@ class FolderRestore {
         unsyncedBytes = 0;
       }
     } finally {
-      // The system reports a failed write only to one sync.
+      // Await this sync, because the system reports a failed write only once, and the last sync would miss it.
       await syncing;
     }
   }
 
-  /** Deletes a partial file whose sync fails. The next restore would read it from the cache, and take it for stored. */
+  /**
+   * Deletes a partial file whose sync fails. The next restore would read it from the cache, and wrongly assume
+   * that it is on the disk.
+   */
   async #syncPart(part: string): Promise<void> {
     try {
       await this.#files.syncFile(part);

@@ -61,7 +61,10 @@ export class ChunkTable {
     return { hash: new Uint8Array(buffer, byteOffset + startOf(row), HASH_BYTES), pack, offset, length };
   }
 
-  /** Does `get` without the hash, which takes most of its time. `pack` is empty if the row names none of the table's packs. */
+  /**
+   * Returns a row without its hash, which is several times faster than `get`. `pack` is empty if the row names
+   * none of the table's packs.
+   */
   placeOf(row: number): Place {
     const page = this.#pageOf(row);
     const at = startOf(row) + HASH_BYTES;

@@ -69,7 +69,7 @@ export function replacedBefore(
     const isOwn = device === next.device && (!replaced.mark || next.marks.includes(replaced.mark));
     // Follow the links only under the current key. (Attack: a thief names another device's backup there.)
     if (isOwn && keys.isCurrent(entry.id)) return [entry.id, ...replaced.ids];
-    // Its device may never back up again, so any other lets it expire.
+    // Its device may never back up again, so the backup of any other device lets it expire.
     const isOld = nowMs - (entry.record?.content.timeMs ?? nowMs) > PIN_DAYS * DAY_MS;
     return isOld && held.length === 0 ? [entry.id] : [];
   });

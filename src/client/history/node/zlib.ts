@@ -6,7 +6,10 @@ import { randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import { constants, createDeflateRaw, type DeflateRaw, inflateRaw, inflateRawSync } from 'node:zlib';
 
-/** Enough to keep the threads busy. More would push each other's tables out of the CPU's cache. */
+/**
+ * The most streams at once. These keep the threads busy, and more would push each other's tables out of the
+ * CPU's cache.
+ */
 const STREAMS_MAX = 8;
 /** A full flush ends each write at a byte boundary, and keeps later writes from referring to it. */
 const STREAM_OPTIONS = { level: 1, flush: constants.Z_FULL_FLUSH, chunkSize: 128 << 10 };
@@ -17,7 +20,10 @@ const JOINABLE_END = Buffer.of(0x00, 0x00, 0xff, 0xff, ...LAST_BLOCK);
 /** The header of an uncompressed block of eight bytes (section 3.2.4). */
 const SEPARATOR_HEADER = Buffer.of(0x00, 0x08, 0x00, 0xf7, 0xff);
 const SEPARATOR_BYTES = 8;
-/** The uncompressed size of the chunks that are inflated together. Less than `min` is not worth a thread. */
+/**
+ * The uncompressed size of the chunks that are inflated together. A batch below `min` is inflated on the main
+ * thread.
+ */
 const BATCH_BYTES = { min: 64 << 10, max: 512 << 10 };
 
 const idleStreams: DeflateRaw[] = [];
@@ -59,7 +65,8 @@ interface Compressed {
 }
 
 /**
- * Inflates joinable chunks in one call. A random separator follows each, so that no chunk can shift another's result.
+ * Inflates joinable chunks in one call. A random separator follows each, so that a chunk of the wrong size
+ * cannot change the result of the next one.
  * @returns nothing unless each chunk has exactly its `bytesMax`
  */
 async function inflateJoined(chunks: readonly Compressed[]): Promise<Uint8Array[]> {
@@ -68,7 +75,7 @@ async function inflateJoined(chunks: readonly Compressed[]): Promise<Uint8Array[
   const separator = randomBytes(SEPARATOR_BYTES);
   const block = Buffer.concat([SEPARATOR_HEADER, separator]);
   const pieces = chunks.flatMap(({ data }) => [data.subarray(0, -LAST_BLOCK.length), block]);
-  // A buffer with room to spare takes one trip to the thread.
+  // Make the output buffer larger than the result, so that zlib needs only one call on the thread pool.
   const options = { maxOutputLength: bytes, chunkSize: Math.min(bytes + 1, 4 * BATCH_BYTES.max) };
   const output = await promisify(inflateRaw)(Buffer.concat([...pieces, LAST_BLOCK]), options);
   const results: Uint8Array[] = [];

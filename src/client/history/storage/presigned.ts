@@ -48,8 +48,8 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
   }
 
   /**
-   * Compares with the store's listing an answer that any web server could have given: a whole object, or a 404 without
-   * S3's code.
+   * Checks a doubtful answer against the store's listing. Any web server could have sent a whole object, or a
+   * 404 without S3's code.
    */
   async function isFromStore({ operation, name }: StorageRequest, answer: Answer, call: Call) {
     const { status, body } = answer;
@@ -130,7 +130,7 @@ function flawOf({ operation }: StorageRequest, { status, body, header }: Answer)
     return startOf(body.subarray(-512)).includes('</ListBucketResult>')
       ? undefined
       : 'its URL gives no complete ListObjectsV2 result';
-  // A store answers a change without markup.
+  // A store answers an upload or a deletion without HTML or XML.
   if (operation !== 'get' && status < 300 && /^[\s\xef\xbb\xbf]*</.test(startOf(body)))
     return 'a web page answered';
   const [, first, last] = /(\d+)-(\d+)/.exec(header('content-range')) ?? [];

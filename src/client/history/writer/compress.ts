@@ -5,7 +5,10 @@ import type { Primitives } from '../primitives.ts';
 /** The sample is up to this many runs of bytes, spread evenly over the chunk. */
 const RUNS = 32;
 const RUN_BYTES = 32;
-/** By how many standard deviations a sample may have more pairs of equal bytes than random bytes have. */
+/**
+ * A sample counts as random unless its pairs of equal bytes exceed the expected number by this many standard
+ * deviations.
+ */
 const DEVIATIONS_MAX = 5.5;
 
 const counts = new Uint16Array(256);

@@ -131,7 +131,7 @@ export class Unreadable extends Error {
 /** Why an item with `onlyIfStored` is skipped. */
 export const NO_ROOM = 'the storage has no room for it';
 
-/** How the reason ends if an item is skipped because it changes. */
+/** The end of the message for an item that is skipped because it keeps changing. */
 export const KEEPS_CHANGING = 'keeps changing while it is read: back up a copy';
 
 /** An item's fingerprint, undefined if it has none, or the error from reading it. */

@@ -68,7 +68,9 @@ async function drill(
   if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
 }
 
-/** Does the work for each site. With several, an error at one is reported, and does not keep the others untested. */
+/**
+ * Does the work for each site. With several sites, an error at one is reported, and the others are still tested.
+ */
 async function forEachSite<T, R>(sites: readonly T[], work: (site: T) => R | Promise<R>): Promise<R[]> {
   const results: R[] = [];
   for (const site of sites) {
@@ -83,7 +85,7 @@ async function forEachSite<T, R>(sites: readonly T[], work: (site: T) => R | Pro
   return results;
 }
 
-/** Whether an error is a finding of the drill. It is none if the people have stopped answering. */
+/** Whether an error says something about the spare. It does not if the custodians have stopped answering. */
 const isFault = (error: unknown): error is HoldfastError =>
   error instanceof HoldfastError && error.code !== 'not-confirmed';
 
