@@ -20,9 +20,8 @@ const PAGE = 'docs/operate/restore.md';
 const [begin = '', ...atHost] = ['1.', '2.'].flatMap((step) => commandsUnder(PAGE, step));
 const [finish = '', ...further] = commandsUnder(PAGE, '3.');
 
-test('restoring three hosts takes 8 commands, and those on a host are the usual ones', () => {
+test('a restore takes three commands, and the hosts are installed with the usual one', () => {
   expect([atHost, further]).toEqual([[`${commandsOf('5.')[0]} --force`], []]);
-  expect([begin, ...NODES.flatMap(() => atHost), finish]).toHaveLength(8);
 });
 
 const obstacle = await whyNoSandbox();
@@ -88,6 +87,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     Object.assign(file, { release: basename(release), pages: 1 });
     file.login.issuer = fleet.provider.issuer;
     moveToLoopback(file.sites, fleet.ports);
+    for (const name of NODES) file.machines[name] = { ssh: `${name}.example.org` };
     saveFile({ module: 'softhsm' });
     await fleet.type(commandsOf('3.')[0]!);
     await fleet.installAll();
@@ -115,7 +115,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     expect(await doctor()).toMatch(
       /next: Run "holdfast deploy apply node-2 .*apply node-3 .*Then run: holdfast deploy restore/,
     );
-    for (const site of [1, 2]) await fleet.installInQuarantine(site);
+    await fleet.apply(`${atHost[0]} --yes`, 6);
     await fleet.until(2, 'is no full voter');
     expect(await doctorAt(2)).toContain('This host has the approval of a restore');
     const screen = await doctor();

@@ -26,17 +26,19 @@ import { whyNoSandbox } from './sandbox.ts';
 const PAGE = 'docs/operate/nodes.md';
 const [GENERATE = ''] = commandsUnder(PAGE, 'Switch it on');
 const [NOTICE = '', STORED = ''] = codeBlocks(PAGE, 'text').map((text) => text.trim());
+const TPM_DEVICE = 'swtpm:path=/srv/tpm';
 const obstacle = await whyNoSandbox();
 
 function installTpmTools(host: Host) {
   for (const file of globSync(['/usr/lib/*-linux-gnu/{libtss2-,libcurl-gnutls}*', '/usr/bin/tpm2']))
     cpSync(file, join(host.root, file), { verbatimSymlinks: true });
-  host.setEnvironment({ SYSTEMD_TPM2_DEVICE: 'swtpm:path=/srv/tpm' });
+  host.setEnvironment({ SYSTEMD_TPM2_DEVICE: TPM_DEVICE });
   // On a real host, the kernel's resource manager frees what a program has left in the TPM.
   const flush = 'for kind in -l -t; do tpm2 flushcontext -T "$SYSTEMD_TPM2_DEVICE" $kind; done';
   writeFileSync(
     join(host.root, 'usr/local/bin/systemd-creds'),
-    `#!/bin/sh\n${flush}\nexec /usr/bin/systemd-creds "$@"\n`,
+    // A login over ssh lacks the host's environment.
+    `#!/bin/sh\nexport SYSTEMD_TPM2_DEVICE=${TPM_DEVICE}\n${flush}\nexec /usr/bin/systemd-creds "$@"\n`,
     { mode: 0o755 },
   );
 }
