@@ -116,21 +116,21 @@ export class Call implements Setup {
     return this.#deleted.matches(name);
   }
 
-  /** Refreshes the account if that is due. @returns the key, if backups may be made */
-  async #keyForBackup(): Promise<string | undefined> {
-    const prepared = await this.account.prepareBackup(this.control).catch(unlessLoginFailed);
-    return prepared ? prepared.key : BackupAccount.runnerOf(this.account).keyForBackups();
-  }
-
   /** Refreshes the account if that is due. @returns the current key first, if `hasCurrent` */
   async keysForRestore(): Promise<{ readonly keys: readonly string[]; readonly hasCurrent: boolean }> {
     await this.account.refreshIfDue(this.control).catch(unlessLoginFailed);
     return { keys: await this.account.keysForRestore(), hasCurrent: this.account.state.screen === 'on' };
   }
 
-  /** Opens the history of the current key. @throws `not-found` unless backups may be made */
-  async remoteForBackup(): Promise<Remote> {
-    const key = await this.#keyForBackup();
+  /**
+   * Opens the history of the current key.
+   * @param refreshes when to ask the fleet first. If it does not answer, the device's last reading counts.
+   * @throws `not-found` unless backups may be made
+   */
+  async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<Remote> {
+    const runner = BackupAccount.runnerOf(this.account);
+    await runner.refresh(this.control.signal, refreshes).catch(unlessLoginFailed);
+    const { key } = await this.account.prepareBackup({ ...this.control, skipRefresh: true });
     return this.remoteOf(
       key ?? fail('not-found', `the account gives no key on the screen ${this.account.state.screen}`),
     );

@@ -6,7 +6,6 @@ import { HoldfastError } from '#protocol/base';
 import { Outcome } from '../../../account/results.ts';
 import { isRetryable } from '../../../transport/retryable.ts';
 import { explainFileError } from '../../files/file-system.ts';
-import { unlessFailed } from '../../session.ts';
 import { BEYOND_LIMITS } from '../../writer/limits.ts';
 import type { Call } from '../call.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
@@ -15,7 +14,7 @@ import { filesOf } from '../state/messages.ts';
 import { backupProblemOf, hasCode, OTHER_ACCOUNT } from '../state/problems.ts';
 import type { BackupResult } from '../state/types.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
-import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
+import { checkIfDue, markKey, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { saveWithinQuota } from './quota.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
@@ -46,7 +45,8 @@ const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error
  * @param maintains whether to prune and check afterwards
  */
 async function save(call: Call, onSaved: (saved: Saved) => void, maintains: boolean): Promise<void> {
-  const remote = await call.remoteForBackup();
+  // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
+  const remote = await call.remoteForBackup('always');
   await markKey(call, remote);
   await adoptOldNote(call);
   // Note the backup as interrupted until it ends.
@@ -116,10 +116,8 @@ export async function backUp(call: Call, isScheduled = true): Promise<RunResult>
   if (!errors.some(mayPass)) await attempt(saveReplaced(call));
   call.progress.finish('replaced-data');
   if (isScheduled && !errors.some(mayPass)) await attempt(deliverAwaited(call));
-  const isOff = call.account.state.screen === 'off';
-  if (isOff) await markTurnedOff(call).catch(unlessFailed);
   const described = resultOf(saved, errors, call.record.aside.length > 0);
-  const result = isOff ? asTurnedOff(described) : described;
+  const result = call.account.state.screen === 'off' ? asTurnedOff(described) : described;
   await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);
   return result;
 }
