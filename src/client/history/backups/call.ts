@@ -4,6 +4,7 @@
  */
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../../account/backup-account.ts';
+import { isCandidate, isSameKey, underReport } from '../../account/device/key-list.ts';
 import type { CallOptions } from '../../account/vault/results.ts';
 import type { FileSystem } from '../files/file-system.ts';
 import type { Primitives } from '../primitives.ts';
@@ -142,7 +143,7 @@ export class Call implements Setup {
    */
   async remoteOf(key: string, isCurrent = true): Promise<Remote> {
     const { remote, device, retryDelaysMs } = this.options;
-    const storage = withRefusals(remote);
+    const storage = withRefusals(remote, () => this.#refuseFormerKey(key));
     const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
     const options: HistoryOptions = {
       ...{ storage, key, device, primitives: this.platform.primitives, clock: this.clock },
@@ -150,6 +151,18 @@ export class Call implements Setup {
       ...(isCurrent && reading && this.platform.stateOf(reading.account)),
     };
     return new Remote(options, isCurrent ? this.account : undefined, this.control);
+  }
+
+  /** Stops a running backup once this device knows that its key is replaced, deleted or reported lost. */
+  async #refuseFormerKey(key: string): Promise<void> {
+    const device = await BackupAccount.runnerOf(this.account)
+      .peek()
+      .catch(() => undefined);
+    const stored = underReport(device?.keys ?? [], device?.notes.report).find((other) =>
+      isSameKey(other, { key }),
+    );
+    if (stored && (stored.isExposed || !isCandidate(stored)))
+      fail('superseded', 'the key has been given up since this backup began');
   }
 }
 

@@ -1,4 +1,4 @@
-/** Tells a storage's refusal from a wrong option of the app. */
+/** Wraps the app's storage: tells its refusals from a wrong option of the app, and guards its uploads. */
 import { fail } from '#protocol/base';
 import type { HistoryStorage } from '../../storage/storage.ts';
 import { hasCode } from '../state/problems.ts';
@@ -11,12 +11,16 @@ function explainRefusal(error: unknown): never {
 /**
  * Makes a storage throw `storage-refused` in place of `configuration`. A spending cap or a deployment can cause that at
  * any time, so it must be a result, which has the alerts.
+ * @param beforeUpload throws to prevent an upload of data
  */
-export function withRefusals(storage: HistoryStorage): HistoryStorage {
+export function withRefusals(storage: HistoryStorage, beforeUpload: () => Promise<void>): HistoryStorage {
   const attempt = <T>(call: () => Promise<T>): Promise<T> =>
     Promise.resolve().then(call).catch(explainRefusal);
   return {
-    put: (name, bytes, options) => attempt(() => storage.put(name, bytes, options)),
+    async put(name, bytes, options) {
+      if (bytes.length > 0) await beforeUpload();
+      return attempt(() => storage.put(name, bytes, options));
+    },
     get: (name, range, options) => attempt(() => storage.get(name, range, options)),
     list: (prefix, options) => attempt(() => storage.list(prefix, options)),
     delete: (name, options) => attempt(() => storage.delete(name, options)),
