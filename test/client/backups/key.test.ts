@@ -1,7 +1,9 @@
 /** Tests when backups ask the fleet, and how they follow a rotation or a sign-out. */
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { agreeing, Phone } from './phone.ts';
-import { HOUR_MS, World } from './world.ts';
+import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const markersIn = (world: World) => world.bucket.namesIn('floors').filter((name) => name.endsWith('.key'));
 
@@ -18,15 +20,13 @@ describe('backUp', () => {
     });
   });
 
-  it('sends no request to the fleet until a refresh is due', async () => {
-    const world = new World();
-    const phone = await world.usedPhone();
-    await phone.account.refresh();
+  it('reads the account once, and asks the fleet nothing else', async () => {
+    const phone = await new World().device('phone');
     phone.fleetRequests = 0;
-    await phone.live(10, 'new', 4 * HOUR_MS);
-    expect(phone.fleetRequests).toBe(0);
-    await phone.live(1);
-    expect(phone.fleetRequests).toBeGreaterThan(0);
+    await phone.account.refresh();
+    const perReading = phone.fleetRequests;
+    await phone.live(2, 'new', HOUR_MS);
+    expect(phone.fleetRequests).toBe(3 * perReading);
   });
 
   it('downloads data for integrity checks only once a week', async () => {
@@ -67,20 +67,48 @@ describe('an outage', () => {
 });
 
 describe('a key rotation', () => {
-  it('stops the old phone’s backups at once, even if no refresh is due there', async () => {
+  it('stops the old phone’s backups at once, even if that phone cannot reach the fleet', async () => {
     const world = new World();
-    const stolen = await world.usedPhone();
+    const stolen = await world.device('stolen');
     const phone = await world.phone();
-    await stolen.account.refresh();
     expect(markersIn(world)).toEqual([]);
     const snapshots = world.bucket.namesIn('snapshots');
     await phone.account.reportLostDevice('271828');
     await vi.waitUntil(() => markersIn(world).length === 1);
-    expect(await stolen.live(1, 'late', HOUR_MS)).toMatchObject({
+    world.fleet.stop(1, 2);
+    expect(await stolen.live(1, 'late', HOUR_MS)).toMatchObject({ kind: 'failed' });
+    expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
+  });
+
+  it('stops the old phone’s backups at once, even if it is done where no backups are open', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    const cli = world.fleet.openBackupAccount('dana');
+    await cli.unlock({ key: world.key });
+    await cli.reportLostDevice('271828');
+    const objects = [...world.bucket.objects.keys()];
+    expect(await phone.live(1, 'late', HOUR_MS)).toMatchObject({
       kind: 'skipped',
       urgentAlerts: [{ kind: 'key-replaced' }],
     });
-    expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
+    expect([...world.bucket.objects.keys()]).toEqual(objects);
+  });
+
+  it.each([
+    ['finishes', []],
+    ['fails in an outage', [1, 2]],
+  ])('ends the uploads of a running backup if it %s', async (_, down) => {
+    const world = new World();
+    const phone = await world.device('phone');
+    const { uploadedBytes } = world.bucket;
+    world.bucket.hook = async (_, name) => {
+      if (name !== 'packs/') return;
+      world.bucket.hook = undefined;
+      if (down.length > 0) world.fleet.stop(...down);
+      await phone.account.reportLostDevice('271828');
+    };
+    expect((await phone.live(1)).kind).not.toBe('done');
+    expect(world.bucket.uploadedBytes).toBe(uploadedBytes);
   });
 
   it('is recorded in the storage by the next backup if the storage was down, even on a phone without data', async () => {
@@ -142,24 +170,59 @@ describe('a key rotation', () => {
 });
 
 describe('turning backups off', () => {
-  it('is noted in the storage only once, because a later upload would stop the deletion of the account', async () => {
+  it('ends the backups of all devices at once, even if it is done where no backups are open', async () => {
     const world = new World();
-    const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
-    await agreeing((options) => phone.account.turnOff(options));
+    const [phone, idle] = [await world.device('phone'), await world.phone()];
+    idle.say('unsaved', 10);
+    await idle.backups.status();
+    const cli = world.fleet.openBackupAccount('dana');
+    await cli.unlock({ key: world.key });
+    await agreeing((options) => cli.turnOff(options));
     const verbs = new Set<string>();
     world.bucket.hook = (verb) => verbs.add(verb);
-    expect(await laptop.live(1, 'new', 3 * 24 * HOUR_MS)).toMatchObject({ kind: 'skipped' });
-    expect([...verbs]).not.toContain('put');
+    expect(await phone.live(1, 'new', HOUR_MS)).toMatchObject({
+      kind: 'skipped',
+      message: 'Backups are off.',
+    });
+    await idle.live(1, 'new', 4 * DAY_MS);
+    expect([[...verbs], idle.kinds]).toEqual([[], []]);
+  });
+});
+
+describe('the first backup after a reset', () => {
+  async function reset(world: World, phone: Phone): Promise<void> {
+    await agreeing((options) => phone.account.turnOff(options));
+    await phone.account.turnOn({ passcode: '271828' });
+    world.key = (await phone.account.exportKey())!;
+  }
+
+  it('asks about vanished files, and not about deleted or renamed ones', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    const [vanished, deleted, renamed] = phone.shoot('more', 3) as [string, string, string];
+    await phone.live(1);
+    await reset(world, phone);
+    await phone.backups.noteDeleted([deleted]);
+    phone.remove(vanished, deleted);
+    renameSync(join(phone.folder, renamed), join(phone.folder, 'moved.jpg'));
+    phone.shoot('same size', 1);
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names: [vanished] }]);
+    await phone.answer('vanished-files', 'restore');
+    expect([phone.photos.includes(vanished), phone.kinds]).toEqual([true, []]);
   });
 
-  it('ends the successes of the other devices at once, even in an outage of the fleet', async () => {
+  it('asks about a restored database that has been emptied', async () => {
     const world = new World();
-    const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
-    await agreeing((options) => phone.account.turnOff(options));
-    world.fleet.stop(1, 2);
-    expect(await laptop.backups.backUp()).toMatchObject({ kind: 'failed' });
-    world.fleet.start(1, 2);
-    expect(await laptop.backups.backUp()).toMatchObject({ kind: 'skipped', message: 'Backups are off.' });
-    expect([(await phone.live(4)).urgentAlerts, phone.kinds]).toEqual([[], []]);
+    const phone = await world.usedPhone();
+    await reset(world, phone);
+    phone.close();
+    phone.remove('');
+    await phone.restore();
+    phone.database.exec('DELETE FROM messages');
+    await phone.live(1);
+    expect(phone.kinds).toEqual(['vanished-data']);
+    await phone.answer('vanished-data', 'restore');
+    expect([phone.count('old'), phone.kinds]).toEqual([3000, []]);
   });
 });

@@ -7,6 +7,7 @@ import { ancestorsOf } from '../../lineage/marks.ts';
 import { foreignManifests } from '../../prune/shared-packs.ts';
 import type { Call } from '../call.ts';
 import { type PreparedData, sizesOfFiles } from '../local/app-data.ts';
+import { lossSinceReset } from '../remote/comparisons.ts';
 import { knownBackupOf, othersIn } from '../remote/devices.ts';
 import { holdersIn } from '../remote/holders.ts';
 import type { Remote } from '../remote/remote.ts';
@@ -15,7 +16,7 @@ import { hasCode } from '../state/problems.ts';
 import type { FullQuota } from '../state/record.ts';
 import { prune, WEEK_MS } from './maintenance.ts';
 import { noteOtherBackup } from './other-devices.ts';
-import { type Saved, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
+import { noteLoss, type Saved, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
 
 /**
  * A try that the quota refuses wastes all that it has uploaded. If more than this could be wasted, it is
@@ -148,19 +149,26 @@ async function noteShortage(
   }));
 }
 
+/** Prepares this device's first snapshot under a key. Only a reset leaves anything to do. */
+async function beginUnderKey(call: Call, remote: Remote, data: PreparedData): Promise<void> {
+  const catalogue = await remote.catalogue();
+  const previous = call.record.last?.id ?? call.record.restoredFrom;
+  const loss =
+    previous && !catalogue.keys.epochOf(previous) && (await lossSinceReset(call, previous, data.usedBytes));
+  if (loss) await noteLoss(call, loss);
+  // Write a small first snapshot if only another key has any. No prune could otherwise delete a refused
+  // upload: it spares packs older than this key's first record.
+  if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
+    await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
+}
+
 /**
  * Saves a snapshot. If the quota is full, it falls back to the database and the files that fit.
  * @throws `disk-full` if not even the database fits
  */
 export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
   await noteOtherBackup(call, remote, data.marks);
-  // Write a small first snapshot if only another key has any. No prune could otherwise delete a refused
-  // upload: it spares packs older than this key's first record.
-  if (keyIdOf(call.record.last?.id ?? '') !== remote.keyId) {
-    const catalogue = await remote.catalogue();
-    if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
-      await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
-  }
+  if (keyIdOf(call.record.last?.id ?? '') !== remote.keyId) await beginUnderKey(call, remote, data);
   const wasFull = call.record.full !== undefined;
   let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
   // Try twice, because the leftovers of an interrupted backup may block the first try.

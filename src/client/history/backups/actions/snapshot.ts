@@ -39,7 +39,7 @@ export interface Saved extends Skipped {
   readonly hasMetDamage: boolean;
 }
 
-function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
+export function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
   return call.update(({ losses, unpinned, replaced }) => {
     const files = loss.files.filter(({ name }) => !call.isDeleted(name));
     if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};

@@ -1,13 +1,20 @@
 /** Compares the device's data with snapshots, for cases in which no backup has reported the result. */
 
 import type { CallOptions } from '../../../account/vault/results.ts';
+import { lineageOf } from '../../entry.ts';
 import type { SizedItem } from '../../format/record.ts';
 import { renamedSince } from '../../lineage/contents.ts';
 import { measureLoss } from '../../lineage/gone.ts';
 import { Collector } from '../../prune/collector.ts';
+import { unlessDamaged } from '../../session.ts';
+import type { Snapshot } from '../../snapshot.ts';
 import type { ReportedLoss } from '../../writer/policy.ts';
+import type { Call } from '../call.ts';
+import { sizeOfFile, sizesOfFiles, stampsOfFiles } from '../local/app-data.ts';
 import { SQLITE_HEADER } from '../local/database-key.ts';
+import { awaitedNames } from '../state/record.ts';
 import type { Remote } from './remote.ts';
+import { findSource, openSource } from './sources.ts';
 
 const HEADER = { pageSizeAt: 16, freePagesAt: 36 };
 
@@ -33,6 +40,57 @@ export async function databaseIn(
     return { name, bytes: item.bytes - pageBytes * header.getUint32(HEADER.freePagesAt) };
   }
   return { name, bytes: item.bytes };
+}
+
+/** Returns the names of a snapshot's files that the device now has under another name. */
+async function renamedOnDevice(call: Call, snapshot: Snapshot): Promise<string[]> {
+  const known = new Set(snapshot.items.map(({ name }) => name));
+  const added = [...(await stampsOfFiles(call)).keys()].filter((name) => !known.has(name));
+  const bySize = new Map<number, Set<string>>();
+  for (const { name, bytes } of sizesOfFiles(call, added))
+    bySize.set(bytes, (bySize.get(bytes) ?? new Set<string>()).add(name));
+  const renamed: string[] = [];
+  for (const { name, bytes } of snapshot.items.filter(({ name }) => sizeOfFile(call, name) === undefined))
+    for (const other of bySize.get(bytes) ?? []) {
+      const content = call.files.read(call.layout.pathOf(other));
+      if ((await snapshot.compare(name, content, call.control).catch(() => 0)) < bytes) continue;
+      renamed.push(name);
+      bySize.get(bytes)?.delete(other);
+      break;
+    }
+  return renamed;
+}
+
+/**
+ * Compares the device's data with its snapshot from before a reset, which a backup under the new key cannot read.
+ * @param usedBytes the size of the database's pages in use
+ * @returns undefined if nothing is lost, or that snapshot is gone
+ */
+export async function lossSinceReset(
+  call: Call,
+  id: string,
+  usedBytes: number,
+): Promise<ReportedLoss | undefined> {
+  const { layout, control } = call;
+  const source = await findSource(call, id);
+  const snapshot = source && (await openSource(call, source));
+  if (source === undefined || snapshot === undefined) return undefined;
+  const { name: mainName, path } = layout.main;
+  const database =
+    call.database &&
+    (lineageOf(source.entry)?.database ??
+      (await databaseIn(source.remote, id, mainName, control).catch(unlessDamaged)));
+  const before = new Map(snapshot.items.map((item) => [item.name, item]));
+  const now = new Map(sizesOfFiles(call, [...before.keys()]).map((item) => [item.name, item]));
+  now.set(mainName, { name: mainName, bytes: call.files.stat(path).bytes });
+  const accountedFor = new Set([...awaitedNames(call.record), ...(await renamedOnDevice(call, snapshot))]);
+  const { files, needsRollback } = measureLoss(
+    { items: before, database },
+    { items: now, database: { name: mainName, bytes: usedBytes } },
+    (name) => accountedFor.has(name) || call.isDeleted(name) || layout.isExcluded(name),
+  );
+  if (files.length === 0 && !needsRollback) return undefined;
+  return { snapshot: id, timeMs: source.info.timeMs, held: [id], files, needsRollback };
 }
 
 /** Describes why a snapshot is held, for a device that did not see the loss happen. */
