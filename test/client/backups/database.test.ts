@@ -1,7 +1,7 @@
 /** Tests the copying of the app's database, with the manual's sample, Node's own files and real drivers. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
@@ -9,9 +9,10 @@ import { Worker } from 'node:worker_threads';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { AppDatabase, Query } from '../../../src/client/history/index.ts';
 import { openBackups } from '../../../src/client/history/node/index.ts';
+import type { BackupAccount } from '../../../src/client/index.ts';
 import { stride } from '../../sweep.ts';
 import { newFolder } from '../history/samples.ts';
-import { agreeing, countIn } from './phone.ts';
+import { agreeing, countIn, Phone } from './phone.ts';
 import { World } from './world.ts';
 
 const FILL = `CREATE TABLE messages (tag, body);
@@ -219,6 +220,63 @@ describe('Backups', () => {
       2000,
       'a cat',
     ]);
+  });
+
+  it('does not give the next account a database that has outlived its folder, until that account adopts it', async () => {
+    const [world, root] = [new World(), newFolder()];
+    const [path, folder] = [join(root, 'chat.sqlite'), join(root, 'files')];
+    using db = new DatabaseSync(path);
+    db.exec(
+      "PRAGMA synchronous = OFF; CREATE TABLE messages (tag, body); INSERT INTO messages VALUES ('old', 1)",
+    );
+    let failuresLeft = 0;
+    let loans = 0;
+    const withConnection: AppDatabase['withConnection'] = (use) => {
+      loans += 1;
+      if (failuresLeft-- > 0) throw new Error('busy');
+      return use((sql) => db.prepare(sql).all());
+    };
+    const openFor = (account: BackupAccount) =>
+      openBackups({
+        ...{ account, folder, remote: world.bucket.storage(), stateFolder: newFolder(), retryDelaysMs: [] },
+        database: { path, withConnection, whileClosed: (replace) => replace() },
+      });
+    expect(await openFor(world.fleet.openBackupAccount('erin')).backUp()).toMatchObject({ kind: 'skipped' });
+    rmSync(folder, { recursive: true });
+
+    const backups = openFor((await world.phone()).account);
+    loans = 0;
+    await backups.status();
+    expect(loans).toBe(0);
+    failuresLeft = 1;
+    expect(await backups.backUp()).toMatchObject({ kind: 'failed' });
+    expect(await backups.backUp()).toMatchObject({
+      kind: 'skipped',
+      urgentAlerts: [{ kind: 'other-account' }],
+    });
+    expect(world.bucket.objects.size).toBe(0);
+    await agreeing((options) => backups.answer('other-account', 'adopt', options));
+    expect(await backups.backUp()).toMatchObject({ kind: 'done', urgentAlerts: [] });
+  });
+
+  it('takes a restored database as its own, although that names the person’s former user id', async () => {
+    const world = new World();
+    const appOf = async (userId: string) => {
+      const [phone, root] = [new Phone(world), newFolder()];
+      phone.userId = userId;
+      phone.options = { folder: root };
+      const withConnection: AppDatabase['withConnection'] = (use) =>
+        use((sql) => phone.database.prepare(sql).all());
+      phone.options.database = { path: phone.path, withConnection, whileClosed: (replace) => replace() };
+      phone.restart();
+      await phone.account.unlock({ key: world.key });
+      return phone;
+    };
+    await world.phone();
+    expect(await (await appOf('former')).live(1)).toMatchObject({ kind: 'done' });
+    const phone = await appOf('present');
+    await phone.restore();
+    expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
   });
 
   it('backs up and restores a folder without a database', async () => {

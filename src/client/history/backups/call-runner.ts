@@ -13,7 +13,7 @@ import { markKey } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { Call, type Setup } from './call.ts';
-import { claimFolder } from './local/owner.ts';
+import { claimDatabase, claimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
 import type { BackupsCallOptions } from './options.ts';
 import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuse } from './state/problems.ts';
@@ -85,6 +85,9 @@ export class CallRunner implements OpenFolder {
       await claimFolder(call);
       if (isForeign(call.record, owner)) return ifForeign(call);
       await settle(call);
+      // Work that takes any folder borrows no connection here, because `status` runs before the app opens its database.
+      if (work !== ifForeign) await claimDatabase(call, call.record.restoredFrom !== undefined);
+      if (isForeign(call.record, owner)) return ifForeign(call);
       await this.#readOldNote(call);
       return work(call).finally(() => this.publisher.oldRestore && this.#readOldNote(call));
     };

@@ -104,6 +104,7 @@ export async function markFolder({ files, layout }: Call): Promise<PreparedData 
 
 async function copyDatabase(call: Call, database: Database): Promise<PreparedData> {
   const { files, layout } = call;
+  if (call.claimFailure) throw call.claimFailure;
   files.makeFolders(parentOf(layout.copy));
   const key = await readKey(call);
   const copied = await database.markAndCopy();

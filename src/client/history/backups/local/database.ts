@@ -13,7 +13,7 @@ import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
 import { lend } from './lend.ts';
-import { addMark, describe, type Marks } from './marks.ts';
+import { addMark, claim, describe, type Marks } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint on one loan. Another connection may write between the checkpoint and the
@@ -132,6 +132,11 @@ export class Database {
   async mark(): Promise<MarkedData> {
     const checked = await this.#whenFree((connection) => this.#checkAndMark(connection));
     return { ...checked, ...(await this.#whenFree(describe)) };
+  }
+
+  /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
+  claim(owner: string, takesOver: boolean): Promise<string> {
+    return this.#whenFree((connection) => claim(connection, owner, takesOver));
   }
 
   /** Tells whether the app can read its database. */

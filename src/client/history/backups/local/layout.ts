@@ -33,6 +33,8 @@ function regExpOf(pattern: string): RegExp {
 export class Layout {
   readonly folder: string;
   readonly main: MainFile;
+  /** True if the database is not in the app's folder, so that it can outlive that. */
+  readonly isMainOutside: boolean;
   /** The folder that has the SDK's record. */
   readonly own: string;
   /**
@@ -69,6 +71,7 @@ export class Layout {
     const root = path.startsWith(`${folder}/`) ? folder : parentOf(path);
     this.folder = folder;
     this.main = { name: path.slice(root.length + 1), path };
+    this.isMainOutside = root !== folder;
     this.own = `${folder}/${OWN_FOLDER}`;
     this.volumes = ['', ...new Set(followLinks.map((name) => name.replace(/\/$/, '')))].sort();
     this.mainVolume = root === folder ? this.volumeOf(this.main.name) : '';

@@ -1,4 +1,4 @@
-/** Reads and adds the lineage markers in the app's database. */
+/** Reads and adds the SDK's rows in the app's database: the lineage markers, and the owner. */
 import { MARK_LENGTH } from '../../format/record.ts';
 import type { Connection, Steps } from './connection.ts';
 
@@ -8,6 +8,7 @@ const OWN_TABLE = 'holdfast_marks';
  * else.
  */
 const OLD_TABLE = 'marks';
+const OWNER_TABLE = 'holdfast_owner';
 
 export interface Marks {
   /** The data's marks, oldest first. */
@@ -31,6 +32,27 @@ export function* addMark(connection: Connection): Steps<void> {
     `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
   );
   yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
+}
+
+/**
+ * Notes the database's owner, unless it names another.
+ * @param owner in hex
+ * @param takesOver whether to replace another owner
+ * @returns the owner that it names afterwards
+ */
+export function* claim(connection: Connection, owner: string, takesOver: boolean): Steps<string> {
+  const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
+  const [found] = hasTable ? yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`) : [];
+  if (found === owner || (found !== undefined && !takesOver)) return found;
+  yield* connection.transaction(writeOwner(connection, owner));
+  return owner;
+}
+
+function* writeOwner(connection: Connection, owner: string): Steps<void> {
+  yield* connection.rows(
+    `CREATE TABLE IF NOT EXISTS main.${OWNER_TABLE} (id INTEGER PRIMARY KEY, owner TEXT NOT NULL)`,
+  );
+  yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
 }
 
 export function* describe(connection: Connection): Steps<Marks> {

@@ -3,8 +3,9 @@
 import { secretOf } from '../../../account/vault/account.ts';
 import { Epoch, keyIdOf } from '../../format/epoch.ts';
 import type { Call } from '../call.ts';
+import { hasCode } from '../state/problems.ts';
 import { asOwnedBy, clearedFor } from '../state/record.ts';
-import { hasAnything } from './app-data.ts';
+import { hasAnything, hasData } from './app-data.ts';
 
 /**
  * Finds the owner of a folder whose record names none. Release 0.8 wrote no owner, but the key of its last backup
@@ -31,4 +32,21 @@ export async function claimFolder(call: Call): Promise<void> {
   if (found === undefined) return;
   await call.update((record) => asOwnedBy(record, found), true);
   await claimFolder(call);
+}
+
+/**
+ * Notes the owner in a database that is outside the folder, because the app may delete the folder and its record, and
+ * keep that database. If the database names another account, the folder counts as that account's.
+ * @param takesOver whether the data is this account's whatever it says, because it was restored or adopted
+ */
+export async function claimDatabase(call: Call, takesOver: boolean): Promise<void> {
+  if (!call.layout.isMainOutside || !(await hasData(call))) return;
+  try {
+    const owner = await call.database?.claim(call.owner, takesOver);
+    if (owner !== call.owner) await call.update(() => ({ owner }), true);
+  } catch (error) {
+    if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
+    // Let a restore replace a database that does not open.
+    call.claimFailure = error;
+  }
 }
