@@ -298,6 +298,16 @@ it('deleteAll stops if another device turns backups on again meanwhile', async (
   expect((await world.find('laptop')).inNewest).toEqual({ messages: 100, photos: 2 });
 });
 
+it('a backup stays on offer if the device that has restored it excludes some of its files', async () => {
+  const world = new World();
+  await world.device('phone');
+  const laptop = await world.phone({ device: 'laptop', exclude: ['media'], keepDays: 1 });
+  await laptop.restore();
+  await laptop.live(8);
+  expect((await world.devices()).map(({ device }) => device)).toEqual(['laptop', 'phone']);
+  expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
+});
+
 it('open lists and reads the files of a snapshot, which lacks the excluded ones', async () => {
   const phone = await new World().phone({ exclude: ['cache/', '*.tmp', 'logs/a*'] });
   const kept = ['a.tmpx', 'caches', 'logs/b', 'media/cache'];

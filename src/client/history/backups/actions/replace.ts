@@ -61,7 +61,10 @@ function commitOf(call: Call, { source, snapshot, staged, stamps }: Fetched, asi
     lineageOf(source.entry)?.change ??
     (mark === undefined ? undefined : { timeMs: source.info.timeMs ?? 0, mark });
   const logs = LOG_SUFFIXES.filter((suffix) => staged && call.files.find(staged + suffix));
-  return { awaited: { snapshot: source.entry.id, files, asideId }, staged, logs, mark, change };
+  const { id, isDefault, isRival } = source.info;
+  const isOfOtherDevice = (isDefault || isRival) && id !== call.record.last?.id;
+  const staysOnOffer = isOfOtherDevice && snapshot.items.some(({ name }) => call.layout.isExcluded(name));
+  return { awaited: { snapshot: id, files, asideId }, staged, logs, mark, change, staysOnOffer };
 }
 
 /** SQLite rebuilds this file only for the first connection to a database. */

@@ -73,6 +73,8 @@ export interface Commit {
   readonly asideId?: string | undefined;
   readonly mark: string | undefined;
   readonly change?: DataChange | undefined;
+  /** True if the snapshot must stay a device's backup, because it has files that this device excludes. */
+  readonly staysOnOffer?: boolean | undefined;
 }
 
 export interface FullQuota {
@@ -132,7 +134,7 @@ export interface BackupRecord {
   readonly deleted: readonly string[];
   readonly losses: readonly ReportedLoss[];
   readonly aside: readonly Aside[];
-  /** The snapshots whose restore the person has cancelled since the last backup. */
+  /** The snapshots that were restored only in part since the last backup, and so stay on offer. */
   readonly onOffer: readonly string[];
   readonly replaced: readonly Replaced[];
   /** The snapshots whose pin is yet to be written. */
@@ -273,7 +275,7 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Cha
  */
 export function afterCommit(
   record: BackupRecord,
-  { awaited, mark, change }: Commit,
+  { awaited, mark, change, staysOnOffer }: Commit,
   databaseStamp: string | undefined,
   nowMs: number,
 ): Change {
@@ -286,7 +288,8 @@ export function afterCommit(
   }));
   return {
     ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: nowMs },
-    ...{ deleted: [], replaced: [], onOffer: [], isNew: false, otherBackup: undefined },
+    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined },
+    onOffer: staysOnOffer ? [awaited.snapshot] : [],
     ...{ unreadable: [], changing: [], corruptSince: undefined, vacuumed: undefined },
     ...{ mark, change, databaseStamp, restoredFrom: awaited.snapshot, proposed: undefined },
     ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
