@@ -5,9 +5,9 @@ import { type Phone, RESTORED } from './phone.ts';
 import { World } from './world.ts';
 
 /** Overwrites a page in the middle of the messages. */
-function damagePage(phone: Phone): void {
+function damagePage(phone: Phone, page = 10): void {
   phone.close();
-  phone.write('messages.db', readFileSync(phone.path).fill(7, 40_960, 45_056));
+  phone.write('messages.db', readFileSync(phone.path).fill(7, 4096 * page, 4096 * (page + 1)));
 }
 
 const HARMLESS = {
@@ -57,6 +57,23 @@ describe('a database with a damaged page', () => {
     expect(phone.kinds).toEqual([]);
     expect(await count()).toBeLessThan(34);
     expect((await phone.backups.devices()).map(({ id }) => id)).not.toContain(intact);
+  });
+
+  it('raises a new alert for further damage once the person has kept the data, and not before', async () => {
+    const phone = await new World().usedPhone();
+    for (const page of [10, 20]) {
+      damagePage(phone, page);
+      await phone.live(1);
+    }
+    expect(phone.kinds).toEqual(['corrupt-database']);
+    await phone.answer('corrupt-database', 'give-up');
+    const kept = await phone.newestId();
+    damagePage(phone, 30);
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ kind: 'corrupt-database', snapshotId: kept, isUrgent: true }]);
+    await phone.answer('corrupt-database', 'restore');
+    const isOverwritten = (page: number) => readFileSync(phone.path)[4096 * page] === 7;
+    expect([20, 30].map(isOverwritten)).toEqual([true, false]);
   });
 
   it('is restored only after a question, and the new device can still go back to the intact snapshot', async () => {

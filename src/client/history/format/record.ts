@@ -79,6 +79,8 @@ export interface Lineage {
   readonly databaseKey?: string;
   /** Set if that database has damaged pages. */
   readonly isCorrupt?: boolean;
+  /** The number of SQLite's findings about those pages. */
+  readonly damage?: number;
   /** How many files and folders of the device a partial backup has skipped. */
   readonly skippedFiles?: number;
   /**
@@ -118,6 +120,7 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   database: v.exactOptional(v.object({ name: v.string(), bytes: v.int(0) })),
   databaseKey: v.exactOptional(v.string()),
   isCorrupt: v.exactOptional(v.boolean()),
+  damage: v.exactOptional(v.int(0)),
   skippedFiles: v.exactOptional(v.int(0)),
   shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
 });

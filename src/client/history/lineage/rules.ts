@@ -131,8 +131,11 @@ export class LineageRules {
       { items: manifest.items, database: policy?.database },
       (name) => Boolean(policy?.isDeleted(name) || renamed?.has(name)),
     );
-    const isCorrupt = (await policy?.isCorrupt) ?? false;
-    const isCorruption = isCorrupt && before !== undefined && !before.lineage?.isCorrupt;
+    const damage = (await policy?.damage) ?? 0;
+    const damageBefore = before?.lineage?.damage ?? 0;
+    // Ask about further damage only once the earlier question is answered. Until then no such snapshot expires.
+    const isAsked = damageBefore > 0 && policy?.heldForRollback.some((id) => id !== parent?.id);
+    const isCorruption = before !== undefined && damage > damageBefore && !isAsked;
     const loss = { ...measured, ...(isCorruption && { isCorruption, needsRollback: true }) };
     const skipped = new Set(contents.skipped.map(({ name }) => name));
     // A loss is unintended if the item was skipped without a copy, or a restore has only half written it.
@@ -149,7 +152,7 @@ export class LineageRules {
           ...loss,
           ...contents,
           parent,
-          isCorrupt,
+          damage,
           nowMs: this.#setup.clock(),
         })
       : lineageByMarks(catalogue, { ...draft, hasSkipped: skipped.size > 0, isExact: false });

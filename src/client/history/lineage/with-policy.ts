@@ -20,7 +20,7 @@ interface Draft extends Contents {
   /** The snapshots to protect because of what this backup has found gone. */
   readonly holds: readonly string[];
   readonly needsRollback: boolean;
-  readonly isCorrupt: boolean;
+  readonly damage: number;
   readonly nowMs: number;
 }
 
@@ -52,7 +52,7 @@ function reasonsFor(
 }
 
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
-  const { marks, parent, holds, nowMs, device, installation, isCorrupt } = draft;
+  const { marks, parent, holds, nowMs, device, installation, damage } = draft;
   const { replacedBy, database, databaseKey, appVersion } = policy;
   const replaces = union(draft.replaces, replacedBy ? [] : replacedBefore(catalogue, draft, nowMs));
   const byMarks = lineageByMarks(catalogue, {
@@ -75,7 +75,7 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
     includes: marks.filter((mark) => changes.has(mark)),
     ...(database && { database }),
     ...(databaseKey && { databaseKey }),
-    ...(isCorrupt && { isCorrupt }),
+    ...(damage > 0 && { isCorrupt: true, damage }),
     ...(skippedFiles && { skippedFiles }),
     ...(installation !== device && { installation }),
     ...(appVersion && { appVersion }),

@@ -45,15 +45,15 @@ export interface BackupPolicy {
   readonly held: readonly string[];
   /** The snapshots in `held` whose alert is about the database. */
   readonly heldForRollback: readonly string[];
-  /** The snapshots to keep on offer, because the person has cancelled their restore. */
+  /** The snapshots to keep on offer, because they were restored only in part. */
   readonly onOffer: readonly string[];
   /** The name of the item that has the marks. */
   readonly mainName: string;
   readonly database: SizedItem | undefined;
   readonly vacuumed?: Vacuumed | undefined;
   readonly databaseKey: string | undefined;
-  /** The check of the database may run beside the upload. */
-  readonly isCorrupt: Promise<boolean>;
+  /** The number of findings about damaged pages. The check of the database may run beside the upload. */
+  readonly damage: Promise<number>;
   /** The data's last known change, unless the app has written to the database since. */
   readonly change: DataChange | undefined;
   readonly appVersion: string | undefined;

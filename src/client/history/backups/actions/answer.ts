@@ -80,7 +80,7 @@ const restore: Handler = async (call, alert, { accept }) => {
   else if (alert.kind === 'corrupt-database') {
     const own = await findSource(call, alert.snapshotId ?? call.record.last?.id ?? '');
     await beginRestore(call, {
-      id: own?.info.isCorrupt ? undefined : own?.entry.id,
+      id: own?.info.isCorrupt && !alert.snapshotId ? undefined : own?.entry.id,
       accept,
       wantsIntact: true,
     });
@@ -116,7 +116,7 @@ function planGiveUp(alert: DataAlert): readonly [string, (record: BackupRecord) 
         `What was damaged or lost after ${backupOf(alert.timeMs)} will leave your backups for good.`,
         (record) => ({
           ...withoutRollback(record, alert.snapshotId),
-          dismissed: [...record.dismissed, `${alert.kind} ${record.corruptSince}`],
+          dismissed: [...record.dismissed, `${alert.kind} since ${record.corruptSince}`],
         }),
       ];
     default:

@@ -40,9 +40,9 @@ export function requireReplacement(info: SnapshotInfo, accept: readonly Loss[] |
  * @param marked undefined if the marks are unknown, or the main file stays
  */
 export function asideOf({ record, clock }: Call, marked?: MarkedData, restoredMark?: string): Aside {
-  const { marks = [newMark()], usedBytes, isCorrupt } = marked ?? {};
+  const { marks = [newMark()], usedBytes, damage } = marked ?? {};
   const { restoredFrom, deleted } = record;
-  return { id: newMark(), timeMs: clock(), marks, usedBytes, isCorrupt, restoredFrom, deleted, restoredMark };
+  return { id: newMark(), timeMs: clock(), marks, usedBytes, damage, restoredFrom, deleted, restoredMark };
 }
 
 /** Marks the present data. @returns undefined for a database that is damaged or does not open */

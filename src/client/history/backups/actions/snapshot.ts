@@ -69,7 +69,7 @@ export async function itemsOfFolder(call: Call, mayUpload: SnapshotOptions['mayU
 interface KnownDatabase {
   readonly usedBytes?: number | undefined;
   readonly key?: string | undefined;
-  readonly isCorrupt?: boolean | Promise<boolean> | undefined;
+  readonly damage?: number | Promise<number> | undefined;
 }
 
 /**
@@ -77,11 +77,11 @@ interface KnownDatabase {
  * @param data what is known of the database
  */
 export function policyOf(call: Call, remote: Remote, data: KnownDatabase): BackupPolicy {
-  const { usedBytes, key: databaseKey, isCorrupt = false } = data;
+  const { usedBytes, key: databaseKey, damage = 0 } = data;
   const { database, layout, record, control } = call;
   const { name: mainName } = layout.main;
   return {
-    ...{ databaseKey, isCorrupt: Promise.resolve(isCorrupt) },
+    ...{ databaseKey, damage: Promise.resolve(damage) },
     ...{ mainName, appVersion: call.options.appVersion, awaited: awaitedNames(record) },
     ...{
       held: [],
@@ -109,9 +109,9 @@ interface Reports {
 
 function ownPolicyOf(call: Call, remote: Remote, data: PreparedData, reports: Reports): BackupPolicy {
   const { losses, restoredFrom, onOffer, change, vacuumed } = call.record;
-  const isCorrupt = inBackground(data.integrity.then((found) => found.isCorrupt));
+  const damage = inBackground(data.integrity.then((found) => found.damage));
   return {
-    ...{ ...policyOf(call, remote, { ...data, isCorrupt }), restoredFrom, onOffer, change, vacuumed },
+    ...{ ...policyOf(call, remote, { ...data, damage }), restoredFrom, onOffer, change, vacuumed },
     held: losses.flatMap(({ held }) => held),
     heldForRollback: losses.flatMap(({ held, needsRollback }) => (needsRollback ? held : [])),
     onLoss: (loss) => noteLoss(call, loss),
@@ -157,12 +157,12 @@ export async function saveSnapshot(
 
   const skipped = sortSkipped(call, items, result.skipped, misnamed);
   await noteResult(call, remote, result, { ...published, ...skipped, items, deleted });
-  const { isCorrupt, findings } = await data.integrity;
+  const { damage, findings } = await data.integrity;
   const last = { id: result.id, timeMs: call.clock() };
   if (!isPreliminary)
     await call.update((record) => ({
       ...{ last, change: published.lineage.change, restoredFrom: undefined, onOffer: [] },
-      corruptSince: isCorrupt ? (record.corruptSince ?? result.id) : undefined,
+      corruptSince: damage > 0 ? (record.corruptSince ?? result.id) : undefined,
       wasIntact: record.corruptSince ? record.wasIntact : record.last !== undefined,
       ...withOthers(record, published, call.clock()),
     }));

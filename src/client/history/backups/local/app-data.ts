@@ -97,7 +97,7 @@ export async function markFolder({ files, layout }: Call): Promise<PreparedData 
   const { path } = layout.main;
   const marks = [...(await readJsonLines(files, path)).map(String), newMark()];
   await writeJsonLines(files, path, marks);
-  const intact = { isCorrupt: false, findings: [] };
+  const intact = { damage: 0, findings: [] };
   const checked = { ...intact, integrity: Promise.resolve(intact), hasCipher: false };
   return { ...checked, marks, usedBytes: 0, file: path, stampBeforeMark: '', stamp: '' };
 }

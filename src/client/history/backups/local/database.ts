@@ -100,11 +100,11 @@ export class Database {
   async markAndCopy(): Promise<CopiedData> {
     const { readDatabase, queryCopy } = this.#files;
     if (!readDatabase || !queryCopy || this.#files.stat(this.#path).bytes < LARGE_BYTES) {
-      const { isCorrupt, findings, ...beforeMark } = await this.#whenFree((lent) => this.#checkAndMark(lent));
+      const { damage, findings, ...beforeMark } = await this.#whenFree((lent) => this.#checkAndMark(lent));
       return {
         ...beforeMark,
         ...(await this.#copyUnderLock()),
-        integrity: Promise.resolve({ isCorrupt, findings }),
+        integrity: Promise.resolve({ damage, findings }),
       };
     }
     if (await this.#hasReader())

@@ -16,8 +16,8 @@ const HARMLESS = [
 ];
 
 export interface Integrity {
-  /** True if pages of the file are damaged. */
-  readonly isCorrupt: boolean;
+  /** The number of findings about damaged pages. */
+  readonly damage: number;
   /** The first findings of SQLite, those of damage first. */
   readonly findings: readonly string[];
 }
@@ -73,5 +73,6 @@ function integrityOf(all: readonly string[], failures: readonly string[]): Integ
   const isHarmless = (finding: string): boolean => HARMLESS.some((start) => start.test(finding));
   const damage = all.filter((finding) => !isHarmless(finding));
   const findings = damage.concat(failures, all.filter(isHarmless)).slice(0, REPORTED_MAX);
-  return { isCorrupt: damage.length > 0, findings };
+  // SQLite puts several findings into one row.
+  return { damage: damage.flatMap((row) => row.split('\n')).length, findings };
 }

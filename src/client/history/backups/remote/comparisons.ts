@@ -107,7 +107,7 @@ export async function lossSince(remote: Remote, held: string, latest: string): P
   const { files } = measureLoss(sizesIn(before), sizesIn(next), (name) => renamed?.has(name) === true);
   // Take this from the record. Sizes do not tell, because an emptied database may have grown again.
   const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
-  const isCorrupt = (id: string): boolean => recordOf(id)?.lineage?.isCorrupt === true;
-  const isCorruption = needsRollback && isCorrupt(latest) && !isCorrupt(held);
+  const damageIn = (id: string): number => recordOf(id)?.lineage?.damage ?? 0;
+  const isCorruption = needsRollback && damageIn(latest) > damageIn(held);
   return { snapshot: held, timeMs: recordOf(held)?.timeMs, held: [held], files, needsRollback, isCorruption };
 }

@@ -133,9 +133,10 @@ function corruptDatabase({ record }: Situation): readonly Finding[] {
   if (record.problem?.code === 'store-damaged')
     return [{ details: { kind }, isUrgent: true, answers: ['retry', 'restore'] }];
   // The intact snapshot may be gone because another device has continued it, and so has that data.
-  const { corruptSince: cause, wasIntact = false } = record;
-  return cause
-    ? [{ details: { kind }, cause, isUrgent: wasIntact, answers: ['dismiss', wasIntact && 'restore'] }]
+  const { corruptSince, wasIntact = false } = record;
+  const answers = ['dismiss', wasIntact && 'restore'] as const;
+  return corruptSince
+    ? [{ details: { kind }, cause: `since ${corruptSince}`, isUrgent: wasIntact, answers }]
     : [];
 }
 

@@ -27,7 +27,7 @@ const OWN_LABELS: Readonly<Partial<Record<Kind, Partial<typeof LABELS>>>> = {
   'storage-full': { 'delete-device-backup': 'Delete another device’s backup' },
   'vanished-files': { restore: 'Bring them back', 'give-up': 'I deleted them' },
   'unrestored-files': { restore: 'Replace this device’s files', 'give-up': 'Go on without them' },
-  'corrupt-database': { restore: 'Restore the last intact backup', 'give-up': 'Keep this data' },
+  'corrupt-database': { restore: 'Go back to before the damage', 'give-up': 'Keep this data' },
   'no-recent-backup': { retry: 'Back up now' },
 };
 

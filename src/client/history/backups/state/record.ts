@@ -31,7 +31,7 @@ export interface Aside extends Pick<BackupRecord, 'restoredFrom' | 'deleted'> {
   readonly marks: readonly string[];
   /** The size of the database's pages in use, if it could be read. */
   readonly usedBytes?: number | undefined;
-  readonly isCorrupt?: boolean | undefined;
+  readonly damage?: number | undefined;
   /** The key of an encrypted database, itself encrypted under the backup key. */
   readonly sealedKey?: string | undefined;
   /** The mark of the snapshot that takes the data's place. */
