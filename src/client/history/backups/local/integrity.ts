@@ -32,6 +32,16 @@ function* findingsOf(connection: Connection, argument: string | number): Steps<s
   }
 }
 
+/** Reads only the check's first row, which names the damaged pages. The check then fails on those pages. */
+function* damagedPagesOf(connection: Connection, table: string): Steps<string[]> {
+  try {
+    return yield* connection.column(`SELECT * FROM pragma_quick_check(${table}, 'main') LIMIT 1`);
+  } catch (error) {
+    if (!hasCode(error, 'store-damaged', 'store-unavailable')) throw error;
+    return [];
+  }
+}
+
 /** Checks each table that has pages of its own. That leaves out the virtual tables, which may be why the whole check fails. */
 function* findingsOfTables(connection: Connection): Steps<string[]> {
   const tables = yield* connection.column(
@@ -39,8 +49,11 @@ function* findingsOfTables(connection: Connection): Steps<string[]> {
   );
   let findings: string[] = [];
   for (const table of ['sqlite_master', ...tables]) {
-    const found = yield* findingsOf(connection, `'${table.replace(/'/g, "''")}'`);
-    findings = findings.concat(found ?? `the table ${table} is malformed`);
+    const quoted = `'${table.replace(/'/g, "''")}'`;
+    const found = yield* findingsOf(connection, quoted);
+    findings = findings.concat(
+      found ?? [`the table ${table} is malformed`, ...(yield* damagedPagesOf(connection, quoted))],
+    );
   }
   return findings;
 }
