@@ -35,6 +35,8 @@ interface Candidate {
   readonly isExact: boolean;
   /** The ancestors to protect, because the snapshot has lost too much of their data. */
   readonly holds: readonly string[];
+  /** The snapshot that the data was restored from. If it is from before a reset, no mark leads to it. */
+  readonly restoredFrom?: string | undefined;
 }
 
 /**
@@ -123,7 +125,7 @@ export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
   // Keep protecting the snapshots that a replaced snapshot protected. Otherwise the person would never be
   // asked about them.
   const takenOver = heldBy(catalogue, next.isExact ? replaced.filter((id) => keys.isCurrent(id)) : []).filter(
-    (id) => !ancestors.some((ancestor) => ancestor.id === id),
+    (id) => id !== next.restoredFrom && !ancestors.some((ancestor) => ancestor.id === id),
   );
   const inherited = heldByParents(catalogue, ancestors, next.isKnown);
   const held = [...new Set([...next.holds, ...inherited, ...takenOver])].filter(

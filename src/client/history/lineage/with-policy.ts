@@ -61,6 +61,7 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
     // Skipped items do not block `replaces`, because `Backups` merges no snapshots.
     hasSkipped: false,
     isExact: true,
+    restoredFrom: policy.restoredFrom,
     holds: [...holds, ...policy.held, ...policy.onOffer],
   });
   const { held = [] } = byMarks;
