@@ -133,7 +133,10 @@ export class Call implements Setup {
   async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<Remote> {
     const runner = BackupAccount.runnerOf(this.account);
     await runner.refresh(this.control.signal, refreshes).catch(unlessLoginFailed);
-    const { key } = await this.account.prepareBackup({ ...this.control, skipRefresh: true });
+    const prepared = await this.account
+      .prepareBackup({ ...this.control, skipRefresh: true })
+      .catch(unlessLoginFailed);
+    const key = prepared ? prepared.key : await runner.keyForBackups();
     return this.remoteOf(
       key ?? fail('not-found', `the account gives no key on the screen ${this.account.state.screen}`),
     );
