@@ -94,22 +94,24 @@ describe('a key rotation', () => {
     expect([...world.bucket.objects.keys()]).toEqual(objects);
   });
 
-  it.each([
-    ['finishes', []],
-    ['fails in an outage', [1, 2]],
-  ])('ends the uploads of a running backup if it %s', async (_, down) => {
-    const world = new World();
-    const phone = await world.device('phone');
-    const { uploadedBytes } = world.bucket;
-    world.bucket.hook = async (_, name) => {
-      if (name !== 'packs/') return;
-      world.bucket.hook = undefined;
-      if (down.length > 0) world.fleet.stop(...down);
-      await phone.account.reportLostDevice('271828');
-    };
-    expect((await phone.live(1)).kind).not.toBe('done');
-    expect(world.bucket.uploadedBytes).toBe(uploadedBytes);
-  });
+  it.each(['finishes', 'fails in an outage', 'is made on another device, and this one refreshes'])(
+    'ends the uploads of a running backup if it %s',
+    async (how) => {
+      const world = new World();
+      const phone = await world.device('phone');
+      const { uploadedBytes } = world.bucket;
+      world.bucket.hook = async (_, name) => {
+        if (name !== 'packs/') return;
+        world.bucket.hook = undefined;
+        if (how.includes('outage')) world.fleet.stop(1, 2);
+        const { account } = how.includes('another') ? await world.phone() : phone;
+        await account.reportLostDevice('271828');
+        await phone.account.refresh();
+      };
+      expect((await phone.live(1)).kind).not.toBe('done');
+      expect(world.bucket.uploadedBytes).toBe(uploadedBytes);
+    },
+  );
 
   it('is recorded in the storage by the next backup if the storage was down, even on a phone without data', async () => {
     const world = new World();
@@ -206,6 +208,10 @@ describe('the first backup after a reset', () => {
     phone.remove(vanished, deleted);
     renameSync(join(phone.folder, renamed), join(phone.folder, 'moved.jpg'));
     phone.shoot('same size', 1);
+    const { length } = world.bucket.namesIn('snapshots');
+    world.bucket.failAfter(0, (verb) => verb === 'put' && world.bucket.namesIn('snapshots').length > length);
+    expect(await phone.live(1)).toMatchObject({ kind: 'failed' });
+    world.bucket.hook = undefined;
     await phone.live(1);
     expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names: [vanished] }]);
     await phone.answer('vanished-files', 'restore');

@@ -131,7 +131,9 @@ export async function saveSnapshot(
   { mayUpload, repack = false, isPreliminary }: SnapshotOptions = {},
 ): Promise<Saved> {
   const { name: mainName } = call.layout.main;
-  const { deleted, replaced } = call.record;
+  const { replaced } = call.record;
+  // Keep the app's deletions until a backup counts, because the next one compares with the same earlier snapshot.
+  const deleted = isPreliminary ? [] : call.record.deleted;
   const replaces = replaced.filter(({ mark }) => data.marks.includes(mark)).map(({ id }) => id);
   const { items, misnamed } = await itemsOfFolder(call, mayUpload);
   items.unshift(
