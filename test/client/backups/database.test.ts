@@ -264,10 +264,12 @@ describe('Backups', () => {
     const appOf = async (userId: string) => {
       const [phone, root] = [new Phone(world), newFolder()];
       phone.userId = userId;
-      phone.options = { folder: root };
       const withConnection: AppDatabase['withConnection'] = (use) =>
         use((sql) => phone.database.prepare(sql).all());
-      phone.options.database = { path: phone.path, withConnection, whileClosed: (replace) => replace() };
+      phone.options = {
+        folder: root,
+        database: { path: phone.path, withConnection, whileClosed: (replace) => replace() },
+      };
       phone.restart();
       await phone.account.unlock({ key: world.key });
       return phone;
