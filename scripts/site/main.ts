@@ -2,7 +2,7 @@
  *   npm run site -- [--base /PATH/] [--serve] [--port N]
  *
  * Builds the manual as a static site with search, in dist/site. --base is the path under which you will host it.
- * --serve then serves it on loopback, by default at port 5173.
+ * --serve then serves it on loopback, by default at a free port.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -17,7 +17,7 @@ const { values } = parseArgs({
   options: {
     base: { type: 'string', default: '/' },
     serve: { type: 'boolean', default: false },
-    port: { type: 'string', default: '5173' },
+    port: { type: 'string' },
   },
 });
 if (!/^\/([\w.-]+\/)*$/.test(values.base)) {
@@ -27,4 +27,7 @@ if (!/^\/([\w.-]+\/)*$/.test(values.base)) {
 
 buildSite(OUT, values.base);
 console.log(`Built ${OUT}`);
-if (values.serve) console.log(`Open ${(await serveSite(OUT, values.base, Number(values.port))).url}`);
+if (values.serve) {
+  const port = values.port === undefined ? undefined : Number(values.port);
+  console.log(`Open ${(await serveSite(OUT, values.base, port)).url}`);
+}

@@ -22,7 +22,7 @@ let browser: Browser;
 
 beforeAll(async () => {
   buildSite(folder, BASE);
-  site = await serveSite(folder, BASE, 0);
+  site = await serveSite(folder, BASE);
   browser = await launchBrowsers();
 }, 1_800_000);
 
@@ -102,6 +102,15 @@ test(
   TIMEOUT_MS,
 );
 
+test("the site can be served while the React example has Vite's port", async () => {
+  // If another program has that port already, it plays the example.
+  const example = await serveSite(folder, '/', 5173).catch(() => undefined);
+  onTestFinished(() => void example?.server.close());
+  const beside = await serveSite(folder, BASE);
+  onTestFinished(() => void beside.server.close());
+  expect(await (await fetch(beside.url)).text()).toContain('The Holdfast manual');
+});
+
 const SEARCHES = {
   quickstart: 'integrate/sdk.html',
   'high availability': 'operate/nodes.html#high-availability-and-failover',
@@ -109,7 +118,11 @@ const SEARCHES = {
   'brute force': 'understand/how-it-works.html#brute-force-protection',
   'rate limit': 'operate/nodes.html#rate-limits',
   GDPR: 'integrate/support.html',
-  'two devices': 'integrate/backup-details.html#several-devices',
+  'two devices': 'integrate/backups.html#two-devices',
+  upgrade: 'operate/upgrade.html',
+  Electron: 'integrate/desktop.html',
+  'lost phone': 'integrate/sdk.html#a-lost-device',
+  'forgot passcode': 'integrate/sdk.html#a-forgotten-passcode',
 };
 
 test(

@@ -4,12 +4,13 @@ import { labelledCells } from './labelled-cells.mjs';
 import { githubAnchor, likeGitHub } from './markdown.mjs';
 
 /**
- * Ranks the guides above the reference, the API and the specification. VitePress copies this function's source into the
- * page, so it can use nothing outside itself.
+ * Ranks the guides above the reference, the API and the specification, and ordinary hosts above the other kinds. VitePress
+ * copies this function's source into the page, so it can use nothing outside itself.
  * @param {string} url of a section
  */
 const boostDocument = (url) => {
   if (/\/(api|spec)\/[^/]*$/.test(url)) return 0.1;
+  if (/\/operate\/(appliance|tpm-custody|kubernetes)\./.test(url)) return 0.4;
   return /\/reference\/[^/]*$/.test(url) ? 0.5 : 1;
 };
 
