@@ -6,19 +6,21 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   appendFileSync,
+  chmodSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import type { Readable } from 'node:stream';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { pack } from '../../src/backup/create/pack.ts';
 import type { FileProblem } from '../../src/backup/files/walk.ts';
 import { createPathFilter } from '../../src/backup/restore/path-filter.ts';
@@ -34,6 +36,7 @@ beforeEach(() => {
 afterEach(async () => {
   if (program?.kill('SIGKILL')) await once(program, 'close');
   rmSync(root, { recursive: true });
+  vi.unstubAllEnvs();
 });
 
 /**
@@ -140,9 +143,26 @@ it('a database that SQLite cannot read, such as an encrypted one, is stored with
 
 it("without room for a database snapshot, a commit between copying the database's files is reported", async () => {
   const run = await application('PRAGMA journal_mode = wal');
-  expect(await roundTrip(() => run(COMMIT), path('nowhere'))).toEqual([
+  vi.stubEnv('SQLITE_TMPDIR', path('nowhere'));
+  expect(await roundTrip(() => run(COMMIT))).toEqual([
     { path: 'app.db', why: expect.stringContaining('may restore corrupt') },
   ]);
+});
+
+it.each([
+  ['a private folder is copied beside the original', 0o700, true],
+  ['a folder that everybody can write is copied into memory', 0o777, false],
+])('a database in %s, and not to another file system', async (_, mode, isBeside) => {
+  const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
+  onTestFinished(() => rmSync(otherDisk, { recursive: true }));
+  const run = await application('PRAGMA journal_mode = wal');
+  chmodSync(path('src'), mode);
+  for (const folder of [otherDisk, path('src')]) utimesSync(folder, 0, 0);
+  expect(await roundTrip(() => run(COMMIT), otherDisk)).toEqual([]);
+  expect(statSync(otherDisk).mtimeMs).toBe(0);
+  expect(statSync(path('src')).mtimeMs > 0).toBe(isBeside);
+  expect(readdirSync(path('back'))).toEqual(['app.db']);
+  expect(restored()).toEqual(['ok', 2000]);
 });
 
 it('the temporary database snapshot of a killed backup is removed by the next backup', async () => {

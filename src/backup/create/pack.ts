@@ -29,8 +29,8 @@ export interface ContentTotals {
 export interface PackOptions extends ExcludeOptions {
   readonly compress?: boolean;
   /**
-   * Where snapshots of databases lie while they are taken (sqlite.ts). By default the system's temporary
-   * folder.
+   * Where snapshots of databases on the same file system lie while they are taken (sqlite.ts). By default the
+   * system's temporary folder.
    */
   readonly scratch?: string;
 }

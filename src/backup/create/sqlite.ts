@@ -8,12 +8,13 @@
  * are copied, and the copy counts only if none of them changed meanwhile. SQLite reads such a copy as it does
  * after a power cut.
  *
- * Snapshots are plaintext. They lie in a folder that only this user can enter, and are unlinked as soon as
- * they are open.
+ * Snapshots are plaintext, because SQLite writes them. So they stay on the database's own file system or in
+ * memory, and reach no disk that is less protected than the original. They lie in a folder that only this user
+ * can enter, and are unlinked as soon as they are open.
  */
 import { type BigIntStats, closeSync, constants, lstatSync, openSync, readSync } from 'node:fs';
 import { copyFile, mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fsPath } from '../files/disk.ts';
 import { isAbandoned, tempName } from '../files/temporary.ts';
@@ -36,6 +37,7 @@ const DORMANT_MS = 3_600_000;
 const SPARE_BYTES = 64 << 20;
 const BUSY_MS = 10_000;
 const SNAPSHOT_PREFIX = 'holdfast-snapshot-';
+const MEMORY_FOLDER = '/dev/shm';
 
 /** One file of a database. */
 export interface DatabaseFile {
@@ -99,19 +101,50 @@ async function onlineBackup(path: string | Buffer, copy: string): Promise<void> 
 export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })[];
 
 /**
+ * Lists the folders that may hold a snapshot of the database, the best one first.
+ * @param device identifies the database's file system
+ */
+async function foldersFor(path: string, device: bigint, scratch: string): Promise<string[]> {
+  const chosen = process.env['SQLITE_TMPDIR'];
+  if (chosen) return [chosen];
+  const statOf = (folder: string) => stat(folder, { bigint: true }).catch(() => undefined);
+  if ((await statOf(scratch))?.dev === device) return [scratch];
+  // Never write into a folder of another user or of everybody. They could replace the snapshot's folder by a link.
+  const beside = await statOf(dirname(path));
+  const isOwn =
+    beside?.dev === device &&
+    Number(beside.uid) === process.getuid?.() &&
+    (Number(beside.mode) & constants.S_IWOTH) === 0;
+  return isOwn ? [dirname(path), MEMORY_FOLDER] : [MEMORY_FOLDER];
+}
+
+/**
  * Takes a consistent snapshot of the database at `path`.
- * @param scratch a folder for temporary files
+ * @param scratch a folder for temporary files, which is used if it is on the database's file system
  * @returns open files, which the caller closes; undefined if the database is dormant, or no snapshot could be
  *   made
  */
 export async function snapshotOf(path: string, scratch: string): Promise<DatabaseSnapshot | undefined> {
   const parts = databaseFiles(path);
   const isOpen = databaseFiles(path, [WAL_INDEX]).length > 0;
-  if (!isOpen && parts.every(({ stat: one }) => Date.now() - Number(one.ctimeMs) > DORMANT_MS))
-    return undefined;
+  const isDormant = !isOpen && parts.every(({ stat: one }) => Date.now() - Number(one.ctimeMs) > DORMANT_MS);
+  if (isDormant || parts[0] === undefined) return undefined;
   const bytes = parts.reduce((sum, { stat: one }) => sum + Number(one.size), 0);
-  const free = await statfs(scratch).catch(() => undefined);
-  if (free === undefined || free.bavail * free.bsize < bytes + SPARE_BYTES) return undefined;
+  for (const folder of await foldersFor(path, parts[0].stat.dev, scratch)) {
+    if (folder !== scratch) await removeSnapshots(folder);
+    const free = await statfs(folder).catch(() => undefined);
+    if (free === undefined || free.bavail * free.bsize < bytes + SPARE_BYTES) continue;
+    const snapshot = await snapshotIn(folder, path, isOpen);
+    if (snapshot !== undefined) return snapshot;
+  }
+  return undefined;
+}
+
+async function snapshotIn(
+  scratch: string,
+  path: string,
+  isOpen: boolean,
+): Promise<DatabaseSnapshot | undefined> {
   for (const take of isOpen ? [copyOnline, copyAtRest, copyAtRest] : [copyAtRest, copyOnline, copyAtRest]) {
     const folder = join(scratch, SNAPSHOT_PREFIX + tempName());
     const copy = join(folder, 'database');

@@ -70,7 +70,7 @@ export async function runBackup(
   };
   // Put database snapshots in the device's folder: /tmp is often in memory, and the target must never see
   // plaintext.
-  const scratch = process.env['SQLITE_TMPDIR'] || resolve(home.path);
+  const scratch = resolve(home.path);
   const written = await writeVersion(
     root,
     into.sized?.(bytes) ?? into,
