@@ -182,13 +182,28 @@ describe.each([
 });
 
 /** Restores with this shell script in the place of `sync`. */
-async function restoreWithSync(script: string, target = path('back')) {
+async function restoreWithSync(script: string, target = path('back'), checkpointBytes = 500_000) {
   const record = await backUp();
   writeFileSync(path('sync'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
   onTestFinished(() => void vi.unstubAllEnvs());
-  return restore({ from: storeWith([]), key, record }, target, ignore, { checkpointBytes: 500_000 });
+  return restore({ from: storeWith([]), key, record }, target, ignore, { checkpointBytes });
 }
+
+it.each(['new', 'empty'])(
+  'a restore without checkpoints syncs before its files appear in the %s target, and afterwards',
+  async (target) => {
+    if (target === 'empty') mkdirSync(path('back'));
+    await restoreWithSync(`ls "${path('back')}" 2>/dev/null | wc -l >>"$0.log"`, path('back'), Infinity);
+    expect(readFileSync(path('sync.log'), 'utf8')).toBe(`0\n${readdirSync(path('back')).length}\n`);
+  },
+);
+
+it('a restore fails, and leaves no target, if the last files do not reach the disk', async () => {
+  const lost = 'echo sync: Input/output error >&2; exit 1';
+  await expect(restoreWithSync(lost, path('back'), Infinity)).rejects.toThrow('did not take all');
+  expect(readdirSync(root).sort()).toEqual(['folder', 'store', 'sync']);
+});
 
 it("a restore detects lost writes whatever the user's locale", async () => {
   vi.stubEnv('LC_ALL', 'de_DE.UTF-8');

@@ -9,29 +9,13 @@
  * Only somebody who can change the restored files can change the journal. It gets no checkpoints once the
  * disk has refused an entry: such a restore starts over.
  */
-import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { fail, fromBase64url, toBase64url } from '#protocol/base';
+import { fromBase64url, toBase64url } from '#protocol/base';
 import type { Entry } from '../format/tar/entry.ts';
+import { requireNoWriteFailure, syncFileSystem } from './sync.ts';
 
 /** The minimum number of archive bytes between two checkpoints. */
 const CHECKPOINT_BYTES = 32 << 20;
-
-/**
- * The messages by which `sync` says that data did not reach the disk. It also fails where it is missing, or
- * lacks `-f`.
- */
-const WRITE_FAILURES = [
-  /Input\/output error|I\/O error|needs cleaning|Read-only/i,
-  /No space left|quota exceeded/i,
-  /Stale .*handle|timed out|not connected|Host is down/i,
-];
-
-function writeFailureIn(stderr: string): string | undefined {
-  // Match only the cause, because the text before it holds the path, which may contain anything.
-  const causes = stderr.split('\n').map((line) => line.split(': ').at(-1) ?? '');
-  return causes.find((cause) => WRITE_FAILURES.some((failure) => failure.test(cause)));
-}
 
 interface Checkpoint {
   readonly from: number;
@@ -90,17 +74,14 @@ export class RestoreJournal {
     if (this.#flushing !== undefined || from - this.#checkpoint.from < this.#checkpointBytes) return;
     this.#write();
     const checkpoint = { from, entries: this.#entries, refused };
-    this.#flushing = new Promise((resolve) => {
-      execFile('sync', ['-f', this.#path], { env: { ...process.env, LC_ALL: 'C' } }, (error, _, stderr) => {
-        this.#writeFailure = writeFailureIn(stderr);
-        if (error === null) {
-          this.#checkpoint = checkpoint;
-          this.#lines.push(JSON.stringify(checkpoint));
-          this.#write();
-        }
-        this.#flushing = undefined;
-        resolve();
-      });
+    this.#flushing = syncFileSystem(this.#path).then(({ isSynced, writeFailure }) => {
+      this.#writeFailure = writeFailure;
+      if (isSynced) {
+        this.#checkpoint = checkpoint;
+        this.#lines.push(JSON.stringify(checkpoint));
+        this.#write();
+      }
+      this.#flushing = undefined;
     });
   }
 
@@ -114,8 +95,7 @@ export class RestoreJournal {
    * @throws `path` if a checkpoint has found that the disk did not take all that was written
    */
   requireWritten(): void {
-    if (this.#writeFailure !== undefined)
-      fail('path', `the disk did not take all restored files: ${this.#writeFailure}`);
+    requireNoWriteFailure(this.#writeFailure);
   }
 
   #write(): void {

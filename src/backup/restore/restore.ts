@@ -34,6 +34,7 @@ import {
   STAGING_PREFIX,
   TOUCH_MS,
 } from './staging.ts';
+import { requireOnDisk } from './sync.ts';
 import { checkRestore } from './target.ts';
 import { type UnpackOptions, unpack } from './unpack.ts';
 
@@ -102,13 +103,15 @@ export async function restore(
     header === undefined || salvage
       ? undefined
       : new RestoreJournal(journalOf(staging), restoreId, checkpointBytes);
-  const removeJournal = async (): Promise<void> => {
+  const finishWriting = async (): Promise<void> => {
     await journal?.close();
     journal?.requireWritten();
+    // Sync before the files get their final names, so that a power cut leaves no truncated file at the target.
+    await requireOnDisk(parent);
     await rm(journalOf(staging), { force: true });
   };
   const moveContents = async (): Promise<string> => {
-    await removeJournal();
+    await finishWriting();
     moveUp(staging, owners && source.record !== undefined);
     return path;
   };
@@ -126,9 +129,10 @@ export async function restore(
       ? unpackDamaged(source, staging, progress, options, only)
       : unpackWhole(source, staging, progress, options));
     if (!inPlace) {
-      await removeJournal();
+      await finishWriting();
       await rename(staging, path);
     }
+    await requireOnDisk(parent);
     return notRestored;
   } catch (error) {
     await journal?.close();
