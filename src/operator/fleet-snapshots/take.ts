@@ -1,9 +1,9 @@
 /** Takes a snapshot of a running fleet. The file appears only when it is complete, checked and on the disk. */
 
 import { createReadStream, existsSync } from 'node:fs';
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { fastVerify } from '#platform/openssl';
 import { sync } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -14,6 +14,7 @@ import { weakQuorum } from '#protocol/votes';
 import { latestReadmission, type SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 import { fetchParts } from './parts.ts';
+import { unnamedFile, withTemporaryFile } from './temporary-file.ts';
 
 export interface Taken extends FleetSnapshot {
   readonly records: number;
@@ -24,41 +25,69 @@ export interface Taken extends FleetSnapshot {
   readonly warnings: readonly string[];
 }
 
+/** Runs after each part. If it fails, that node's part is left out. */
+type AfterPart = (node: SnapshotNode) => Promise<void>;
+
+interface Assembly {
+  readonly file: string;
+  /** Returns the file for the part of the node with this index. */
+  readonly partFile: (index: number) => string;
+  readonly afterPart: AfterPart | undefined;
+}
+
 /**
  * Takes a snapshot, and saves it as `out`.
- * @param afterPart runs after each part. If it fails, that node's part is left out.
  * @throws `configuration` if the file exists; `no-quorum` with the cause at each node
  */
 export async function takeSnapshot(
-  { line }: Pick<FleetEntry, 'line'>,
+  entry: Pick<FleetEntry, 'line'>,
   entryFleet: EntryFleet,
   nodes: readonly SnapshotNode[],
   out: string,
-  afterPart?: (node: SnapshotNode) => Promise<void>,
+  afterPart?: AfterPart,
+): Promise<Taken> {
+  if (existsSync(out)) fail('configuration', `${out} exists: give each snapshot a new name`);
+  return withTemporaryFile(async (file) => {
+    const partFile = (index: number): string => `${file}.${index}`;
+    const taken = await assemble(entry, entryFleet, nodes, { file, partFile, afterPart });
+    sync(file);
+    await rename(file, out);
+    sync(dirname(out));
+    return taken;
+  }, `${out}.unfinished-`);
+}
+
+/**
+ * Takes a snapshot that nobody wants to keep on this disk. No folder lists the snapshot or its parts.
+ * @param file from `unnamedFile`
+ * @throws `no-quorum` with the cause at each node
+ */
+export async function takeUnnamedSnapshot(
+  entry: Pick<FleetEntry, 'line'>,
+  entryFleet: EntryFleet,
+  nodes: readonly SnapshotNode[],
+  file: string,
+  afterPart?: AfterPart,
+): Promise<Taken> {
+  using parts = new DisposableStack();
+  return await assemble(entry, entryFleet, nodes, { file, partFile: () => unnamedFile(parts), afterPart });
+}
+
+async function assemble(
+  { line }: Pick<FleetEntry, 'line'>,
+  entryFleet: EntryFleet,
+  nodes: readonly SnapshotNode[],
+  { file, partFile, afterPart }: Assembly,
 ): Promise<Taken> {
   const { fleet } = entryFleet;
-  if (existsSync(out)) fail('configuration', `${out} exists: give each snapshot a new name`);
-  const folder = await mkdtemp(`${out}.unfinished-`);
-  try {
-    const { fetched, failures } = await fetchParts(fleet, nodes, (i) => join(folder, `${i}`), afterPart);
-    if (fetched.length < weakQuorum(fleet))
-      fail(
-        'no-quorum',
-        [`a snapshot needs the records of ${weakQuorum(fleet)} nodes`, ...failures].join('; '),
-      );
-    const assembled = join(folder, 'assembled');
-    const parts = fetched.map(({ part }) => part);
-    const readmitted = await latestReadmission(fetched.map(({ node }) => node));
-    await writeFile(assembled, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
-    for (const { file } of fetched) await writeFile(assembled, createReadStream(file), { flag: 'a' });
-    sync(assembled);
-    const snapshot = await scanSnapshot(assembled);
-    await rename(assembled, out);
-    sync(dirname(out));
-    return assess(entryFleet, snapshot, failures);
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  const { fetched, failures } = await fetchParts(fleet, nodes, partFile, afterPart);
+  if (fetched.length < weakQuorum(fleet))
+    fail('no-quorum', [`a snapshot needs the records of ${weakQuorum(fleet)} nodes`, ...failures].join('; '));
+  const parts = fetched.map(({ part }) => part);
+  const readmitted = await latestReadmission(fetched.map(({ node }) => node));
+  await writeFile(file, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
+  for (const part of fetched) await writeFile(file, createReadStream(part.file), { flag: 'a' });
+  return assess(entryFleet, await scanSnapshot(file), failures);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** `holdfast snapshots` against real cores, through the operator's routes. The tests build on each other. */
 import { once } from 'node:events';
-import { chownSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -16,7 +16,8 @@ import { readSnapshotSecret } from '../../../src/operator/fleet-snapshots/client
 import { scanSnapshotBytes } from '../../../src/operator/fleet-snapshots/file.ts';
 import { shortFleetId } from '../../../src/operator/fleet-snapshots/job/config.ts';
 import { SnapshotStore } from '../../../src/operator/fleet-snapshots/job/store.ts';
-import { takeSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
+import { takeSnapshot, takeUnnamedSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
+import { unnamedFile } from '../../../src/operator/fleet-snapshots/temporary-file.ts';
 import { errorHandler } from '../../../src/platform/http/responses.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
@@ -129,6 +130,27 @@ test('without temporary space, the snapshot job deletes expired snapshots and ke
   onTestFinished(() => void vi.unstubAllEnvs());
   await expect(snapshots(['run'])).rejects.toThrow('ENOENT');
   expect(numbers()).toEqual([2]);
+});
+
+test('a killed job or drill cannot leave its snapshot behind, because no temporary file has a name', async () => {
+  const temporary = at('temporary');
+  mkdirSync(temporary);
+  vi.stubEnv('TMPDIR', temporary);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const names: string[] = [];
+  using files = new DisposableStack();
+  const nodes = [fleet.node(0), fleet.node(1), fleet.node(2)];
+  const taken = await takeUnnamedSnapshot(
+    fleet.entry,
+    fleet.entry.fleets[0]!,
+    nodes,
+    unnamedFile(files),
+    async () => {
+      names.push(...readdirSync(temporary));
+    },
+  );
+  expect(taken.isRestorable).toBe(true);
+  expect([...names, ...readdirSync(temporary)]).toEqual([]);
 });
 
 test('a snapshot job that finds the store full makes room, and stores its snapshot', async () => {

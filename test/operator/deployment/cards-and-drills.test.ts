@@ -100,8 +100,6 @@ describe('cards and drills', { timeout: 300_000 }, () => {
       return '\x03';
     });
     expect(whileAsking.code).toBe(130);
-    const whileTaking = `${DRILL} </dev/null & until ls -d ${temporary}/holdfast-snapshot* 2>/dev/null; do :; done`;
-    expect((await fleet.try(`${whileTaking}; kill $!; wait $!`)).code).toBe(143);
     expect(leftovers()).toEqual([]);
     expect(records()).toEqual(before);
   });

@@ -1,6 +1,5 @@
 /** `holdfast deploy drill`: has the sites' spares open a snapshot, and tells the nodes (docs/operate/restore.md). */
 import { existsSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
 import { Command } from 'commander';
 import { resolveLocation, type TokenLocation } from '#hsm/config';
 import { RemoteToken, type SnapshotDrill } from '#hsm/provisioning';
@@ -16,8 +15,8 @@ import type { Folder } from '../../deployment/fleet-lineage/lineage.ts';
 import { siteNodes } from '../../deployment/hosts/node-access.ts';
 import { saveDrill } from '../../deployment/spares/drills.ts';
 import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
-import { withTemporaryFile } from '../../fleet-snapshots/job/temporary-file.ts';
-import { takeSnapshot } from '../../fleet-snapshots/take.ts';
+import { takeUnnamedSnapshot } from '../../fleet-snapshots/take.ts';
+import { unnamedFile } from '../../fleet-snapshots/temporary-file.ts';
 import { CardPrompt, withReader } from '../card-prompt.ts';
 import { endDrill, hasPassed, provesNothing } from '../drill-result.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
@@ -53,18 +52,15 @@ async function drill(
 
   const spares = await forEachSite(sites, (site) => ({ site, name: spareOf(folder, site) }));
   if (spares.length === 0) return;
-  const own = given === undefined ? await takeOwnSnapshot(folder) : undefined;
-  const path = given ?? `/dev/fd/${own?.fd}`;
-  try {
-    // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
-    await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
-    await withReader((reader) => {
-      const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
-      return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
-    });
-  } finally {
-    await own?.close();
-  }
+  using files = new DisposableStack();
+  const path = given ?? unnamedFile(files);
+  if (given === undefined) await takeOwnSnapshot(folder, path);
+  // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
+  await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
+  await withReader((reader) => {
+    const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
+    return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+  });
   if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
 }
 
@@ -98,17 +94,14 @@ function spareOf({ ceremonies }: Folder, { name }: Site): string {
   return spare;
 }
 
-/**
- * Takes a snapshot into a file that has no name any more, so that it ends with this process, however that ends. The
- * nodes are not told, because they would count it as a stored snapshot.
- */
-async function takeOwnSnapshot({ deployment, ceremonies: { entry, fleetId } }: Folder): Promise<FileHandle> {
+/** Takes the drill's own snapshot. The nodes are not told, because they would count it as a stored snapshot. */
+async function takeOwnSnapshot(
+  { deployment, ceremonies: { entry, fleetId } }: Folder,
+  file: string,
+): Promise<void> {
   const nodes = await siteNodes(deployment);
-  return withTemporaryFile(async (file) => {
-    const { warnings } = await takeSnapshot(entry, selectFleet(entry, fleetId), nodes, file);
-    for (const warning of warnings) say(`warning: ${warning}`);
-    return open(file);
-  });
+  const { warnings } = await takeUnnamedSnapshot(entry, selectFleet(entry, fleetId), nodes, file);
+  for (const warning of warnings) say(`warning: ${warning}`);
 }
 
 /** @param title what errors call the snapshot */
@@ -131,7 +124,10 @@ async function requireMadeFor(
   }
 }
 
-/** Drills one spare, and records what that has proved. A drill that is given up leaves the last result. */
+/**
+ * Drills one spare, and records what that has proved. A drill that is given up leaves the last result.
+ * A spare that is not connected fails, because a dead one looks the same, and a pass lets `delete-copy` run.
+ */
 async function drillSpare(folder: Folder, spare: Spare, path: string, cards: CardPrompt): Promise<void> {
   const { ceremonies } = folder;
   const result = await drillToken(folder, spare, path, cards).catch((error: unknown) => {

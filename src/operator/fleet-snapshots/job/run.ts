@@ -3,11 +3,11 @@ import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { incarnationOf, keyId } from '#protocol/statements';
 import { describe } from '../../report.ts';
 import type { SnapshotNode } from '../client.ts';
-import { signedTimeMs, type Taken, takeSnapshot } from '../take.ts';
+import { signedTimeMs, type Taken, takeUnnamedSnapshot } from '../take.ts';
+import { unnamedFile } from '../temporary-file.ts';
 import { infoOf, type SnapshotFacts } from './info.ts';
 import { makeRoom, prune } from './prune.ts';
 import type { Listing, SnapshotStore } from './store.ts';
-import { withTemporaryFile } from './temporary-file.ts';
 
 export interface Job {
   readonly entry: FleetEntry;
@@ -33,23 +33,27 @@ export async function runJob(job: Job, nodes: readonly SnapshotNode[], warn: (me
   }
 }
 
-async function storeAndPrune(
-  { entry, entryFleet, store, keepDays }: Job,
+async function takeAndStore(
+  { entry, entryFleet, store }: Job,
   nodes: readonly SnapshotNode[],
   before: Listing,
 ) {
-  const { taken, info } = await withTemporaryFile(async (file) => {
-    const readmissions: number[] = [];
-    // Ask for each node's readmission after its part, so that no part from after a readmission passes for one from
-    // before.
-    const taken = await takeSnapshot(entry, entryFleet, nodes, file, async (node) => {
-      readmissions.push((await node.call('readmission', {})).entry);
-    });
-    const info = infoOf(factsOf(entryFleet, taken, readmissions), before.all);
-    await store.add(info, file);
-    return { taken, info };
+  using files = new DisposableStack();
+  const file = unnamedFile(files);
+  const readmissions: number[] = [];
+  // Ask for each node's readmission after its part, so that no part from after a readmission passes for one from
+  // before.
+  const taken = await takeUnnamedSnapshot(entry, entryFleet, nodes, file, async (node) => {
+    readmissions.push((await node.call('readmission', {})).entry);
   });
-  const pruned = await prune(store, before, info, keepDays);
+  const info = infoOf(factsOf(entryFleet, taken, readmissions), before.all);
+  await store.add(info, file);
+  return { taken, info };
+}
+
+async function storeAndPrune(job: Job, nodes: readonly SnapshotNode[], before: Listing) {
+  const { taken, info } = await takeAndStore(job, nodes, before);
+  const pruned = await prune(job.store, before, info, job.keepDays);
   const previous = before.all.at(-1);
   for (const incident of info.incidents)
     if (previous && !previous.incidents.includes(incident))

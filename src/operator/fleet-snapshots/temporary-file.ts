@@ -1,0 +1,42 @@
+/** Provides temporary files for a copy of a snapshot, which must not stay behind. */
+import { randomUUID } from 'node:crypto';
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/**
+ * Creates a file that has no name in any folder, so that it ends with this process, even after SIGKILL.
+ * @param files closes the file, which frees its space
+ * @returns a path that works only in this process
+ */
+export function unnamedFile(files: DisposableStack): string {
+  const name = join(tmpdir(), `holdfast-snapshot-${randomUUID()}`);
+  const fd = files.adopt(openSync(name, 'wx', 0o600), closeSync);
+  rmSync(name);
+  return `/dev/fd/${fd}`;
+}
+
+/**
+ * Runs `use` with the path of a temporary file that it can rename. Removes what is left afterwards, also if a signal
+ * ends the process.
+ * @param prefix that of the private folder around the file
+ */
+export async function withTemporaryFile<T>(use: (file: string) => Promise<T>, prefix: string): Promise<T> {
+  const remove = (): void => {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    for (const signal of SIGNALS) process.off(signal, stop);
+  };
+  const stop = (signal: NodeJS.Signals): void => {
+    remove();
+    process.kill(process.pid, signal);
+  };
+  const folder = mkdtempSync(prefix);
+  for (const signal of SIGNALS) process.on(signal, stop);
+  try {
+    return await use(join(folder, 'snapshot'));
+  } finally {
+    remove();
+  }
+}
