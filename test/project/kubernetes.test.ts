@@ -12,6 +12,7 @@ import { parseAllDocuments } from 'yaml';
 import { readConfig } from '../../src/node/core/config/config.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { end } from '../end.ts';
+import { writeKustomization } from '../operator/deployment/hosts/kustomization.ts';
 
 const project = join(import.meta.dirname, '../..');
 const example = join(project, 'deploy/kubernetes/example');
@@ -132,6 +133,33 @@ test.runIf(isThere)(
     expect(kubectl(['create', '--dry-run=server', '-f', '-'], JSON.stringify(pod))).toContain(
       'pod/one created',
     );
+  },
+);
+
+test.runIf(isThere)(
+  'a cluster refuses a folder from before a change of custody, or from before a new fleet',
+  async () => {
+    const settings = [{ kubernetes: { namespace: 'guarded', siteGuard: true } }];
+    const folderOf = (knownShares: string[], stage = 0) =>
+      writeKustomization(settings, '0.9.0', { shares: knownShares.at(-1)!, knownShares, stage });
+    const [older, newer] = [folderOf(['first']), folderOf(['first', 'second'])];
+    kubectl(['apply', '-k', older]);
+    kubectl(['apply', '-k', newer]);
+    // The API server loads a new policy within a few seconds.
+    await vi.waitFor(
+      () =>
+        expect(() => kubectl(['apply', '--dry-run=server', '-k', older])).toThrow(
+          /configmaps "holdfast".*change of custody.*statefulsets.apps "holdfast".*change of custody/s,
+        ),
+      { timeout: 60_000, interval: 500 },
+    );
+    expect(() => kubectl(['apply', '-k', folderOf(['first', 'from-another-copy'])])).toThrow(
+      'change of custody',
+    );
+    kubectl(['apply', '-k', newer]);
+    kubectl(['apply', '-k', folderOf(['first', 'second'], 1)]);
+    expect(() => kubectl(['apply', '-k', newer])).toThrow('before a fleet was added');
+    kubectl(['-n', 'guarded', 'rollout', 'restart', 'statefulset/holdfast']);
   },
 );
 

@@ -262,6 +262,11 @@ export class CeremonyHistory {
       `${join(made.folder, shareFileName(token))} is missing, or differs from the transcript: restore it from a copy`,
     );
   }
+
+  /** Lists the digests of all share files that finished ceremonies have written for a token. */
+  shareDigestsOf(token: string): string[] {
+    return this.all.flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? []);
+  }
 }
 
 function makesKeyFor({ plan, parameters }: Ceremony, purpose: 'code' | 'entries'): boolean {

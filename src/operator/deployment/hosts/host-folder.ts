@@ -8,9 +8,10 @@ import { dirname, join } from 'node:path';
 import { moduleEnvironment } from '#hsm/config';
 import { NOTE_FILE } from '#node/release';
 import { readText } from '#platform/system';
-import { jsonText } from '#protocol/base';
+import { jsonText, utf8 } from '#protocol/base';
 import { hasWitness } from '#protocol/publishing';
 import { successionFileName } from '#protocol/spares';
+import { hash } from '#protocol/statements';
 import { shareFileName } from '../../ceremony/cards/share-files.ts';
 import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
@@ -127,11 +128,17 @@ export function hostFiles(
       ...composeFiles(deployment, node),
       ...installerFiles('install-compose.sh', ceremonies, active, { replaced }),
     };
-  if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
+  const stage = stageOf(readFleetLineage({ deployment, ceremonies }));
+  if (deployment.runtime === 'kubernetes') {
+    const tokenNames = Array.from({ length: replaced + 1 }, (_, i) => ceremonies.nameOf(site.name, i));
+    const knownShares = tokenNames.flatMap((name) => ceremonies.shareDigestsOf(name));
+    const history = { shares: hash(utf8(jsonText(custody))), knownShares, stage };
+    return { ...common, ...kubernetesFiles(deployment, node, history) };
+  }
   const settings = {
     node: `${site.name} of the fleet ${ceremonies.entry.fleets[0]?.fleet.id}`,
     replaced,
-    stage: stageOf(readFleetLineage({ deployment, ceremonies })),
+    stage,
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
     acme: deployment.tls.acme === undefined ? 'no' : 'yes',

@@ -21,9 +21,7 @@ export function installerFiles(
     token_name: token,
     quarantine_remedy: REMEDIES.quarantined,
     shares: shareFileName(token),
-    known_shares: ceremonies.all
-      .flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? [])
-      .join(' '),
+    known_shares: ceremonies.shareDigestsOf(token).join(' '),
   };
   return {
     'install.sh': deployFile(script),

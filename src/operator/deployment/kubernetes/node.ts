@@ -2,7 +2,7 @@
 
 import type { Deployment } from '../deployment.ts';
 import { outerPorts } from '../hosts/configs.ts';
-import { type ContainerNode, hasOldImage } from '../hosts/containers.ts';
+import { type ContainerNode, hasOldImage, yamlText } from '../hosts/containers.ts';
 import { settingsDigests } from '../hosts/restarts.ts';
 import { deployFile, type Files } from '../layout.ts';
 import { certManager } from './cert-manager.ts';
@@ -11,7 +11,17 @@ import { type Addition, corePatch, fieldPatch, kustomization, podPatch } from '.
 import { pinSecret } from './pin-secret.ts';
 import { prometheusOperator } from './prometheus-operator.ts';
 
-export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Files {
+/** What lets a cluster recognise an old folder (deploy/kubernetes/site-guard.yaml). */
+export interface FolderHistory {
+  /** The digest of the file with the shares of the token's PIN. */
+  readonly shares: string;
+  /** The digests of all such files that the site has had, also for its earlier tokens. */
+  readonly knownShares: readonly string[];
+  /** See `stageOf`. */
+  readonly stage: number;
+}
+
+export function kubernetesFiles(deployment: Deployment, node: ContainerNode, history: FolderHistory): Files {
   const { site, fleet, etc } = node;
   const keys = {
     namespace: site.kubernetes.namespace,
@@ -23,6 +33,7 @@ export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Fi
   };
   const additions = [
     base(node),
+    oldFolderGuard(history),
     restarts(node),
     disruptionBudget(node),
     hsmClient(site),
@@ -53,6 +64,23 @@ function base({ site, environment }: ContainerNode): Addition {
       ...(env.length > 0 ? [corePatch("For the HSM's module.", { env })] : []),
     ],
   };
+}
+
+/**
+ * Adds the annotations that site-guard.yaml compares. They are there also without `siteGuard`, because the policy stays
+ * in a cluster after the setting is removed.
+ */
+function oldFolderGuard({ shares, knownShares, stage }: FolderHistory): Addition {
+  const annotations = {
+    'holdfast/shares': shares,
+    'holdfast/known-shares': knownShares.join(' '),
+    'holdfast/stage': String(stage),
+  };
+  const why = 'With these, the site guard refuses an old folder.';
+  const target = { kind: 'ConfigMap|StatefulSet', name: 'holdfast' };
+  // kustomize takes the kind and the name from the target.
+  const patch = yamlText(why, { apiVersion: 'v1', kind: 'any', metadata: { name: 'any', annotations } });
+  return { patches: [{ target, patch }] };
 }
 
 function disruptionBudget({ site }: ContainerNode): Addition {

@@ -17,6 +17,9 @@ import { custodyParameters } from '../../../../src/operator/deployment/ceremonie
 import { formerCustodians } from '../../../../src/operator/deployment/custodians/former-custodians.ts';
 import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { type Release, readRelease } from '../../../../src/operator/deployment/release/release.ts';
+import { parse } from 'yaml';
+import { hostFiles } from '../../../../src/operator/deployment/hosts/host-folder.ts';
+import type { Patch } from '../../../../src/operator/deployment/kubernetes/kustomize.ts';
 import { FACTS, layOut } from '../../../node/release/small.ts';
 import { ScriptedPrompter } from '../../ceremony/prompter.ts';
 import { example, save } from '../example.ts';
@@ -103,6 +106,22 @@ test("sites that change custody later reuse the first site's cards, and changing
 
   const third = await change('node-1');
   expect([await openedBy(third), behind()]).toEqual([['node-1'], ['node-2', 'node-3']]);
+});
+
+test("a Kubernetes folder knows the shares of the site's earlier ceremonies, and says which are current", async () => {
+  const annotations = () => {
+    const { deployment, ceremonies } = load();
+    const inCluster = { ...deployment, runtime: 'kubernetes' } as const;
+    const files = hostFiles(inCluster, ceremonies, deployment.sites[1]!, { ...release, note: '' });
+    const patches: Patch[] = parse(String(files['kustomization.yaml'])).patches;
+    return parse(patches.find(({ patch }) => patch.includes('known-shares'))!.patch).metadata.annotations;
+  };
+  const before = annotations();
+  await change('node-2');
+  const after = annotations();
+  expect(after['holdfast/known-shares']).toContain(before['holdfast/shares']);
+  expect(after['holdfast/known-shares']).toContain(after['holdfast/shares']);
+  expect(before['holdfast/known-shares']).not.toContain(after['holdfast/shares']);
 });
 
 test('one ceremony changes the custody of all sites, even if each has different cards', async () => {

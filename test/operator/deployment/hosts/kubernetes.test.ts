@@ -4,17 +4,13 @@
  * @needs kubectl
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { template } from '../../../../src/operator/deployment/file/template.ts';
-import { merged, nodeConfig } from '../../../../src/operator/deployment/hosts/configs.ts';
-import { kubernetesFiles } from '../../../../src/operator/deployment/kubernetes/node.ts';
 import { codeBlocks, ROOT } from '../../../docs/pages.ts';
-import { example, save } from '../example.ts';
+import { writeKustomization } from './kustomization.ts';
 
 const KUBECTL = join(ROOT, 'node_modules/.conda/bin/kubectl');
 const [MOUNT, PROMETHEUS] = codeBlocks('docs/operate/kubernetes.md', 'yaml').map((text) => parse(text));
@@ -27,30 +23,8 @@ const withModule = (settings: object) => ({
 });
 
 /** Builds the first site's kustomization, and returns its objects by kind. */
-function build(settings: readonly object[], version = '0.6.0') {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-kustomize-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = settings.reduce<unknown>(merged, { ...example(), runtime: 'kubernetes', image: 'holdfast' });
-  const deployment = readDeployment(save(folder, file as object));
-  const site = deployment.sites[0]!;
-  const config = JSON.stringify(nodeConfig(deployment, site.name, {}));
-  const node = {
-    site,
-    fleet: 'abc',
-    hosts: ['north.example', '192.0.2.1', 'old.example'],
-    release: { version },
-    environment: {},
-    etc: { 'node.json': config },
-  };
-  const files = {
-    ...kubernetesFiles(deployment, node),
-    'etc/node.json': config,
-    ...(!deployment.tls.acme && { 'tls.pem': '' }),
-  };
-  mkdirSync(join(folder, 'etc'));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  return byKind(folder);
-}
+const build = (settings: readonly object[], version = '0.6.0') =>
+  byKind(writeKustomization(settings, version));
 
 function byKind(folder: string) {
   const documents = parseAllDocuments(String(execFileSync(KUBECTL, ['kustomize', folder])));
