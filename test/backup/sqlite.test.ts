@@ -165,6 +165,18 @@ it.each([
   expect(restored()).toEqual(['ok', 2000]);
 });
 
+it('the copy that a killed backup left beside a database is removed, and is not backed up', async () => {
+  const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
+  onTestFinished(() => rmSync(otherDisk, { recursive: true }));
+  await application('PRAGMA journal_mode = wal');
+  const leftover = path('src', 'holdfast-snapshot-00000000-0-0-00');
+  mkdirSync(leftover);
+  writeFileSync(join(leftover, 'database'), 'plaintext');
+  expect(await roundTrip(() => undefined, otherDisk)).toEqual([]);
+  expect(readdirSync(path('src')).sort()).toEqual(['app.db', 'app.db-shm', 'app.db-wal']);
+  expect(readdirSync(path('back'))).toEqual(['app.db']);
+});
+
 it('the temporary database snapshot of a killed backup is removed by the next backup', async () => {
   mkdirSync(path('scratch', 'holdfast-snapshot-00000000-0-0-00'));
   await roundTrip(() => undefined);

@@ -7,7 +7,7 @@
 import type { BigIntStats } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type EntryWithAttributes, withAttributes } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
 import { createExcluder, type ExcludeOptions } from '../files/exclude.ts';
@@ -17,7 +17,7 @@ import { decodeName } from '../format/tar/names.ts';
 import { type EntryToWrite, writeTar } from '../format/tar/write.ts';
 import { MoveDetector } from './moves.ts';
 import { entryOf, type PackObserver, packFile } from './pack-file.ts';
-import { removeSnapshots } from './sqlite.ts';
+import { isInSnapshot, removeSnapshots, removeSnapshotsBeside } from './sqlite.ts';
 
 /** What an archive holds. */
 export interface ContentTotals {
@@ -66,6 +66,7 @@ async function* packAll(
   await removeSnapshots(databases.scratch);
   /** Files with several names: the first name stored, and how many are still to come. */
   const linked = new Map<string, { path: string; left: bigint }>();
+  const foldersWithSnapshots = new Set<string>();
   const all = listAll(
     root,
     { leftOut: observer.leftOut, skipped: observer.notKept, listed: moves.listed.bind(moves) },
@@ -76,6 +77,10 @@ async function* packAll(
     const path = names.join('/');
     // Skip the folder that the backup is written to.
     if (isWithin(absolute, except)) continue;
+    if (isInSnapshot(path)) {
+      if (found.stat?.isDirectory()) foldersWithSnapshots.add(dirname(absolute));
+      continue;
+    }
     // Store a listed folder as a folder even if it has changed since, because the entries that follow need it.
     const stat = found.stat ?? statOf(found, observer.leftOut);
     if (stat === undefined) continue;
@@ -106,11 +111,12 @@ async function* packAll(
   const isExcluded = createExcluder(root, packing.exclude);
   for await (const gap of moves.findGaps()) {
     const path = typeof gap === 'string' ? gap : gap.path;
-    if (databases.covered.has(path) || isWithin(join(root, path), except)) continue;
+    if (databases.covered.has(path) || isInSnapshot(path) || isWithin(join(root, path), except)) continue;
     if (path !== '.' && isExcluded(path)) continue;
     if (typeof gap === 'string') report.notKept('deleted');
     else report.leftOut(gap);
   }
+  for (const folder of foldersWithSnapshots) await removeSnapshotsBeside(folder);
 }
 
 /** Keeps a link as it is, wherever it leads. */

@@ -37,6 +37,7 @@ const DORMANT_MS = 3_600_000;
 const SPARE_BYTES = 64 << 20;
 const BUSY_MS = 10_000;
 const SNAPSHOT_PREFIX = 'holdfast-snapshot-';
+const IN_SNAPSHOT = new RegExp(`(^|/)${SNAPSHOT_PREFIX}[0-9a-f]{8}-\\d+-\\d+-[0-9a-f]+(/|$)`);
 const MEMORY_FOLDER = '/dev/shm';
 
 /** One file of a database. */
@@ -107,15 +108,19 @@ export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })
 async function foldersFor(path: string, device: bigint, scratch: string): Promise<string[]> {
   const chosen = process.env['SQLITE_TMPDIR'];
   if (chosen) return [chosen];
-  const statOf = (folder: string) => stat(folder, { bigint: true }).catch(() => undefined);
-  if ((await statOf(scratch))?.dev === device) return [scratch];
-  // Never write into a folder of another user or of everybody. They could replace the snapshot's folder by a link.
-  const beside = await statOf(dirname(path));
-  const isOwn =
-    beside?.dev === device &&
-    Number(beside.uid) === process.getuid?.() &&
-    (Number(beside.mode) & constants.S_IWOTH) === 0;
-  return isOwn ? [dirname(path), MEMORY_FOLDER] : [MEMORY_FOLDER];
+  const isOnSameFileSystem = async (folder: string) =>
+    (await stat(folder, { bigint: true }).catch(() => undefined))?.dev === device;
+  if (await isOnSameFileSystem(scratch)) return [scratch];
+  const beside = dirname(path);
+  return (await isOnSameFileSystem(beside)) && (await isOwnFolder(beside))
+    ? [beside, MEMORY_FOLDER]
+    : [MEMORY_FOLDER];
+}
+
+/** In a folder of another user or of everybody, somebody could replace the snapshot's folder by a link. */
+async function isOwnFolder(folder: string): Promise<boolean> {
+  const found = await stat(folder).catch(() => undefined);
+  return found !== undefined && found.uid === process.getuid?.() && (found.mode & constants.S_IWOTH) === 0;
 }
 
 /**
@@ -131,7 +136,8 @@ export async function snapshotOf(path: string, scratch: string): Promise<Databas
   if (isDormant || parts[0] === undefined) return undefined;
   const bytes = parts.reduce((sum, { stat: one }) => sum + Number(one.size), 0);
   for (const folder of await foldersFor(path, parts[0].stat.dev, scratch)) {
-    if (folder !== scratch) await removeSnapshots(folder);
+    // The database's folder is still being backed up, so `removeSnapshotsBeside` clears it later.
+    if (folder !== dirname(path)) await removeSnapshots(folder);
     const free = await statfs(folder).catch(() => undefined);
     if (free === undefined || free.bavail * free.bsize < bytes + SPARE_BYTES) continue;
     const snapshot = await snapshotIn(folder, path, isOpen);
@@ -198,4 +204,13 @@ export async function removeSnapshots(scratch: string): Promise<void> {
     if (isAbandoned(name.slice(SNAPSHOT_PREFIX.length), found.mtimeMs, Date.now()))
       await rm(join(scratch, name), { recursive: true, force: true });
   }
+}
+
+/** Whether a path is, or is inside, the folder of a snapshot that another backup is taking or has left. */
+export const isInSnapshot = (path: string): boolean => IN_SNAPSHOT.test(path);
+
+/** Removes the snapshots that killed backups have left in a folder of the user's data. */
+export async function removeSnapshotsBeside(folder: string): Promise<void> {
+  // Ignore errors, because the disk may be read-only by now.
+  if (await isOwnFolder(folder)) await removeSnapshots(folder).catch(() => undefined);
 }
