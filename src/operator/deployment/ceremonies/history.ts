@@ -265,7 +265,9 @@ export class CeremonyHistory {
 
   /** Lists the digests of all share files that finished ceremonies have written for a token. */
   shareDigestsOf(token: string): string[] {
-    return this.all.flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? []);
+    return this.all
+      .flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? [])
+      .map(String);
   }
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { merged, nodeConfig } from '../../../../src/operator/deployment/hosts/configs.ts';
-import { kubernetesFiles, type FolderHistory } from '../../../../src/operator/deployment/kubernetes/node.ts';
+import { type FolderHistory, kubernetesFiles } from '../../../../src/operator/deployment/kubernetes/node.ts';
 import { example, save } from '../example.ts';
 
 /** @returns the folder of the first site, which lasts until the end of the test */
