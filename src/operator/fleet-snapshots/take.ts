@@ -14,7 +14,7 @@ import { weakQuorum } from '#protocol/votes';
 import { latestReadmission, type SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 import { fetchParts } from './parts.ts';
-import { unnamedFile, withTemporaryFile } from './temporary-file.ts';
+import { withTemporaryFile, withUnnamedFiles } from './temporary-file.ts';
 
 export interface Taken extends FleetSnapshot {
   readonly records: number;
@@ -59,18 +59,17 @@ export async function takeSnapshot(
 
 /**
  * Takes a snapshot that nobody wants to keep on this disk. No folder lists the snapshot or its parts.
- * @param file from `unnamedFile`
+ * @param file from `withUnnamedFiles`
  * @throws `no-quorum` with the cause at each node
  */
-export async function takeUnnamedSnapshot(
+export function takeUnnamedSnapshot(
   entry: Pick<FleetEntry, 'line'>,
   entryFleet: EntryFleet,
   nodes: readonly SnapshotNode[],
   file: string,
   afterPart?: AfterPart,
 ): Promise<Taken> {
-  using parts = new DisposableStack();
-  return await assemble(entry, entryFleet, nodes, { file, partFile: () => unnamedFile(parts), afterPart });
+  return withUnnamedFiles((partFile) => assemble(entry, entryFleet, nodes, { file, partFile, afterPart }));
 }
 
 async function assemble(

@@ -7,15 +7,21 @@ import { join } from 'node:path';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Creates a file that has no name in any folder, so that it ends with this process, even after SIGKILL.
- * @param files closes the file, which frees its space
- * @returns a path that works only in this process
+ * Lets `use` create files that have no name in any folder, and frees them afterwards. They also end with this process,
+ * even after SIGKILL. `createFile` returns a path that works only in this process.
  */
-export function unnamedFile(files: DisposableStack): string {
-  const name = join(tmpdir(), `holdfast-snapshot-${randomUUID()}`);
-  const fd = files.adopt(openSync(name, 'wx', 0o600), closeSync);
-  rmSync(name);
-  return `/dev/fd/${fd}`;
+export async function withUnnamedFiles<T>(use: (createFile: () => string) => Promise<T>): Promise<T> {
+  const files = new DisposableStack();
+  try {
+    return await use(() => {
+      const name = join(tmpdir(), `holdfast-snapshot-${randomUUID()}`);
+      const fd = files.adopt(openSync(name, 'wx', 0o600), closeSync);
+      rmSync(name);
+      return `/dev/fd/${fd}`;
+    });
+  } finally {
+    files.dispose();
+  }
 }
 
 /**

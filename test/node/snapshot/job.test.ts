@@ -17,7 +17,7 @@ import { scanSnapshotBytes } from '../../../src/operator/fleet-snapshots/file.ts
 import { shortFleetId } from '../../../src/operator/fleet-snapshots/job/config.ts';
 import { SnapshotStore } from '../../../src/operator/fleet-snapshots/job/store.ts';
 import { takeSnapshot, takeUnnamedSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
-import { unnamedFile } from '../../../src/operator/fleet-snapshots/temporary-file.ts';
+import { withUnnamedFiles } from '../../../src/operator/fleet-snapshots/temporary-file.ts';
 import { errorHandler } from '../../../src/platform/http/responses.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
@@ -138,16 +138,11 @@ test('a killed job or drill cannot leave its snapshot behind, because no tempora
   vi.stubEnv('TMPDIR', temporary);
   onTestFinished(() => void vi.unstubAllEnvs());
   const names: string[] = [];
-  using files = new DisposableStack();
   const nodes = [fleet.node(0), fleet.node(1), fleet.node(2)];
-  const taken = await takeUnnamedSnapshot(
-    fleet.entry,
-    fleet.entry.fleets[0]!,
-    nodes,
-    unnamedFile(files),
-    async () => {
+  const taken = await withUnnamedFiles((createFile) =>
+    takeUnnamedSnapshot(fleet.entry, fleet.entry.fleets[0]!, nodes, createFile(), async () => {
       names.push(...readdirSync(temporary));
-    },
+    }),
   );
   expect(taken.isRestorable).toBe(true);
   expect([...names, ...readdirSync(temporary)]).toEqual([]);

@@ -16,7 +16,7 @@ import { siteNodes } from '../../deployment/hosts/node-access.ts';
 import { saveDrill } from '../../deployment/spares/drills.ts';
 import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
 import { takeUnnamedSnapshot } from '../../fleet-snapshots/take.ts';
-import { unnamedFile } from '../../fleet-snapshots/temporary-file.ts';
+import { withUnnamedFiles } from '../../fleet-snapshots/temporary-file.ts';
 import { CardPrompt, withReader } from '../card-prompt.ts';
 import { endDrill, hasPassed, provesNothing } from '../drill-result.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
@@ -52,14 +52,15 @@ async function drill(
 
   const spares = await forEachSite(sites, (site) => ({ site, name: spareOf(folder, site) }));
   if (spares.length === 0) return;
-  using files = new DisposableStack();
-  const path = given ?? unnamedFile(files);
-  if (given === undefined) await takeOwnSnapshot(folder, path);
-  // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
-  await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
-  await withReader((reader) => {
-    const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
-    return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+  await withUnnamedFiles(async (createFile) => {
+    const path = given ?? createFile();
+    if (given === undefined) await takeOwnSnapshot(folder, path);
+    // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
+    await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
+    await withReader((reader) => {
+      const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
+      return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+    });
   });
   if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
 }

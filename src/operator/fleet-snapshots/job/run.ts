@@ -4,7 +4,7 @@ import { incarnationOf, keyId } from '#protocol/statements';
 import { describe } from '../../report.ts';
 import type { SnapshotNode } from '../client.ts';
 import { signedTimeMs, type Taken, takeUnnamedSnapshot } from '../take.ts';
-import { unnamedFile } from '../temporary-file.ts';
+import { withUnnamedFiles } from '../temporary-file.ts';
 import { infoOf, type SnapshotFacts } from './info.ts';
 import { makeRoom, prune } from './prune.ts';
 import type { Listing, SnapshotStore } from './store.ts';
@@ -37,9 +37,8 @@ async function takeAndStore(
   { entry, entryFleet, store }: Job,
   nodes: readonly SnapshotNode[],
   before: Listing,
+  file: string,
 ) {
-  using files = new DisposableStack();
-  const file = unnamedFile(files);
   const readmissions: number[] = [];
   // Ask for each node's readmission after its part, so that no part from after a readmission passes for one from
   // before.
@@ -52,7 +51,9 @@ async function takeAndStore(
 }
 
 async function storeAndPrune(job: Job, nodes: readonly SnapshotNode[], before: Listing) {
-  const { taken, info } = await takeAndStore(job, nodes, before);
+  const { taken, info } = await withUnnamedFiles((createFile) =>
+    takeAndStore(job, nodes, before, createFile()),
+  );
   const pruned = await prune(job.store, before, info, job.keepDays);
   const previous = before.all.at(-1);
   for (const incident of info.incidents)
