@@ -1,17 +1,16 @@
 /**
- * Measures the CPU time that a user's day costs each thread of a node, today and in the last release. Real users are in
- * no cache, so the nodes restart after the registrations, and each user then comes once.
+ * Measures the CPU time that a user's day costs each thread of a node. Real users are in no cache,
+ * so the nodes restart after the registrations, and each user then comes once.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pidOf } from '../../src/operator/dev/fleet/processes.ts';
 import { builtProgram } from './built.ts';
 import { Child } from './child.ts';
-import type { Routine, Visits } from './daily-phones-process.ts';
+import type { Visits } from './daily-phones-process.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import type { FleetLoad } from './fleet-recoveries.ts';
 import { sumOf } from './interleave.ts';
-import { lastCheckout } from './last-release.ts';
 import { requireAllDone } from './load.ts';
 import { childrenOf, commandLineOf, threadCpuMs } from './proc.ts';
 import { logProgress, report, round } from './report.ts';
@@ -42,7 +41,7 @@ function threadsOf(core: number): Threads {
   };
 }
 
-class Side {
+class Meter {
   readonly #turns: { readonly visits: Visits; readonly spent: Threads }[] = [];
   readonly #at: DevelopmentFleet;
   readonly #phones = Child.start(new URL('./daily-phones-process.ts', import.meta.url));
@@ -51,10 +50,10 @@ class Side {
     this.#at = at;
   }
 
-  async prepare(routine: Routine, users: number, warmUpMs: number): Promise<void> {
+  async prepare(users: number, warmUpMs: number): Promise<void> {
     await this.#at.up();
     logProgress(`${users} users turn backups on`);
-    await this.#phones.call('prepare', { profile: this.#at.profile, users, routine });
+    await this.#phones.call('prepare', { profile: this.#at.profile, users });
     await this.#at.down();
     await this.#at.up();
     requireAllDone(await this.#phones.call<Visits>('warmUp', warmUpMs));
@@ -93,25 +92,10 @@ class Side {
 }
 
 export async function dailyCost({ nodes, deviceMs, warmUpMs, accounts }: FleetLoad): Promise<void> {
-  const sides: Side[] = [];
-  for (const [project, routine] of [
-    [PROJECT, 'account'],
-    [lastCheckout(), 'vault'],
-  ] as const) {
-    const side = new Side(
-      await DevelopmentFleet.make(nodes, moduleAt(deviceMs), {}, await builtProgram(project)),
-    );
-    await side.prepare(routine, accounts, warmUpMs);
-    sides.push(side);
-  }
-  for (let turn = 0; turn < TURNS; turn += 1) for (const side of sides) await side.turn(accounts / TURNS);
-  const [today, last] = await Promise.all(sides.map((side) => side.finish()));
-  if (today === undefined || last === undefined) return;
-  report('daily-cost', {
-    nodes,
-    users: accounts,
-    today,
-    last,
-    coreMainOfLast: round(today.coreMain / last.coreMain),
-  });
+  const meter = new Meter(
+    await DevelopmentFleet.make(nodes, moduleAt(deviceMs), {}, await builtProgram(PROJECT)),
+  );
+  await meter.prepare(accounts, warmUpMs);
+  for (let turn = 0; turn < TURNS; turn += 1) await meter.turn(accounts / TURNS);
+  report('daily-cost', { nodes, users: accounts, ...(await meter.finish()) });
 }

@@ -3,27 +3,21 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { Agent, fetch as undiciFetch } from 'undici';
-import { isReadingOld } from '../../src/client/account/state/refresh-due.ts';
 import * as sdk from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
-import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { serve } from './child.ts';
 import type { Profile } from './development-fleet.ts';
 import { type LoadResult, load, requireAllDone } from './load.ts';
 
-/** With `vault`, each backup checks its key, as in release 0.7. With `account`, a backup refreshes when that is due. */
-export type Routine = 'vault' | 'account';
-
 interface PhoneSetup {
   readonly profile: Profile;
   readonly users: number;
-  readonly routine: Routine;
 }
 
 export interface Visits extends LoadResult {
   readonly requests: number;
-  /** The users' days that these visits serve. */
+  /** The number of visits. Each stands for one user's day. */
   readonly days: number;
 }
 
@@ -62,37 +56,16 @@ function deviceOf({ tenant, entryFile, caFile, accounts }: Profile, user: string
   };
 }
 
-async function addVaultPhone(profile: Profile, user: string): Promise<void> {
-  const [visit, key] = [deviceOf(profile, user), sdk.generateKey()];
-  await visit(async (options) => (await sdk.connect(options)).store(PASSCODE, key));
-  phones.push(() =>
-    visit(async (options) => {
-      await (await sdk.connect({ ...options, keptKeys: true })).checkKey(key);
-      counts.days += 1;
-    }),
-  );
-}
-
-/** Counts the daily backups that one reading serves. The nodes refuse a phone whose clock is days ahead. */
-function daysServedBy(reading: sdk.AccountReading): number {
-  let days = 1;
-  while (!isReadingOld(reading, 0, reading.readAtMs + days * DAY_MS)) days += 1;
-  return days;
-}
-
-async function addAccountPhone(profile: Profile, user: string): Promise<void> {
+async function addPhone(profile: Profile, user: string): Promise<void> {
   const visit = deviceOf(profile, user);
-  const days = await visit(async (options) => {
-    const account = sdk.openBackupAccount(options);
-    await account.turnOn({ passcode: PASSCODE });
-    await account.refresh();
-    return daysServedBy(await (await account.vault()).account.read());
-  });
+  await visit((options) => sdk.openBackupAccount(options).turnOn({ passcode: PASSCODE }));
+  // The first refresh of a device is not a routine one.
+  await visit((options) => sdk.openBackupAccount(options).refresh());
   phones.push(() =>
     visit(async (options) => {
       const { canBackUp, problem } = await sdk.openBackupAccount(options).refresh();
       if (!canBackUp || problem) throw new Error(problem?.detail ?? 'backups are not on');
-      counts.days += days;
+      counts.days += 1;
     }),
   );
 }
@@ -104,9 +77,8 @@ async function counted(work: () => Promise<LoadResult>): Promise<Visits> {
 
 serve({
   /** The first few phones are only for the warm-up. */
-  async prepare({ profile, users, routine }: PhoneSetup): Promise<void> {
-    const add = routine === 'vault' ? addVaultPhone : addAccountPhone;
-    const tasks = Array.from({ length: AT_ONCE + users }, (_, at) => () => add(profile, `person-${at}`));
+  async prepare({ profile, users }: PhoneSetup): Promise<void> {
+    const tasks = Array.from({ length: AT_ONCE + users }, (_, at) => () => addPhone(profile, `person-${at}`));
     requireAllDone(await load(AT_ONCE / 2, () => tasks.pop()));
   },
   warmUp: (durationMs: number) => counted(() => load(AT_ONCE, (worker) => phones[worker], durationMs)),
