@@ -4,7 +4,9 @@
  *
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
  *     [--warm-up S] [--repair heal|replace] [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
+ *     [--interfaces NAME,NAME] [--scales N,N]
  *
+ * --interfaces and --scales choose the rows of `--only interfaces`, and its sizes in multiples of 65 MB.
  * --goals measures only waiting times, rates and HSM calls. A run ends with those goals of goals.ts that it measured.
  */
 
@@ -29,7 +31,7 @@ import { history, historyShapes } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { storageCost } from './history/storage-cost.ts';
 import { hsmCalls } from './hsm-calls.ts';
-import { interfaces } from './interfaces/main.ts';
+import { INTERFACES, interfaces } from './interfaces/main.ts';
 import { lastRelease } from './last-release.ts';
 import { kotlinBench } from './native/kotlin.ts';
 import { nativeBench } from './native/main.ts';
@@ -59,6 +61,8 @@ const { values } = parseArgs({
     slots: { type: 'string' },
     'device-ms': { type: 'string' },
     'cpu-prof': { type: 'string' },
+    interfaces: { type: 'string' },
+    scales: { type: 'string' },
   },
 });
 const { quick, long, goals } = values;
@@ -71,6 +75,8 @@ const outside =
   values.slots?.split(',').map(Number) ??
   (quick ? [500, 5_000] : long ? [10_000, 10_000_000] : [10_000, 100_000]);
 const repaired = values.slots === undefined ? [quick ? 400 : 4_000] : counts;
+const rows = values.interfaces?.split(',') ?? INTERFACES;
+const scales = values.scales?.split(',').map(Number) ?? (quick ? [0.1] : [0.1, 10]);
 const deviceMs = Number(values['device-ms'] ?? 0);
 const durationMs = 1000 * Number(values.seconds ?? (quick ? 1 : 15));
 const scale = quick ? { accounts: 16, inFlight: 8 } : { accounts: 256, inFlight: 64 };
@@ -122,7 +128,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
   'storage-cost': () => storageCost(quick),
-  interfaces: () => interfaces(quick),
+  interfaces: () => interfaces(rows, scales),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
@@ -166,6 +172,9 @@ if (unknown !== undefined) {
   process.exitCode = 2;
 } else if (repairs.kinds.length === 0) {
   logProgress(`--repair: expected ${REPAIRS.join(' or ')}`);
+  process.exitCode = 2;
+} else if (rows.some((name) => !INTERFACES.includes(name))) {
+  logProgress(`--interfaces: expected some of ${INTERFACES.join(', ')}`);
   process.exitCode = 2;
 } else {
   try {

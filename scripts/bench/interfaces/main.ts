@@ -26,27 +26,50 @@ const inApp =
     return { ...vaultMs, backup: backupMs[0], restore: restoreMs[0] };
   };
 
-export async function interfaces(quick: boolean): Promise<void> {
-  const tools = ['--store', '--chromium', '--kotlin', '--swift'];
-  execFileSync(join(ROOT, 'scripts/setup.sh'), ['--strict', ...tools]);
-  logProgress('building the apps');
-  buildVaultPage(ROOT, join(ROOT, 'share/vault'));
-  const all = {
-    node: inApp(NODE_APP),
-    chromium: inChromium,
-    kotlin: inApp((await kotlinBench()).command),
-    swift: inApp((await swiftBench()).command),
-    cli: inCli,
-    web: inWebClient,
-  };
+interface Row {
+  /** Options of scripts/setup.sh. */
+  readonly tools: readonly string[];
+  build(): Promise<(job: Job) => Promise<Times>>;
+}
+
+const ROWS: Readonly<Record<string, Row>> = {
+  node: { tools: [], build: async () => inApp(NODE_APP) },
+  chromium: { tools: ['--chromium'], build: async () => inChromium },
+  kotlin: { tools: ['--kotlin'], build: async () => inApp((await kotlinBench()).command) },
+  swift: { tools: ['--swift'], build: async () => inApp((await swiftBench()).command) },
+  cli: { tools: [], build: async () => inCli },
+  web: {
+    tools: ['--chromium'],
+    async build() {
+      buildVaultPage(ROOT, join(ROOT, 'share/vault'));
+      return inWebClient;
+    },
+  },
+};
+
+export const INTERFACES: readonly string[] = Object.keys(ROWS);
+
+/**
+ * @param names some of `INTERFACES`
+ * @param scales sizes of the data, in multiples of a usual folder of photos
+ */
+export async function interfaces(names: readonly string[], scales: readonly number[]): Promise<void> {
+  const rows = Object.entries(ROWS).filter(([name]) => names.includes(name));
+  const tools = rows.flatMap(([, row]) => row.tools);
+  execFileSync(join(ROOT, 'scripts/setup.sh'), ['--strict', '--store', ...tools]);
+  const built = new Map<string, (job: Job) => Promise<Times>>();
+  for (const [name, row] of rows) {
+    logProgress(`preparing ${name}`);
+    built.set(name, await row.build());
+  }
   const backend = await Backend.up(false);
   const stop = closing(() => backend.down());
   const { messages, files, meanFileBytes } = SHAPES.photos;
-  for (const scale of quick ? [0.1] : [0.1, 10]) {
+  for (const scale of scales) {
     const { folder, remove } = temporaryFolder();
     const data = join(folder, 'data');
     generate(data, { messages: scale * messages, files: scale * files, meanFileBytes });
-    for (const [name, measure] of Object.entries(all)) {
+    for (const [name, measure] of built) {
       execFileSync('sync');
       const times = await measure({ backend, user: `${name}-${scale * files}`, data, folder });
       const ms = Object.fromEntries(Object.entries(times).map(([job, time]) => [job, Math.round(time)]));
