@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
-import type { Command } from '../../../test/native/backend.ts';
 import {
   buildWithLibrary,
   JAVA,
@@ -12,6 +11,7 @@ import {
   SHORT_RUN,
   unzip,
 } from '../../../test/native/gradle.ts';
+import type { BuiltApp } from './main.ts';
 
 const PROJECT = join(import.meta.dirname, 'kotlin');
 const BUILT = join(PROJECT, 'build');
@@ -51,10 +51,10 @@ function androidBytes(): number {
   return statSync(dex).size + deflateRawSync(Buffer.concat(others)).length;
 }
 
-export async function kotlinBench(): Promise<{ command: Command; addedBytes: number }> {
+export async function kotlinBench(): Promise<BuiltApp> {
   await buildWithLibrary(PROJECT, 'r8');
   return {
     command: [JAVA, ...PHONE_HEAP, NATIVE_ACCESS, '-cp', shrinkForJvm(), 'bench.MainKt'],
-    addedBytes: androidBytes(),
+    addedBytes: async () => androidBytes(),
   };
 }

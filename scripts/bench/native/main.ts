@@ -14,6 +14,12 @@ import { type Figures, logProgress, percentile, report, round } from '../report.
 const ROOT = join(import.meta.dirname, '../../..');
 export const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
 
+export interface BuiltApp {
+  readonly command: Command;
+  /** Measures what the package adds to an app. That takes another build. */
+  addedBytes(): Promise<number>;
+}
+
 /** A JVM's compilers stay busy for many rounds. */
 const VAULT_ROUNDS = { kotlin: 24, swift: 6 };
 
@@ -73,7 +79,7 @@ async function measureHistory(backend: Backend, app: Command, quick: boolean): P
 
 export async function nativeBench(
   language: 'kotlin' | 'swift',
-  build: () => Promise<{ command: Command; addedBytes: number }>,
+  build: () => Promise<BuiltApp>,
   quick: boolean,
 ): Promise<void> {
   execFileSync(join(ROOT, 'scripts/setup.sh'), ['--strict', '--store', '--argon2', `--${language}`]);
@@ -83,6 +89,6 @@ export async function nativeBench(
   const stop = closing(() => backend.down());
   report(`${language}-vault`, await measureVault(backend, command, quick ? 2 : VAULT_ROUNDS[language]));
   report(`${language}-history`, await measureHistory(backend, command, quick));
-  report(`${language}-size`, { addedMB: round(addedBytes / 1e6) });
+  report(`${language}-size`, { addedMB: round((await addedBytes()) / 1e6) });
   await stop();
 }

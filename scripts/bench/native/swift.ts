@@ -2,8 +2,8 @@
 import { cpSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
-import type { Command } from '../../../test/native/backend.ts';
 import { buildProject, newProject, withSwift } from '../../../test/native/swift-build.ts';
+import type { BuiltApp } from './main.ts';
 
 /** The package's code and resources. An iPhone has the engine, the cryptography and Swift's libraries already. */
 async function addedBytesIn(products: string): Promise<number> {
@@ -14,12 +14,12 @@ async function addedBytesIn(products: string): Promise<number> {
   return files.reduce((sum, file) => sum + deflateRawSync(readFileSync(file)).length, 0);
 }
 
-export async function swiftBench(): Promise<{ command: Command; addedBytes: number }> {
+export async function swiftBench(): Promise<BuiltApp> {
   const project = newProject('bench');
   for (const name of ['Account.swift', 'ChatApp.swift', 'Commands.swift', 'Steps.swift'])
     rmSync(join(project, 'Sources', name));
   cpSync(join(import.meta.dirname, 'swift'), join(project, 'Sources'), { recursive: true });
   // The benchmark reaches the engine and Argon2id, which are internal.
   const command = await buildProject(project, ['-Xswiftc', '-enable-testing']);
-  return { command, addedBytes: await addedBytesIn(join(project, '.build/release')) };
+  return { command, addedBytes: () => addedBytesIn(join(project, '.build/release')) };
 }
