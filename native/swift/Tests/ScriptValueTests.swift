@@ -5,7 +5,7 @@ import XCTest
 final class ScriptValueTests: XCTestCase {
   func testCopiesExactlyTheBytesOfAView() throws {
     let context = ScriptContext()
-    let scratchBytes = 2 << 20
+    let scratchBytes = 64 << 20
     var copies: [(got: Data, expected: Data)] = []
     for count in [100, 0, 1, scratchBytes, scratchBytes + 1, 7] {
       let data = Cryptography.random(count: count + 3)

@@ -35,8 +35,9 @@ struct ScriptArguments {
 
 /// An instance of JavaScriptCore, through the C interface that Apple's systems and Linux share.
 final class ScriptContext {
-  /// Enough for a history's largest chunk.
-  private static let scratchBytes = 2 << 20
+  /// Far more than a history's largest pack, to make garbage collections rare. Without a JIT, the engine marks its whole
+  /// heap whenever that has grown by a quarter, and this array counts as a part of it. Unused pages cost no memory.
+  private static let scratchBytes = 64 << 20
 
   let ref: JSGlobalContextRef = JSGlobalContextCreate(nil)
   private var functions: [HostFunction] = []
