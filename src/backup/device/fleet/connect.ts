@@ -10,6 +10,7 @@ import { signIn } from '../login/device-flow.ts';
 import { credentialsOf } from '../login/login.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
+import { argon2id } from './argon2id.ts';
 import { openWeb, withWeb } from './http.ts';
 import { profileFor, trustOf, trustStoreIn, warnOf } from './keys.ts';
 import { pendingStoreIn } from './pending-store.ts';
@@ -78,6 +79,7 @@ export class Connector {
       ...trustOf(profile, fetch, log),
       ...(fleet && { fleet }),
       login,
+      argon2id,
       policy: this.#policy,
       onUnreached: (id) => log(unreachedWarning(id)),
       onFork: ({ node, incarnation, chain }) =>
