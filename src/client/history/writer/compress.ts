@@ -18,6 +18,8 @@ export function looksRandom(content: Uint8Array): boolean {
   const runs = Math.min(RUNS, Math.floor(content.length / RUN_BYTES));
   // So few bytes are not worth compressing.
   if (runs < 2) return true;
+  const expected = (runs * RUN_BYTES * (runs * RUN_BYTES - 1)) / 2 / counts.length;
+  const equalPairsMax = expected + DEVIATIONS_MAX * Math.sqrt(expected);
   counts.fill(0);
   let equalPairs = 0;
   for (let run = 0; run < runs; run += 1) {
@@ -28,9 +30,10 @@ export function looksRandom(content: Uint8Array): boolean {
       equalPairs += earlier;
       counts[byte] = earlier + 1;
     }
+    // Stop early, because a database has many chunks, and a phone runs this loop without a JIT.
+    if (equalPairs > equalPairsMax) return false;
   }
-  const expected = (runs * RUN_BYTES * (runs * RUN_BYTES - 1)) / 2 / counts.length;
-  return equalPairs <= expected + DEVIATIONS_MAX * Math.sqrt(expected);
+  return true;
 }
 
 /** @returns the content itself if it would not shrink */
