@@ -51,6 +51,7 @@ function build(project: string, out: string): void {
     entryPoints: {
       vault: join(room, 'app.tsx'),
       'argon2id-worker': join(project, 'src/client/browser/argon2id-worker.ts'),
+      'sha256-worker': join(room, 'files/sha256-worker.ts'),
       style: join(room, 'vault.css'),
     },
     outdir: out,

@@ -445,6 +445,28 @@ it(
   BUSY_MS,
 );
 
+it(
+  'a backup fails if its worker does not load, or if a file has changed since it was chosen',
+  async () => {
+    const page = await newDevice();
+    await signIn(page, url, 'ingrid');
+    await protect(page, PIN);
+    await press(page, texts.protect.done.backUp);
+    const folder = mkdtempSync(join(root, 'changing-'));
+    for (const name of ['a', 'b', 'c']) writeFileSync(join(folder, name), 'before');
+    await page.getByLabel(texts.backUp.folder).setInputFiles(folder);
+
+    await page.route('**/sha256-worker.js', (route) => route.abort(), { times: 1 });
+    await press(page, texts.backUp.start);
+    await page.getByText(texts.failed.script).waitFor();
+
+    writeFileSync(join(folder, 'b'), 'after!');
+    await press(page, texts.backUp.start);
+    await page.getByText(texts.failed.title).waitFor();
+  },
+  BUSY_MS,
+);
+
 it('no name can reverse the text direction of a line', async () => {
   await protectedKey('ruth');
   const page = await devices.new();

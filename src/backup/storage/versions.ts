@@ -74,7 +74,7 @@ async function readBack(
   const hash = checksum.create();
   let got = 0;
   for await (const chunk of at.read(ARCHIVE_FILE, 0, 'uncached')) {
-    hash.update(chunk);
+    await hash.update(chunk);
     got += chunk.length;
     onProgress();
   }

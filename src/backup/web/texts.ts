@@ -200,6 +200,7 @@ export const texts = {
     cancelled: 'Cancelled. Nothing was saved.',
     noQuorum: NO_QUORUM,
     browser: 'This browser is too old, or blocks site data. Try another.',
+    script: 'A part of this page did not load. Check your connection, and try again.',
     full: 'Your browser ran out of space. Try a normal window, or fewer files.',
     unfinished: 'The connection broke. Try again to finish.',
     superseded: 'Backups were just turned on elsewhere. Unlock as you chose there.',

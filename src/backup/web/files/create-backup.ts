@@ -1,6 +1,7 @@
 /** Encrypts the chosen files and stores them as a new version, in the format of the CLI (src/backup). */
 import { Encrypter } from 'age-encryption';
 import type { BackupAccount } from '#client';
+import { toHex } from '#protocol/base';
 import { ArchiveDigest } from '../../format/digest.ts';
 import { ARCHIVE_FILE } from '../../format/header.ts';
 import { recordKeyOfOwner, summarizeProblems } from '../../format/record.ts';
@@ -13,12 +14,15 @@ import { now } from '../clock.ts';
 import { UserError } from '../components/task.tsx';
 import { errorOfProblem } from '../results.ts';
 import { texts } from '../texts.ts';
+import { BackgroundSha256 } from './background-sha256.ts';
+import { BlockChecksum } from './block-checksum.ts';
 import { bytesIn, type ChosenFile, countFiles } from './chosen.ts';
 import { downloadTar, openStage } from './downloads.ts';
 import { chooseFolder, directoryTarget } from './folders.ts';
 import { secretOf } from './keys.ts';
+import { readFiles } from './read-files.ts';
 import { explainStoreErrors, nameOfStore, openStore, type Store } from './store.ts';
-import { chunksOf, readable, streamOf } from './streams.ts';
+import { chunksOf, coalesce, readable, streamOf } from './streams.ts';
 import { newVersion } from './version.ts';
 
 export interface BackupJob {
@@ -96,7 +100,7 @@ async function writeVersion(target: Target, job: BackupJob) {
   // Do this after the picker, which opens only right after a click.
   const { owner, header, recordKey } = await keysForBackup(job.account);
   const version = newVersion();
-  const archive = await writeArchive(target.subfolder(version), header.recipient, job);
+  const { archive, checksum } = await writeArchive(target.subfolder(version), header.recipient, job);
   const record = {
     device: location.host,
     folder: '(chosen files)',
@@ -107,7 +111,9 @@ async function writeVersion(target: Target, job: BackupJob) {
     changed: summarizeProblems([]),
     notKept: {},
   };
-  await commitVersion(target, { version, header, record, recordKey }, () => signal.throwIfAborted());
+  await commitVersion(target, { version, header, record, recordKey, checksum }, () =>
+    signal.throwIfAborted(),
+  );
   return { version, bytes: archive.bytes, owner };
 }
 
@@ -116,16 +122,32 @@ async function writeArchive(at: Target, recipient: string, { files, onRead, sign
   const encrypter = new Encrypter();
   encrypter.addRecipient(recipient);
   const ciphertext = chunksOf(await encrypter.encrypt(streamOf(writeTar(entriesOf(files, onRead)))));
-  const digest = new ArchiveDigest();
-  await at.write(ARCHIVE_FILE, digest.through(ciphertext), () => signal.throwIfAborted());
-  return digest.finish();
+  const hash = new BackgroundSha256();
+  const digest = new ArchiveDigest(hash);
+  const written = new BlockChecksum();
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of digest.through(coalesce(ciphertext))) {
+      await written.update(chunk);
+      yield chunk;
+    }
+  }
+  try {
+    await at.write(ARCHIVE_FILE, chunks(), () => signal.throwIfAborted());
+    const checksum = { create: () => new BlockChecksum(), hex: toHex(await written.digest()) };
+    return { archive: await digest.finish(), checksum };
+  } finally {
+    await hash.close();
+  }
 }
 
 /** Yields each folder before what it holds. A browser knows no owners and no permissions. */
-function* entriesOf(files: readonly ChosenFile[], onRead: BackupJob['onRead']): Generator<EntryToWrite> {
+async function* entriesOf(
+  files: readonly ChosenFile[],
+  onRead: BackupJob['onRead'],
+): AsyncGenerator<EntryToWrite> {
   const common = (ms: number) => ({ mtimeNs: BigInt(Math.round(ms)) * 1_000_000n, uid: 0, gid: 0 });
   const folders = new Set<string>();
-  for (const { path, file } of files) {
+  for await (const { path, file, content } of readFiles(files)) {
     const names = path.split('/');
     for (let depth = 1; depth <= names.length - (file ? 1 : 0); depth += 1) {
       const folder = `./${names.slice(0, depth).join('/')}/`;
@@ -134,13 +156,12 @@ function* entriesOf(files: readonly ChosenFile[], onRead: BackupJob['onRead']): 
       folders.add(folder);
     }
     if (file === undefined) continue;
-    const content = tap(chunksOf(file.stream()), (chunk) => onRead(chunk.length));
     yield {
       kind: 'file',
       path: `./${path}`,
       mode: 0o644,
       size: file.size,
-      content,
+      content: tap(content, (chunk) => onRead(chunk.length)),
       ...common(file.lastModified),
     };
   }

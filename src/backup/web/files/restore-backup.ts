@@ -15,6 +15,7 @@ import { readTar } from '../../format/tar/read.ts';
 import { now } from '../clock.ts';
 import { UserError } from '../components/task.tsx';
 import { texts } from '../texts.ts';
+import { BackgroundSha256 } from './background-sha256.ts';
 import { downloadTar, openStage } from './downloads.ts';
 import { newFolder, writeFile } from './folders.ts';
 import { chunksOf, streamOf } from './streams.ts';
@@ -40,9 +41,10 @@ export async function restoreBackup(
   onRead: (bytes: number) => void,
   signal: AbortSignal,
 ): Promise<Restored> {
+  const hash = new BackgroundSha256();
   try {
     verifyHeader((await readStart(version.at.read(ARCHIVE_FILE))).header, record);
-    const archive = tap(verifyArchive(version.at.read(ARCHIVE_FILE), record), (chunk) => {
+    const archive = tap(verifyArchive(version.at.read(ARCHIVE_FILE), record, hash), (chunk) => {
       signal.throwIfAborted();
       onRead(chunk.length);
     });
@@ -65,6 +67,8 @@ export async function restoreBackup(
     // A DOMException means that the person cancelled, or that the disk failed.
     if (error instanceof DOMException || error instanceof UserError) throw error;
     throw new UserError(texts.restore.damaged, { cause: error });
+  } finally {
+    await hash.close();
   }
 }
 
