@@ -331,9 +331,11 @@ export class BackupAccount extends AdvancedActions {
    * await account.turnOff({ accept: ['backups'] });
    */
   turnOff(options: ConfirmOptions = {}): Promise<ActionResult> {
-    return this.#runner.runGuarded(['turnOff', options.accept], options.signal, (device, requirePerson) =>
-      betweenReadings(device, options.signal, (look) => turnOff(look, options, requirePerson)),
-    );
+    return this.#runner
+      .runGuarded(['turnOff', options.accept], options.signal, (device, requirePerson) =>
+        betweenReadings(device, options.signal, (look) => turnOff(look, options, requirePerson)),
+      )
+      .then((result) => this.#runner.backups.afterTurnOff(result));
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Lets the open `Backups` objects of an account take part in signing out. */
+/** Lets the open `Backups` objects of an account take part in signing out, and in turning backups off. */
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
 
@@ -7,6 +7,7 @@ export interface OpenFolder {
   readonly path: string;
   /** @returns the question for the person, if data would stay unsaved */
   beforeSignOut(options: ConfirmOptions): Promise<ActionResult | undefined>;
+  afterTurnOff(): Promise<void>;
 }
 
 export class OpenBackups {
@@ -24,5 +25,11 @@ export class OpenBackups {
       if (question !== undefined) return question;
     }
     return undefined;
+  }
+
+  /** Tells each storage that backups are off, if they are. @returns the same result */
+  async afterTurnOff(result: ActionResult): Promise<ActionResult> {
+    if (result.kind === 'done') for (const folder of this.#newest) await folder.afterTurnOff();
+    return result;
   }
 }

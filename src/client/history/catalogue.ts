@@ -25,6 +25,8 @@ export interface Catalogue {
   readonly mayBeReplaced: boolean;
   /** True if the vault was unavailable, which may be the only reason for `mayBeReplaced`. */
   readonly isVaultUnavailable: boolean;
+  /** True if a device has noted that the current key was deleted from the fleet. */
+  readonly mayBeTurnedOff: boolean;
   /** The snapshots, newest first. */
   readonly entries: readonly Entry[];
   readonly records: Listing;
@@ -149,6 +151,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
     keys,
     mayBeReplaced,
     isVaultUnavailable: session.isVaultUnavailable,
+    mayBeTurnedOff: markers.has(keys.current.offMarker),
     entries,
     records,
     manifests,

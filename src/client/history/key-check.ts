@@ -96,13 +96,19 @@ export async function checkKeyForBackup(
 }
 
 /**
- * Asks the vault although the caller has checked the key, if the storage has no snapshot. Another device may have
- * turned backups off since, and emptied it.
- * @throws as `requireCurrentKey`
+ * Asks the vault although the caller has checked the key, if the storage suggests that another device has turned
+ * backups off: it has that device's marker, or no snapshot at all.
+ * @throws as `requireCurrentKey`; `unreachable` if there is a marker, and no answer
  */
-export async function checkKeyIfTurnedOff(session: Session, { entries }: Entries): Promise<void> {
-  if (session.setup.isKeyChecked && entries.every(({ record }) => record === undefined))
-    await requireCurrentKey(session);
+export async function checkKeyIfTurnedOff(
+  session: Session,
+  { mayBeTurnedOff, entries }: Entries & { readonly mayBeTurnedOff: boolean },
+): Promise<void> {
+  if (!session.setup.isKeyChecked) return;
+  if (mayBeTurnedOff) {
+    if (!(await requireCurrentKey(session)))
+      fail('unreachable', 'another device has turned backups off, and no fleet says that they are on again');
+  } else if (entries.every(({ record }) => record === undefined)) await requireCurrentKey(session);
 }
 
 /**

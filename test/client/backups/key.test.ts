@@ -172,6 +172,27 @@ describe('a key rotation', () => {
 });
 
 describe('turning backups off', () => {
+  it('is noted in the storage only once, because a later upload would stop the deletion of the account', async () => {
+    const world = new World();
+    const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
+    await agreeing((options) => phone.account.turnOff(options));
+    const verbs = new Set<string>();
+    world.bucket.hook = (verb) => verbs.add(verb);
+    expect(await laptop.live(1, 'new', 3 * 24 * HOUR_MS)).toMatchObject({ kind: 'skipped' });
+    expect([...verbs]).not.toContain('put');
+  });
+
+  it('ends the successes of the other devices at once, even in an outage of the fleet', async () => {
+    const world = new World();
+    const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
+    await agreeing((options) => phone.account.turnOff(options));
+    world.fleet.stop(1, 2);
+    expect(await laptop.backups.backUp()).toMatchObject({ kind: 'failed' });
+    world.fleet.start(1, 2);
+    expect(await laptop.backups.backUp()).toMatchObject({ kind: 'skipped', message: 'Backups are off.' });
+    expect([(await phone.live(4)).urgentAlerts, phone.kinds]).toEqual([[], []]);
+  });
+
   it('ends the backups of all devices at once, even if it is done where no backups are open', async () => {
     const world = new World();
     const [phone, idle] = [await world.device('phone'), await world.phone()];
@@ -180,14 +201,13 @@ describe('turning backups off', () => {
     const cli = world.fleet.openBackupAccount('dana');
     await cli.unlock({ key: world.key });
     await agreeing((options) => cli.turnOff(options));
-    const verbs = new Set<string>();
-    world.bucket.hook = (verb) => verbs.add(verb);
+    const { uploadedBytes } = world.bucket;
     expect(await phone.live(1, 'new', HOUR_MS)).toMatchObject({
       kind: 'skipped',
       message: 'Backups are off.',
     });
     await idle.live(1, 'new', 4 * DAY_MS);
-    expect([[...verbs], idle.kinds]).toEqual([[], []]);
+    expect([world.bucket.uploadedBytes, idle.kinds]).toEqual([uploadedBytes, []]);
   });
 });
 

@@ -9,7 +9,7 @@ import type { Runner } from '../../account/runner.ts';
 import { once } from '../../account/vault/call-queue.ts';
 import { inBackground } from '../concurrency.ts';
 import { explainFileError } from '../files/file-system.ts';
-import { markKey } from './actions/maintenance.ts';
+import { markKey, markTurnedOff } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { Call, type Setup } from './call.ts';
@@ -128,6 +128,13 @@ export class CallRunner implements OpenFolder {
         return askToLoseUnsaved(backupProblemOf(error).message, accept);
       })
       .catch(actionResultOf);
+  }
+
+  /** Writes the marker at once. If that fails, the next backup does it. */
+  async afterTurnOff(): Promise<void> {
+    await this.load()
+      .then(markTurnedOff)
+      .catch(() => undefined);
   }
 
   async #readOldNote(call: Call): Promise<void> {

@@ -67,8 +67,16 @@ export class Epoch {
 
   /** The name of the marker that shows devices with an earlier key that this key exists. */
   get keyMarker(): string {
-    const zeroId = this.#signed(`${this.keyId}-${'0'.repeat(8)}-${'0'.repeat(24)}`);
-    return `${zeroId}.key`;
+    return `${this.#zeroId}.key`;
+  }
+
+  /** The name of the marker that shows other devices that the person has turned this key's backups off. */
+  get offMarker(): string {
+    return `${this.#zeroId}.off`;
+  }
+
+  get #zeroId(): string {
+    return this.#signed(`${this.keyId}-${'0'.repeat(8)}-${'0'.repeat(24)}`);
   }
 
   #signed(stem: string): string {

@@ -6,6 +6,7 @@ import { HoldfastError } from '#protocol/base';
 import { Outcome } from '../../../account/results.ts';
 import { isRetryable } from '../../../transport/retryable.ts';
 import { explainFileError } from '../../files/file-system.ts';
+import { unlessFailed } from '../../session.ts';
 import { BEYOND_LIMITS } from '../../writer/limits.ts';
 import type { Call } from '../call.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
@@ -14,7 +15,7 @@ import { filesOf } from '../state/messages.ts';
 import { backupProblemOf, hasCode, OTHER_ACCOUNT } from '../state/problems.ts';
 import type { BackupResult } from '../state/types.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
-import { checkIfDue, markKey, prune } from './maintenance.ts';
+import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { saveWithinQuota } from './quota.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
@@ -116,8 +117,10 @@ export async function backUp(call: Call, isScheduled = true): Promise<RunResult>
   if (!errors.some(mayPass)) await attempt(saveReplaced(call));
   call.progress.finish('replaced-data');
   if (isScheduled && !errors.some(mayPass)) await attempt(deliverAwaited(call));
+  const isOff = call.account.state.screen === 'off';
+  if (isOff) await markTurnedOff(call).catch(unlessFailed);
   const described = resultOf(saved, errors, call.record.aside.length > 0);
-  const result = call.account.state.screen === 'off' ? asTurnedOff(described) : described;
+  const result = isOff ? asTurnedOff(described) : described;
   await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);
   return result;
 }

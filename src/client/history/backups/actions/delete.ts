@@ -15,7 +15,7 @@ import { listOf, nameOf } from '../state/messages.ts';
 import { ask, type Permission, refuse, refuseIfRestoring } from '../state/problems.ts';
 import { clearedFor, identityOf, isForeign, type KnownBackup } from '../state/record.ts';
 import { requireOtherKeysGivenUp } from './erase.ts';
-import { noteRemoved } from './maintenance.ts';
+import { markTurnedOff, noteRemoved } from './maintenance.ts';
 
 /** How often the storage is emptied before the call gives up. Another device may just be finishing an upload. */
 const ROUNDS_MAX = 3;
@@ -122,7 +122,7 @@ export async function deleteEverything(
   );
   if (result.kind !== 'done') return result;
   await emptyStorage(call);
-  if (!isForeign(call.record, call.owner))
-    await call.update((record) => ({ ...clearedFor(record, call.owner), wasOn: true }));
+  if (!isForeign(call.record, call.owner)) await call.update((record) => clearedFor(record, call.owner));
+  await markTurnedOff(call);
   return { kind: 'done', message: 'Backups are off, and all backups are deleted.' };
 }

@@ -4,7 +4,7 @@ import { union } from '../../device-state.ts';
 import type { Damage, Pruned, PruneOptions } from '../../types.ts';
 import type { Call } from '../call.ts';
 import type { Remote } from '../remote/remote.ts';
-import { withoutSnapshots } from '../state/record.ts';
+import { isForeign, withoutSnapshots } from '../state/record.ts';
 
 const RETENTION = { keep: 7, keepDays: 30 };
 export const WEEK_MS = 7 * DAY_MS;
@@ -18,6 +18,15 @@ export async function markKey(call: Call, remote: Remote): Promise<void> {
   if (call.record.markedKey === remote.keyId || (await call.account.keysForRestore()).length < 2) return;
   await remote.markKey();
   await call.update(() => ({ markedKey: remote.keyId }), true);
+}
+
+/** Tells the other devices through the storage that backups are off, so that none reports a success any more. */
+export async function markTurnedOff(call: Call): Promise<void> {
+  const [key] = await call.account.keysForRestore();
+  const remote = key === undefined ? undefined : await call.remoteOf(key, false);
+  if (remote === undefined || call.record.turnedOffKey === remote.keyId) return;
+  await remote.markTurnedOff();
+  if (!isForeign(call.record, call.owner)) await call.update(() => ({ turnedOffKey: remote.keyId }), true);
 }
 
 export async function writePins(call: Call, remote: Remote): Promise<void> {

@@ -57,8 +57,6 @@ export async function settle(call: Call): Promise<void> {
   removeLeftovers(call);
   await settleDelivered(call);
   await removeEmptyAside(call);
-  const { canBackUp } = call.account.state;
-  if (canBackUp && !call.record.wasOn) await call.update(() => ({ wasOn: true }), true);
-  if (call.record.sinceMs === undefined && (canBackUp || (await hasAnything(call))))
+  if (call.record.sinceMs === undefined && (call.account.state.canBackUp || (await hasAnything(call))))
     await call.update(() => ({ sinceMs: call.clock() }), true);
 }

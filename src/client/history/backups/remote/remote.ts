@@ -63,6 +63,16 @@ export class Remote {
     await session.mark('floors', session.setup.keys.current.keyMarker);
   }
 
+  /** Writes the marker which makes each device with this key ask the fleet before its next backup. */
+  async markTurnedOff(): Promise<void> {
+    const session = await this.session();
+    const { offMarker } = session.setup.keys.current;
+    // A device asks the fleet anyway if there is no snapshot, and an emptied storage should stay empty.
+    if ((await session.list('snapshots')).size === 0) return;
+    // Write it only once, because any later upload stops the deletion of the account.
+    if (!(await session.list('floors')).has(offMarker)) await session.mark('floors', offMarker);
+  }
+
   async pin(snapshots: readonly string[]): Promise<void> {
     const session = await this.session();
     const catalogue = await readCatalogue(session);

@@ -228,9 +228,7 @@ function noRecentBackup({ record, account, isOverdue }: Situation): readonly Fin
   if (account.screen !== 'off')
     return [{ details, cause: record.last?.timeMs, isUrgent: true, answers: ['retry'] }];
   // Whoever has turned backups off knows it. Tell only those who may never have turned them on.
-  return record.wasOn || record.last
-    ? []
-    : [{ details, cause: 'off', isUrgent: false, answers: ['dismiss'] }];
+  return record.turnedOffKey ? [] : [{ details, cause: 'off', isUrgent: false, answers: ['dismiss'] }];
 }
 
 function unrestoredFiles({ record, isBusy }: Situation): readonly Finding[] {

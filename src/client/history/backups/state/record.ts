@@ -118,8 +118,8 @@ export interface BackupRecord {
   readonly isCheckDue?: boolean | undefined;
   /** The id of the key whose marker is in the storage. */
   readonly markedKey?: string | undefined;
-  /** True if this account has had backups on, as far as this folder has seen. */
-  readonly wasOn?: boolean | undefined;
+  /** The id of the key of which the storage has been told that its backups are off. */
+  readonly turnedOffKey?: string | undefined;
   /** The snapshot that the last question about several backups has proposed. */
   readonly proposed?: string | undefined;
   /** The snapshot of the latest restore, for its messages. */
