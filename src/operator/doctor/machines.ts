@@ -67,7 +67,11 @@ export async function checkMachines(
     else if (kind === LOG_HOST) {
       const { url, authority } = readPartners(deployment).witness;
       compareAnswer(report, revision, await ask(url, authority));
-    } else compareReports(report, revision, [...nodes.values()]);
+    } else {
+      // The setup of appliances installs no other machine, so one without an address need not exist yet.
+      const isOptional = deployment.runtime === 'appliance' && revision.machine.ssh === undefined;
+      compareReports(report, revision, [...nodes.values()], isOptional);
+    }
   }
 }
 
@@ -79,7 +83,12 @@ function compareAnswer(report: Report, revision: Revision, answer: Answer): void
   else compare(report, revision, answer.installed);
 }
 
-function compareReports(report: Report, revision: Revision, answers: readonly Answer[]): void {
+function compareReports(
+  report: Report,
+  revision: Revision,
+  answers: readonly Answer[],
+  isOptional: boolean,
+): void {
   const pages = answers.filter((answer) => typeof answer !== 'string');
   if (pages.length === 0) return report.add('warning', subjectOf(revision), 'not compared: no node answers');
   const newest = pages
@@ -89,7 +98,12 @@ function compareReports(report: Report, revision: Revision, answers: readonly An
   if (newest === undefined) {
     const { admin, name } = revision.machine;
     const next = `${admin} runs: holdfast deploy apply ${name}. If it is up to date, it reports at its next daily run.`;
-    return report.add('error', subjectOf(revision), 'no node has a report of it', next);
+    return report.add(
+      isOptional ? 'warning' : 'error',
+      subjectOf(revision),
+      'no node has a report of it',
+      next,
+    );
   }
   if (Date.now() - newest.atMs < REPORT_AGE_MAX_MS) return compare(report, revision, newest);
   report.add(
