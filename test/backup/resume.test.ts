@@ -223,6 +223,12 @@ it.each([
   await expect(restoreWithSync(once)).rejects.toMatchObject({ code: 'path' });
 });
 
+it('a restore syncs all disks where sync has no -f', async () => {
+  const script = '[ $# = 0 ] || { echo "sync: illegal option -- f" >&2; exit 1; }; echo >>"$0.log"';
+  await restoreWithSync(script, path('back'), Infinity);
+  expect(readFileSync(path('sync.log'), 'utf8')).toBe('\n\n');
+});
+
 it('a restore that cannot sync succeeds, whatever its folder is called', async () => {
   mkdirSync(path('no space left on laptop'));
   const unsupported = `echo "sync: error syncing '$2': Function not implemented" >&2; exit 1`;

@@ -26,14 +26,16 @@ interface SyncResult {
   readonly writeFailure: string | undefined;
 }
 
-/** Syncs the whole file system that has this path. */
-export function syncFileSystem(path: string): Promise<SyncResult> {
+function runSync(...args: string[]): Promise<SyncResult> {
   return new Promise((resolve) => {
-    execFile('sync', ['-f', path], { env: { ...process.env, LC_ALL: 'C' } }, (error, _, stderr) =>
+    execFile('sync', args, { env: { ...process.env, LC_ALL: 'C' } }, (error, _, stderr) =>
       resolve({ isSynced: error === null, writeFailure: writeFailureIn(stderr) }),
     );
   });
 }
+
+/** Syncs the whole file system that has this path. */
+export const syncFileSystem = (path: string): Promise<SyncResult> => runSync('-f', path);
 
 /** @throws `path` if there is a failure */
 export function requireNoWriteFailure(writeFailure: string | undefined): void {
@@ -46,5 +48,8 @@ export function requireNoWriteFailure(writeFailure: string | undefined): void {
  * @throws `path` if the disk reports a failed write
  */
 export async function requireOnDisk(folder: string): Promise<void> {
-  requireNoWriteFailure((await syncFileSystem(folder)).writeFailure);
+  const { isSynced, writeFailure } = await syncFileSystem(folder);
+  requireNoWriteFailure(writeFailure);
+  // Sync all disks where `sync` lacks `-f`, or cannot open the folder.
+  if (!isSynced) await runSync();
 }
