@@ -165,6 +165,17 @@ it.each([
   expect(restored()).toEqual(['ok', 2000]);
 });
 
+it('a database is not copied into memory if little of that is free', async () => {
+  const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
+  onTestFinished(() => rmSync(otherDisk, { recursive: true }));
+  const run = await application('PRAGMA journal_mode = wal');
+  chmodSync(path('src'), 0o777);
+  using _ = vi.spyOn(process, 'availableMemory').mockReturnValue(500_000);
+  expect(await roundTrip(() => run(COMMIT), otherDisk)).toEqual([
+    { path: 'app.db', why: expect.stringContaining('SQLITE_TMPDIR') },
+  ]);
+});
+
 it('the copy that a killed backup left beside a database is removed, and is not backed up', async () => {
   const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
   onTestFinished(() => rmSync(otherDisk, { recursive: true }));

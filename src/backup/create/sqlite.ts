@@ -123,6 +123,13 @@ async function isOwnFolder(folder: string): Promise<boolean> {
   return found !== undefined && found.uid === process.getuid?.() && (found.mode & constants.S_IWOTH) === 0;
 }
 
+/** The size of the folder in memory is only a limit. Beyond the free memory, the system would swap or kill. */
+async function roomIn(folder: string): Promise<number> {
+  const free = await statfs(folder).catch(() => undefined);
+  const bytes = free === undefined ? 0 : free.bavail * free.bsize;
+  return folder === MEMORY_FOLDER ? Math.min(bytes, process.availableMemory() / 2) : bytes;
+}
+
 /**
  * Takes a consistent snapshot of the database at `path`.
  * @param scratch a folder for temporary files, which is used if it is on the database's file system
@@ -138,8 +145,7 @@ export async function snapshotOf(path: string, scratch: string): Promise<Databas
   for (const folder of await foldersFor(path, parts[0].stat.dev, scratch)) {
     // The database's folder is still being backed up, so `removeSnapshotsBeside` clears it later.
     if (folder !== dirname(path)) await removeSnapshots(folder);
-    const free = await statfs(folder).catch(() => undefined);
-    if (free === undefined || free.bavail * free.bsize < bytes + SPARE_BYTES) continue;
+    if ((await roomIn(folder)) < bytes + SPARE_BYTES) continue;
     const snapshot = await snapshotIn(folder, path, isOpen);
     if (snapshot !== undefined) return snapshot;
   }
