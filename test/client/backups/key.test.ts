@@ -238,6 +238,23 @@ describe('the first backup after a reset', () => {
     expect([phone.photos.includes(vanished), phone.kinds]).toEqual([true, []]);
   });
 
+  it('does not compare each new file with each deleted one of its size', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    const deleted = phone.shoot('deleted', 10);
+    await phone.live(1);
+    await reset(world, phone);
+    await phone.backups.noteDeleted(deleted);
+    phone.remove(...deleted);
+    const [added] = phone.shoot('added', 1) as [string];
+    let reads = 0;
+    phone.onRead = (path) => {
+      if (path.endsWith(added)) reads += 1;
+    };
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    expect(reads).toBeLessThan(deleted.length);
+  });
+
   it('asks about a restored database that has been emptied', async () => {
     const world = new World();
     const phone = await world.usedPhone();

@@ -42,15 +42,19 @@ export async function databaseIn(
   return { name, bytes: item.bytes };
 }
 
-/** Returns the names of a snapshot's files that the device now has under another name. */
-async function renamedOnDevice(call: Call, snapshot: Snapshot): Promise<string[]> {
+/** Returns the names of those of a snapshot's missing files that the device now has under another name. */
+async function renamedOnDevice(
+  call: Call,
+  snapshot: Snapshot,
+  missing: readonly SizedItem[],
+): Promise<string[]> {
   const known = new Set(snapshot.items.map(({ name }) => name));
   const added = [...(await stampsOfFiles(call)).keys()].filter((name) => !known.has(name));
   const bySize = new Map<number, Set<string>>();
   for (const { name, bytes } of sizesOfFiles(call, added))
     bySize.set(bytes, (bySize.get(bytes) ?? new Set<string>()).add(name));
   const renamed: string[] = [];
-  for (const { name, bytes } of snapshot.items.filter(({ name }) => sizeOfFile(call, name) === undefined))
+  for (const { name, bytes } of missing)
     for (const other of bySize.get(bytes) ?? []) {
       const content = call.files.read(call.layout.pathOf(other));
       if ((await snapshot.compare(name, content, call.control).catch(() => 0)) < bytes) continue;
@@ -83,11 +87,17 @@ export async function lossSinceReset(
   const before = new Map(snapshot.items.map((item) => [item.name, item]));
   const now = new Map(sizesOfFiles(call, [...before.keys()]).map((item) => [item.name, item]));
   now.set(mainName, { name: mainName, bytes: call.files.stat(path).bytes });
-  const accountedFor = new Set([...awaitedNames(call.record), ...(await renamedOnDevice(call, snapshot))]);
+  const awaited = new Set(awaitedNames(call.record));
+  const isExplained = (name: string): boolean =>
+    awaited.has(name) || call.isDeleted(name) || layout.isExcluded(name);
+  const missing = snapshot.items.filter(
+    ({ name }) => !isExplained(name) && sizeOfFile(call, name) === undefined,
+  );
+  const renamed = new Set(await renamedOnDevice(call, snapshot, missing));
   const { files, needsRollback } = measureLoss(
     { items: before, database },
     { items: now, database: { name: mainName, bytes: usedBytes } },
-    (name) => accountedFor.has(name) || call.isDeleted(name) || layout.isExcluded(name),
+    (name) => isExplained(name) || renamed.has(name),
   );
   if (files.length === 0 && !needsRollback) return undefined;
   return { snapshot: id, timeMs: source.info.timeMs, held: [id], files, needsRollback };
