@@ -308,6 +308,28 @@ it('a backup stays on offer if the device that has restored it excludes some of 
   expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
 });
 
+it('such a backup leaves the offer once its own device has continued it', async () => {
+  const world = new World();
+  const phone = await world.device('phone');
+  const laptop = await world.phone({ device: 'laptop', exclude: ['media'] });
+  await laptop.restore();
+  await laptop.live(1);
+  await phone.live(1);
+  await laptop.live(1);
+  expect((await world.devices()).map(({ device }) => device)).toEqual(['laptop', 'phone']);
+  expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
+});
+
+it('a device that restores its own backup does not keep that on offer for newly excluded files', async () => {
+  const world = new World();
+  const phone = await world.device('phone');
+  phone.options = { ...phone.options, exclude: ['media'] };
+  phone.restart();
+  await phone.restore();
+  await phone.live(1);
+  expect(await world.devices()).toHaveLength(1);
+});
+
 it('open lists and reads the files of a snapshot, which lacks the excluded ones', async () => {
   const phone = await new World().phone({ exclude: ['cache/', '*.tmp', 'logs/a*'] });
   const kept = ['a.tmpx', 'caches', 'logs/b', 'media/cache'];

@@ -2,12 +2,12 @@
 
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
-import { lineagesOf } from '../entry.ts';
+import { type Entry, isSameDevice, lineageOf, lineagesOf } from '../entry.ts';
 import { clampTime, type DataChange, type Lineage } from '../format/record.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
 import { hasSameItems } from './contents.ts';
 import type { Base, Contents } from './descent.ts';
-import { type IsKnown, lineageByMarks } from './marks.ts';
+import { ancestorsOf, type IsKnown, lineageByMarks } from './marks.ts';
 import { asReplaced, replacedBefore } from './replaced.ts';
 
 interface Draft extends Contents {
@@ -51,10 +51,36 @@ function reasonsFor(
   };
 }
 
+/**
+ * Lists the ancestors that the parent keeps on offer although their own device has continued them. That device's
+ * later backup is on offer, and has their files.
+ */
+function continuedElsewhere(catalogue: Catalogue, { parent, marks }: Draft): string[] {
+  const { entries, ancestry, keys } = catalogue;
+  const { onOffer = [] } = lineagesOf(catalogue, parent ? [parent.id] : [])[0] ?? {};
+  if (onOffer.length === 0) return [];
+  const heads = entries.filter(
+    ({ id, status }) => status === 'ok' && keys.isCurrent(id) && ancestry.heads.includes(id),
+  );
+  const isContinued = (offered: Entry): boolean =>
+    heads.some(
+      (head) =>
+        head !== offered &&
+        isSameDevice(lineageOf(head), lineageOf(offered)) &&
+        ancestry.withAncestors([head.id]).has(offered.id),
+    );
+  return ancestorsOf(catalogue, marks)
+    .filter((ancestor) => onOffer.includes(ancestor.id) && isContinued(ancestor))
+    .map(({ id }) => id);
+}
+
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
   const { marks, parent, holds, nowMs, device, installation, damage } = draft;
   const { replacedBy, database, databaseKey, appVersion } = policy;
-  const replaces = union(draft.replaces, replacedBy ? [] : replacedBefore(catalogue, draft, nowMs));
+  const ended = replacedBy
+    ? []
+    : [...replacedBefore(catalogue, draft, nowMs), ...continuedElsewhere(catalogue, draft)];
+  const replaces = union(draft.replaces, ended);
   const byMarks = lineageByMarks(catalogue, {
     ...draft,
     replaces,
