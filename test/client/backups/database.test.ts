@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { assert, describe, expect, it, onTestFinished } from 'vitest';
 import type { AppDatabase, Query } from '../../../src/client/history/index.ts';
 import { openBackups } from '../../../src/client/history/node/index.ts';
 import type { BackupAccount } from '../../../src/client/index.ts';
@@ -259,26 +259,108 @@ describe('Backups', () => {
     expect(await backups.backUp()).toMatchObject({ kind: 'done', urgentAlerts: [] });
   });
 
-  it('takes a restored database as its own, although that names the person’s former user id', async () => {
-    const world = new World();
-    const appOf = async (userId: string) => {
-      const [phone, root] = [new Phone(world), newFolder()];
-      phone.userId = userId;
-      const withConnection: AppDatabase['withConnection'] = (use) =>
-        use((sql) => phone.database.prepare(sql).all());
-      phone.options = {
-        folder: root,
-        database: { path: phone.path, withConnection, whileClosed: (replace) => replace() },
+  describe('with a database outside the folder', () => {
+    async function appOf(world: World, userId: string, beforeLoan = () => {}) {
+      const phone = new Phone(world);
+      const folder = newFolder();
+      const withConnection: AppDatabase['withConnection'] = (use) => {
+        beforeLoan();
+        return use((sql) => phone.database.prepare(sql).all());
       };
+      const whileClosed: AppDatabase['whileClosed'] = (replace) => {
+        phone.close();
+        return replace();
+      };
+      phone.userId = userId;
+      phone.options = { folder, database: { path: phone.path, withConnection, whileClosed } };
       phone.restart();
+      if (!world.key) await world.phone();
       await phone.account.unlock({ key: world.key });
-      return phone;
-    };
-    await world.phone();
-    expect(await (await appOf('former')).live(1)).toMatchObject({ kind: 'done' });
-    const phone = await appOf('present');
-    await phone.restore();
-    expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+      /** Opens the backups of another person, who has no key. */
+      const ofErin = () =>
+        openBackups({
+          ...{ account: world.fleet.openBackupAccount('erin'), remote: world.bucket.storage() },
+          ...{ folder, stateFolder: newFolder(), database: phone.options.database },
+        });
+      return { phone, folder, ofErin };
+    }
+
+    it('takes a restored database as its own, although that names the person’s former user id', async () => {
+      const world = new World();
+      expect(await (await appOf(world, 'former')).phone.live(1)).toMatchObject({ kind: 'done' });
+      const { phone } = await appOf(world, 'present');
+      await phone.restore();
+      expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    });
+
+    it('does so also if the restore ends with a backup', async () => {
+      const world = new World();
+      await (await appOf(world, 'former')).phone.live(1);
+      const { phone } = await appOf(world, 'present');
+      await phone.live(1);
+      await phone.answer('other-backup', 'restore');
+      expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    });
+
+    it('does so also if the database does not open just after the restore', async () => {
+      const world = new World();
+      await (await appOf(world, 'former')).phone.live(1);
+      let isBusy = true;
+      const { phone } = await appOf(world, 'present', () => assert(!isBusy));
+      expect(await phone.restore()).toMatchObject({ kind: 'done' });
+      isBusy = false;
+      expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    });
+
+    it('ends the alert once a restore has replaced a database whose owner is unreadable', async () => {
+      const { phone } = await appOf(new World(), 'dana');
+      await phone.live(1);
+      const [{ rootpage }] = phone.database
+        .prepare("SELECT rootpage FROM sqlite_master WHERE name = 'holdfast_owner'")
+        .all() as [{ rootpage: number }];
+      phone.close();
+      writeFileSync(phone.path, readFileSync(phone.path).fill(7, 4096 * (rootpage - 1), 4096 * rootpage));
+      await phone.backups.backUp();
+      await phone.answer('corrupt-database', 'restore');
+      expect(phone.kinds).toEqual([]);
+    });
+
+    it('does not upload another account’s database as replaced data because it was busy', async () => {
+      const world = new World();
+      await world.device('old');
+      let failuresLeft = 0;
+      const { phone, folder, ofErin } = await appOf(world, 'dana', () => assert(failuresLeft-- <= 0));
+      phone.say('erin', 10);
+      await ofErin().backUp();
+      rmSync(folder, { recursive: true });
+      failuresLeft = 2;
+      await phone.backups.restore({ accept: ['device-data'] });
+      expect([phone.count('erin'), (await world.find('erin')).messages]).toEqual([10, 0]);
+      expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'other-account' });
+    });
+
+    it('does not note an account without a key as the owner of release 0.8’s database', async () => {
+      const { phone, folder, ofErin } = await appOf(new World(), 'dana');
+      await phone.live(1);
+      const path = join(folder, '.holdfast-backups/record');
+      const { owner: _, ...record } = JSON.parse(readFileSync(path, 'utf8'));
+      writeFileSync(path, `${JSON.stringify(record)}\n`);
+      phone.database.exec('DROP TABLE holdfast_owner');
+      await ofErin().backUp();
+      expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    });
+
+    it.each([
+      ['goes on if another account has only looked at the emptied folder', [], 'done'],
+      ['does not take the files that another account has put there', ['photo.jpg'], 'skipped'],
+    ])('%s', async (_, files, kind) => {
+      const { phone, folder, ofErin } = await appOf(new World(), 'dana');
+      await phone.live(1);
+      rmSync(folder, { recursive: true });
+      await ofErin().status();
+      for (const name of files) writeFileSync(join(folder, name), 'erin');
+      expect(await phone.live(1)).toMatchObject({ kind });
+    });
   });
 
   it('backs up and restores a folder without a database', async () => {

@@ -13,7 +13,7 @@ import { markKey, markTurnedOff } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { Call, type Setup } from './call.ts';
-import { claimDatabase, claimFolder } from './local/owner.ts';
+import { claimDatabase, claimFolder, reclaimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
 import type { BackupsCallOptions } from './options.ts';
 import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuse } from './state/problems.ts';
@@ -82,11 +82,13 @@ export class CallRunner implements OpenFolder {
     };
     const call = new Call(this.#setup, { signal, onProgress: report });
     const turn = async (): Promise<T> => {
+      // Work that takes any folder borrows no connection here, because `status` runs before the app opens its database.
+      const readsOwner = work !== ifForeign;
       await claimFolder(call);
+      if (readsOwner) await reclaimFolder(call);
       if (isForeign(call.record, owner)) return ifForeign(call);
       await settle(call);
-      // Work that takes any folder borrows no connection here, because `status` runs before the app opens its database.
-      if (work !== ifForeign) await claimDatabase(call, call.record.restoredFrom !== undefined);
+      if (readsOwner) await claimDatabase(call, call.record.restoredFrom !== undefined);
       if (isForeign(call.record, owner)) return ifForeign(call);
       await this.#readOldNote(call);
       return work(call).finally(() => this.publisher.oldRestore && this.#readOldNote(call));

@@ -109,6 +109,8 @@ export async function replaceData(
   if (isOverData) requireReplacement(source.info, accept);
   const replacesMain = isOverData && staged !== undefined;
   const marked = replacesMain ? await markPresentData(call) : undefined;
+  // The database was only busy, and may be another account's. Replacing it would upload it.
+  if (marked && hasCode(call.claimFailure, 'store-unavailable')) throw call.claimFailure;
   // A log also stays if a read-only connection is closed last. Then the app has opened the database anew since.
   const closesAll = leftStamp !== undefined && leftStamp !== (sharedMemoryOf(call)?.stamp ?? '');
   const aside = asideOf(call, marked, markOf(source.entry));

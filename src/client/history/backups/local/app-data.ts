@@ -42,7 +42,7 @@ export async function hasData(call: Call): Promise<boolean> {
   return database === undefined && hasFiles(call);
 }
 
-async function hasFiles(call: Call): Promise<boolean> {
+export async function hasFiles(call: Call): Promise<boolean> {
   const { folder } = call.layout;
   if (call.files.find(folder) === undefined) return false;
   const list = listFiles(call);

@@ -13,7 +13,7 @@ import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
 import { lend } from './lend.ts';
-import { addMark, claim, describe, type Marks } from './marks.ts';
+import { addMark, claim, describe, type Marks, ownerIn } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint on one loan. Another connection may write between the checkpoint and the
@@ -137,6 +137,14 @@ export class Database {
   /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
   claim(owner: string, takesOver: boolean): Promise<string> {
     return this.#whenFree((connection) => claim(connection, owner, takesOver));
+  }
+
+  /** Returns the owner that the database names, unless it has none or cannot be read. */
+  owner(): Promise<string | undefined> {
+    return this.#whenFree(ownerIn).catch((error) => {
+      if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
+      return undefined;
+    });
   }
 
   /** Tells whether the app can read its database. */

@@ -34,6 +34,11 @@ export function* addMark(connection: Connection): Steps<void> {
   yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
 }
 
+export function* ownerIn(connection: Connection): Steps<string | undefined> {
+  const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
+  return hasTable ? (yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`))[0] : undefined;
+}
+
 /**
  * Notes the database's owner, unless it names another.
  * @param owner in hex
@@ -41,8 +46,7 @@ export function* addMark(connection: Connection): Steps<void> {
  * @returns the owner that it names afterwards
  */
 export function* claim(connection: Connection, owner: string, takesOver: boolean): Steps<string> {
-  const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
-  const [found] = hasTable ? yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`) : [];
+  const found = yield* ownerIn(connection);
   if (found === owner || (found !== undefined && !takesOver)) return found;
   yield* connection.transaction(writeOwner(connection, owner));
   return owner;
