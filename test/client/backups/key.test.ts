@@ -238,6 +238,44 @@ describe('the first backup after a reset', () => {
     expect([phone.photos.includes(vanished), phone.kinds]).toEqual([true, []]);
   });
 
+  it('does not take a renamed file for vanished if it is aborted while it compares them', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    await reset(world, phone);
+    renameSync(join(phone.folder, phone.photos[0]!), join(phone.folder, 'moved.jpg'));
+    const controller = new AbortController();
+    phone.onRead = (path) => {
+      if (path.endsWith('moved.jpg')) controller.abort();
+    };
+    expect(await phone.backups.backUp({ signal: controller.signal })).toMatchObject({ kind: 'failed' });
+    await phone.live(1);
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('does not ask about deleted files that the app now excludes', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    await reset(world, phone);
+    phone.options = { exclude: ['media'] };
+    phone.restart();
+    phone.remove('media');
+    expect([(await phone.live(1)).kind, phone.kinds]).toEqual(['done', []]);
+  });
+
+  it('does not ask about files that a restore has yet to bring', async () => {
+    const world = new World();
+    const old = await world.device('old');
+    const phone = await world.phone();
+    phone.leaveNoRoomForFiles();
+    await phone.restore();
+    await reset(world, phone);
+    await phone.live(1);
+    expect(phone.kinds).not.toContain('vanished-files');
+    phone.onWrite = undefined;
+    await phone.live(1);
+    expect(phone.digests).toEqual(old.digests);
+  });
+
   it('does not compare each new file with each deleted one of its size', async () => {
     const world = new World();
     const phone = await world.device('phone');

@@ -12,6 +12,7 @@ import type { ReportedLoss } from '../../writer/policy.ts';
 import type { Call } from '../call.ts';
 import { sizeOfFile, sizesOfFiles, stampsOfFiles } from '../local/app-data.ts';
 import { SQLITE_HEADER } from '../local/database-key.ts';
+import { hasCode } from '../state/problems.ts';
 import { awaitedNames } from '../state/record.ts';
 import type { Remote } from './remote.ts';
 import { findSource, openSource } from './sources.ts';
@@ -42,6 +43,12 @@ export async function databaseIn(
   return { name, bytes: item.bytes };
 }
 
+/** An unreadable file matches nothing. An abort must not count as that, or it would raise an alert. */
+function unlessAborted(error: unknown): number {
+  if (hasCode(error, 'aborted')) throw error;
+  return 0;
+}
+
 /** Returns the names of those of a snapshot's missing files that the device now has under another name. */
 async function renamedOnDevice(
   call: Call,
@@ -57,7 +64,7 @@ async function renamedOnDevice(
   for (const { name, bytes } of missing)
     for (const other of bySize.get(bytes) ?? []) {
       const content = call.files.read(call.layout.pathOf(other));
-      if ((await snapshot.compare(name, content, call.control).catch(() => 0)) < bytes) continue;
+      if ((await snapshot.compare(name, content, call.control).catch(unlessAborted)) < bytes) continue;
       renamed.push(name);
       bySize.get(bytes)?.delete(other);
       break;
