@@ -320,6 +320,17 @@ it('such a backup leaves the offer once its own device has continued it', async 
   expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
 });
 
+it('an earlier day does not come on offer because the restoring device excludes some of its files', async () => {
+  const world = new World();
+  const phone = await world.device('phone');
+  const earlier = await phone.newestId();
+  await phone.live(1);
+  const laptop = await world.phone({ device: 'laptop', exclude: ['media'] });
+  await laptop.restore(earlier);
+  await laptop.live(1);
+  expect((await world.devices()).map(({ id }) => id)).not.toContain(earlier);
+});
+
 it('a device that restores its own backup does not keep that on offer for newly excluded files', async () => {
   const world = new World();
   const phone = await world.device('phone');
