@@ -10,6 +10,7 @@ import { unlessFailed } from '../../session.ts';
 import { BEYOND_LIMITS } from '../../writer/limits.ts';
 import type { Call } from '../call.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
+import { claimDatabase } from '../local/owner.ts';
 import { namesOfSkipped } from '../local/skipped.ts';
 import { filesOf } from '../state/messages.ts';
 import { backupProblemOf, hasCode, OTHER_ACCOUNT } from '../state/problems.ts';
@@ -50,6 +51,8 @@ async function save(call: Call, onSaved: (saved: Saved) => void, maintains: bool
   const remote = await call.remoteForBackup('always');
   await markKey(call, remote);
   await adoptOldNote(call);
+  // This call may have restored the database. After this backup, no later call could tell.
+  if (call.record.restoredFrom !== undefined) await claimDatabase(call, true);
   // Note the backup as interrupted until it ends.
   if (await hasData(call)) await call.update(({ problem = INTERRUPTED }) => ({ problem }));
   const snapshot = async (): Promise<Saved> => {

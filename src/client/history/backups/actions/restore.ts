@@ -14,7 +14,6 @@ import type { Call } from '../call.ts';
 import { hasData, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
 import { removeEmptyAside } from '../local/aside.ts';
 import { MARKS_FILE } from '../local/layout.ts';
-import { claimDatabase } from '../local/owner.ts';
 import { removeLeftovers, removePartialFiles } from '../local/settle.ts';
 import { findSource, openSource, type Source } from '../remote/sources.ts';
 import { filesOf, nameOf, skippedIn } from '../state/messages.ts';
@@ -119,8 +118,6 @@ export async function beginRestore(call: Call, wish: Wish): Promise<void> {
     });
     if (fetched !== undefined) {
       await replaceData(call, { ...fetched, source, stamps }, accept);
-      // Claim it now, because a backup in this call would make the next call forget that it was restored.
-      await claimDatabase(call, true);
       return removeLeftovers(call);
     }
     await abandon(call);
