@@ -130,13 +130,21 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     expect(prompts() - promptsBefore).toBe(24);
     expect(await invocations()).toEqual(before);
     expect(await operator.type(begin)).toContain('restored already');
-    expect(await operator.type('holdfast doctor')).toMatch(/only for a trial.*holdfast deploy spare node-1/s);
+    expect(await doctor()).toMatch(
+      /only for a trial.*error +files of node-1.*deploy apply node-1.*holdfast deploy spare node-1/s,
+    );
     await fleet.useNewDevice();
     await fleet.expectBackupOpens();
   });
 
-  // The rest restores the fleet twice more, in less usual ways.
-  if (!isLong) return;
+  // The long tests need the hosts' earlier files. They restore the fleet twice more, in less usual ways.
+  if (!isLong) {
+    test('apply installs the changed entry, and doctor then finds no difference on the nodes', async () => {
+      await fleet.apply(`holdfast deploy apply ${NODES.join(' ')}`);
+      expect((await doctor()).match(/^ok +files of node-\d/gm)).toHaveLength(NODES.length);
+    });
+    return;
+  }
 
   test('the last release opens the key while no site has a spare', async () => {
     const onDevice = onLastRelease(operator);
