@@ -205,7 +205,10 @@ it(
     expect(await recover(`${link}, ${code}`)).toContain('cooling-off');
     const { out } = await terminal.run(['status']);
     expect(out).toMatch(/You asked your contacts for help. You can continue on .*holdfast contact recover/);
-    expect(out).not.toContain('URGENT');
+    // Only the page's change of the contacts is urgent here, and not this device's own request.
+    expect(out.match(/URGENT: .*/g)).toEqual([
+      expect.stringContaining('Another device changed your recovery contacts'),
+    ]);
     const other = new Device(join(root, 'other'));
     await other.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'erin']);
     expect((await other.run(['status'])).out).toContain('URGENT: A recovery with the help of your contacts');
