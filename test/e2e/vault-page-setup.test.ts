@@ -230,7 +230,9 @@ it(
       0,
     );
     await terminal.json(['contact', 'add', 'Max', '--wait', '1'], { passcode: PIN });
-    await expect.poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 }).toBe('');
+    await expect
+      .poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 })
+      .toBe('depositing the backup key under the new passcode\n');
 
     const left = await terminal.json(['contact', 'remove', 'Eve', '--needed', '1', '--yes'], {
       passcode: '551902',
