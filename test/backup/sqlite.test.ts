@@ -150,22 +150,27 @@ it("without room for a database snapshot, a commit between copying the database'
 });
 
 it.each([
-  ['a private folder is copied beside the original', 0o700, true],
-  ['a folder that everybody can write is copied into memory', 0o777, false],
-])('a database in %s, and not to another file system', async (_, mode, isBeside) => {
-  const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
-  onTestFinished(() => rmSync(otherDisk, { recursive: true }));
+  ['in memory if it fits', 0o700, 1e10, []],
+  ['beside the original if memory is short', 0o700, 500_000, ['src']],
+  [
+    'in the scratch folder only if others can write to the original’s folder too',
+    0o777,
+    500_000,
+    ['scratch'],
+  ],
+])('the plaintext copy of a database is made %s', async (_name, mode, freeBytes, written) => {
   const run = await application('PRAGMA journal_mode = wal');
   chmodSync(path('src'), mode);
-  for (const folder of [otherDisk, path('src')]) utimesSync(folder, 0, 0);
-  expect(await roundTrip(() => run(COMMIT), otherDisk)).toEqual([]);
-  expect(statSync(otherDisk).mtimeMs).toBe(0);
-  expect(statSync(path('src')).mtimeMs > 0).toBe(isBeside);
+  using _ = vi.spyOn(process, 'availableMemory').mockReturnValue(freeBytes);
+  const folders = ['src', 'scratch'];
+  for (const folder of folders) utimesSync(path(folder), 0, 0);
+  expect(await roundTrip(() => run(COMMIT))).toEqual([]);
+  expect(folders.filter((folder) => statSync(path(folder)).mtimeMs > 0)).toEqual(written);
   expect(readdirSync(path('back'))).toEqual(['app.db']);
   expect(restored()).toEqual(['ok', 2000]);
 });
 
-it('a database is not copied into memory if little of that is free', async () => {
+it('a database is not copied to another file system, even if memory is short', async () => {
   const otherDisk = mkdtempSync('/dev/shm/holdfast-state-');
   onTestFinished(() => rmSync(otherDisk, { recursive: true }));
   const run = await application('PRAGMA journal_mode = wal');

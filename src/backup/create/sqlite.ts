@@ -8,8 +8,8 @@
  * are copied, and the copy counts only if none of them changed meanwhile. SQLite reads such a copy as it does
  * after a power cut.
  *
- * Snapshots are plaintext, because SQLite writes them. So they stay on the database's own file system or in
- * memory, and reach no disk that is less protected than the original. They lie in a folder that only this user
+ * Snapshots are plaintext, because SQLite writes them. So they stay in memory or on the database's own file
+ * system, and reach no disk that is less protected than the original. They lie in a folder that only this user
  * can enter, and are unlinked as soon as they are open.
  */
 import { type BigIntStats, closeSync, constants, lstatSync, openSync, readSync } from 'node:fs';
@@ -102,7 +102,8 @@ async function onlineBackup(path: string | Buffer, copy: string): Promise<void> 
 export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })[];
 
 /**
- * Lists the folders that may hold a snapshot of the database, the best one first.
+ * Lists the folders that may hold a snapshot of the database, the best one first. The scratch folder comes last,
+ * because a file system may encrypt only some of its folders, as with fscrypt.
  * @param device identifies the database's file system
  */
 async function foldersFor(path: string, device: bigint, scratch: string): Promise<string[]> {
@@ -110,11 +111,11 @@ async function foldersFor(path: string, device: bigint, scratch: string): Promis
   if (chosen) return [chosen];
   const isOnSameFileSystem = async (folder: string) =>
     (await stat(folder, { bigint: true }).catch(() => undefined))?.dev === device;
-  if (await isOnSameFileSystem(scratch)) return [scratch];
+  const folders = [MEMORY_FOLDER];
   const beside = dirname(path);
-  return (await isOnSameFileSystem(beside)) && (await isOwnFolder(beside))
-    ? [beside, MEMORY_FOLDER]
-    : [MEMORY_FOLDER];
+  if ((await isOnSameFileSystem(beside)) && (await isOwnFolder(beside))) folders.push(beside);
+  if (await isOnSameFileSystem(scratch)) folders.push(scratch);
+  return folders;
 }
 
 /** In a folder of another user or of everybody, somebody could replace the snapshot's folder by a link. */
@@ -132,7 +133,7 @@ async function roomIn(folder: string): Promise<number> {
 
 /**
  * Takes a consistent snapshot of the database at `path`.
- * @param scratch a folder for temporary files, which is used if it is on the database's file system
+ * @param scratch a folder for temporary files, which may be used if it is on the database's file system
  * @returns open files, which the caller closes; undefined if the database is dormant, or no snapshot could be
  *   made
  */
