@@ -201,7 +201,7 @@ it(
 
     const recover = async (codes: string) =>
       (await terminal.run(['contact', 'recover'], { codes, 'new-passcode': '551902' })).err;
-    expect(await recover(link)).toContain('You need the codes of 2 contacts, and have 1.');
+    expect((await recover(link)).match(/You need the codes of 2 contacts, and have 1\./g)).toHaveLength(1);
     expect(await recover(`${link}, ${code}`)).toContain('cooling-off');
     const { out } = await terminal.run(['status']);
     expect(out).toMatch(/You asked your contacts for help. You can continue on .*holdfast contact recover/);

@@ -6,7 +6,6 @@ import { plainLine, print, printJson, say } from '#platform/output';
 import { askFor, askForNew, seconds } from '#platform/prompts';
 import { systemClock } from '#protocol/base';
 import { manageContacts, recoverByContacts } from '../device/account/contacts.ts';
-import { askOnce } from '../device/account/unlock.ts';
 import { contactLink, newContactCard } from '../device/contacts/link.ts';
 import { describeSeconds } from '../device/format.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
@@ -105,11 +104,9 @@ function recover(): Command {
     .action(async (options: CommonOptions & { codesFd?: number; newPasscodeFd?: number }) => {
       const { codesFd, newPasscodeFd } = options;
       const ask = askFor("A contact's code or link", codesFd, '--codes-fd');
-      const askCodes = codesFd === undefined ? ask : askOnce(ask);
+      const source = { ask: async () => splitCodes(await ask()), isInteractive: codesFd === undefined };
       const askNew = askForNew('New passcode', newPasscodeFd, '--new-passcode-fd');
-      await inAccount(options, (session) =>
-        recoverByContacts(session, async () => splitCodes(await askCodes()), askNew),
-      );
+      await inAccount(options, (session) => recoverByContacts(session, source, askNew));
       if (options.json) printJson({ recovered: true });
       else print('Your passcode is changed. Backups made so far open with the new one.');
     });

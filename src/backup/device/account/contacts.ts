@@ -59,18 +59,23 @@ function describeLoss(before: Contacts, { show, needed = before.needed }: Contac
   return `${reused}The code that this contact has now stops working. ${describeThreshold(before.needed, needed, left)}`;
 }
 
+export interface CodeSource {
+  readonly ask: () => Promise<readonly string[]>;
+  /** Whether it can be asked for further codes. */
+  readonly isInteractive: boolean;
+}
+
 /**
  * Asks for the key with the codes of contacts. After the waiting time it sets a new passcode.
- * @param askCodes returns further codes, or none if there are no more
  * @throws `cooling-off` while it waits; `cancelled`; `missing` for too few codes; `not-found`
  */
 export async function recoverByContacts(
   session: Session,
-  askCodes: () => Promise<readonly string[]>,
+  source: CodeSource,
   askNew: NewSecretPrompt,
 ): Promise<void> {
   await readState(session);
-  const result = await askUntilEnough(session, askCodes);
+  const result = await askUntilEnough(session, source);
   if (result.kind === 'wait' && result.cause === undefined) {
     const secondsLeft = Math.ceil((result.untilMs - systemClock()) / 1000);
     const when = describeWait(secondsLeft, systemClock());
@@ -93,15 +98,12 @@ const isTooFew = (result: ActionResult): boolean =>
   result.kind === 'refused' && result.reason === 'too-few-contacts';
 
 /** Asks for further codes for as long as each brings one more contact. */
-async function askUntilEnough(
-  { account, log }: Session,
-  askCodes: () => Promise<readonly string[]>,
-): Promise<ActionResult> {
+async function askUntilEnough({ account, log }: Session, source: CodeSource): Promise<ActionResult> {
   const contactCodes: string[] = [];
   for (let last = ''; ;) {
-    contactCodes.push(...(await askCodes()));
+    contactCodes.push(...(await source.ask()));
     const result = await account.unlock({ contactCodes });
-    if (!isTooFew(result) || result.message === last) return result;
+    if (!isTooFew(result) || !source.isInteractive || result.message === last) return result;
     last = result.message;
     log(last);
   }
