@@ -312,7 +312,7 @@ describe('Backups', () => {
       expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
     });
 
-    it('ends the alert once a restore has replaced a database whose owner is unreadable', async () => {
+    it('asks before it replaces a database whose owner is unreadable, and then ends the alert', async () => {
       const { phone } = await appOf(new World(), 'dana');
       await phone.live(1);
       const [{ rootpage }] = phone.database
@@ -321,6 +321,10 @@ describe('Backups', () => {
       phone.close();
       writeFileSync(phone.path, readFileSync(phone.path).fill(7, 4096 * (rootpage - 1), 4096 * rootpage));
       await phone.backups.backUp();
+      const { id } = phone.alert('corrupt-database');
+      expect(await phone.backups.answer(id, 'restore', { accept: ['device-data'] })).toMatchObject({
+        losses: ['device-data', 'other-account-data'],
+      });
       await phone.answer('corrupt-database', 'restore');
       expect(phone.kinds).toEqual([]);
     });
@@ -350,16 +354,60 @@ describe('Backups', () => {
       expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
     });
 
-    it.each([
-      ['goes on if another account has only looked at the emptied folder', [], 'done'],
-      ['does not take the files that another account has put there', ['photo.jpg'], 'skipped'],
-    ])('%s', async (_, files, kind) => {
-      const { phone, folder, ofErin } = await appOf(new World(), 'dana');
+    it.each([[[]], [['photo.jpg']]])(
+      'asks if another account has taken the emptied folder, with the files %j',
+      async (files) => {
+        const { phone, folder, ofErin } = await appOf(new World(), 'dana');
+        await phone.live(1);
+        rmSync(folder, { recursive: true });
+        await ofErin().status();
+        for (const name of files) writeFileSync(join(folder, name), 'erin');
+        expect(await phone.live(1)).toMatchObject({
+          kind: 'skipped',
+          urgentAlerts: [{ kind: 'other-account' }],
+        });
+        await phone.answer('other-account', 'adopt');
+        expect(await phone.live(1)).toMatchObject({ kind: 'done' });
+      },
+    );
+
+    /** Puts a database of Erin's, who has a folder of her own, in the place of the phone's. */
+    async function leaveErinsDatabase(world: World, phone: Phone): Promise<void> {
+      phone.close();
+      phone.remove('');
+      phone.say('erin', 10);
+      const account = world.fleet.openBackupAccount('erin');
+      const folders = { folder: newFolder(), stateFolder: newFolder() };
+      await openBackups({ account, remote: world.bucket.storage(), ...phone.options, ...folders }).backUp();
+    }
+
+    it.each(['backUp', 'erase', 'restore'] as const)(
+      '%s uploads nothing of another account’s database that has replaced a restored one',
+      async (name) => {
+        const world = new World();
+        await world.device('old');
+        const { phone } = await appOf(world, 'dana');
+        await phone.restore();
+        await leaveErinsDatabase(world, phone);
+        const { uploadedBytes } = world.bucket;
+        const result = await (name === 'backUp'
+          ? phone.backups.backUp()
+          : agreeing((options) => phone.backups[name](options)));
+        expect(result.message).toContain('belongs to another account');
+        expect([world.bucket.uploadedBytes, phone.kinds]).toEqual([uploadedBytes, ['other-account']]);
+      },
+    );
+
+    it('keeps the folder its owner’s, and goes on once the app has deleted the other account’s database', async () => {
+      const world = new World();
+      const { phone } = await appOf(world, 'dana');
       await phone.live(1);
-      rmSync(folder, { recursive: true });
-      await ofErin().status();
-      for (const name of files) writeFileSync(join(folder, name), 'erin');
-      expect(await phone.live(1)).toMatchObject({ kind });
+      await leaveErinsDatabase(world, phone);
+      await phone.backups.backUp();
+      phone.close();
+      phone.remove('');
+      await phone.restore();
+      expect([phone.count('new'), phone.kinds]).toEqual([20, []]);
     });
   });
 

@@ -1,5 +1,5 @@
 /** Tests when backups ask the fleet, and how they follow a rotation or a sign-out. */
-import { renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { agreeing, Phone } from './phone.ts';
@@ -78,6 +78,17 @@ describe('a key rotation', () => {
     world.fleet.stop(1, 2);
     expect(await stolen.live(1, 'late', HOUR_MS)).toMatchObject({ kind: 'failed' });
     expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
+  });
+
+  it('does not bring back a folder that the app deletes while the marker is written', async () => {
+    const world = new World();
+    const phone = await world.device('phone');
+    phone.close();
+    world.bucket.hook = (verb) => verb === 'put' && phone.remove('');
+    await phone.account.reportLostDevice('271828');
+    await vi.waitUntil(() => markersIn(world).length === 1);
+    await phone.backups.list();
+    expect(existsSync(phone.folder)).toBe(false);
   });
 
   it('stops the old phone’s backups at once, even if it is done where no backups are open', async () => {

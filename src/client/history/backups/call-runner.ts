@@ -9,21 +9,19 @@ import type { Runner } from '../../account/runner.ts';
 import { once } from '../../account/vault/call-queue.ts';
 import { inBackground } from '../concurrency.ts';
 import { explainFileError } from '../files/file-system.ts';
-import { markKey, markTurnedOff } from './actions/maintenance.ts';
+import { markTurnedOff, needsMarker } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { Call, type Setup } from './call.ts';
-import { claimDatabase, claimFolder, reclaimFolder } from './local/owner.ts';
+import { claimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
 import type { BackupsCallOptions } from './options.ts';
-import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuse } from './state/problems.ts';
+import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuseForeign } from './state/problems.ts';
 import { isForeign } from './state/record.ts';
 import type { BackupsProgress } from './state/types.ts';
 import { BackupsPublisher } from './state-publisher.ts';
 
 type Work<T> = (call: Call) => Promise<T>;
-
-const refuseForeign = (): never => refuse('other-account', OTHER_ACCOUNT);
 
 /** Rounds a progress to what a screen shows, so that subscribers are not called for each chunk. */
 const stepOf = ({ phase, bytes, totalBytes }: BackupsProgress): string =>
@@ -34,6 +32,8 @@ export class CallRunner implements OpenFolder {
   readonly account: Runner;
   readonly publisher: BackupsPublisher;
   readonly #setup: Setup;
+  /** The id of the key whose marker this object has written. */
+  #markedKey: string | undefined;
 
   constructor(setup: Setup) {
     this.#setup = setup;
@@ -82,14 +82,9 @@ export class CallRunner implements OpenFolder {
     };
     const call = new Call(this.#setup, { signal, onProgress: report });
     const turn = async (): Promise<T> => {
-      // Work that takes any folder borrows no connection here, because `status` runs before the app opens its database.
-      const readsOwner = work !== ifForeign;
       await claimFolder(call);
-      if (readsOwner) await reclaimFolder(call);
       if (isForeign(call.record, owner)) return ifForeign(call);
       await settle(call);
-      if (readsOwner) await claimDatabase(call, call.record.restoredFrom !== undefined);
-      if (isForeign(call.record, owner)) return ifForeign(call);
       await this.#readOldNote(call);
       return work(call).finally(() => this.publisher.oldRestore && this.#readOldNote(call));
     };
@@ -144,13 +139,19 @@ export class CallRunner implements OpenFolder {
     this.publisher.oldRestore = note && (note.hasDatabase ? 'files' : 'database');
   }
 
-  /** Writes the marker of a new key at once. If that fails, the next backup does it. */
+  /**
+   * Writes the marker of a new key at once. If that fails, the next backup does it. This writes nothing on the
+   * device, because the app cannot wait for it, and may be deleting the folder.
+   */
   async #followAccount(): Promise<void> {
     const { screen, canBackUp, isBusy } = this.#setup.options.account.state;
     if (screen === 'signed-out') return this.#setup.store.forget();
     const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;
     if (key === undefined) return;
     const call = await this.load();
-    await markKey(call, await call.remoteOf(key));
+    const remote = await call.remoteOf(key, false);
+    if (this.#markedKey === remote.keyId || !(await needsMarker(call, remote))) return;
+    await remote.markKey();
+    this.#markedKey = remote.keyId;
   }
 }

@@ -57,8 +57,6 @@ export class Call implements Setup {
   readonly files: FileSystem;
   readonly database: Database | undefined;
   readonly clock: () => number;
-  /** Set if the database's owner could not be checked. This call then does not back it up. */
-  claimFailure: Error | undefined;
   #deleted = { names: EMPTY_RECORD.deleted, matches: matcherOf([]) };
 
   constructor(

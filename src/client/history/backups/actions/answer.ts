@@ -14,6 +14,7 @@ import {
   type BackupRecord,
   type Change,
   clearedFor,
+  isForeign,
   withAwaited,
   withDeleted,
   withLosses,
@@ -190,7 +191,7 @@ const adopt: Handler = async (call, _, { accept }) => {
   const message =
     'The data on this device will become part of this account’s backups. Continue only if it is your own.';
   requireConsent('other-account-data', message, accept);
-  await call.update((record) => clearedFor(record, call.owner));
+  await call.update((record) => (isForeign(record, call.owner) ? clearedFor(record, call.owner) : {}));
   await claimDatabase(call, true);
   await backUp(call);
   return DONE;

@@ -13,7 +13,7 @@ import { hasData, withPreparedData } from '../local/app-data.ts';
 import { claimDatabase } from '../local/owner.ts';
 import { namesOfSkipped } from '../local/skipped.ts';
 import { filesOf } from '../state/messages.ts';
-import { backupProblemOf, hasCode, OTHER_ACCOUNT } from '../state/problems.ts';
+import { backupProblemOf, hasCode, OTHER_ACCOUNT, unlessUnavailable } from '../state/problems.ts';
 import type { BackupResult } from '../state/types.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
 import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
@@ -34,7 +34,7 @@ export const FOREIGN_RESULT: RunResult = {
   problem: {
     code: 'not-allowed',
     message: OTHER_ACCOUNT,
-    detail: 'the folder’s record names another "userId"',
+    detail: 'the folder’s record, or the database, names another "userId"',
   },
   isRetryable: false,
 };
@@ -48,11 +48,14 @@ const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error
  */
 async function save(call: Call, onSaved: (saved: Saved) => void, maintains: boolean): Promise<void> {
   // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
-  const remote = await call.remoteForBackup('always');
+  const remote = await call.remoteForBackup('always').catch(async (error) => {
+    // Note the owner even without a key, because the next account on this device may have one.
+    await claimDatabase(call).catch(unlessUnavailable);
+    throw error;
+  });
   await markKey(call, remote);
   await adoptOldNote(call);
-  // This call may have restored the database. After this backup, no later call could tell.
-  if (call.record.restoredFrom !== undefined) await claimDatabase(call, true);
+  await claimDatabase(call);
   // Note the backup as interrupted until it ends.
   if (await hasData(call)) await call.update(({ problem = INTERRUPTED }) => ({ problem }));
   const snapshot = async (): Promise<Saved> => {
@@ -115,6 +118,7 @@ export async function backUp(call: Call, isScheduled = true): Promise<RunResult>
   expectReplaced(call);
   if (isScheduled) expectAwaited(call);
   await attempt(save(call, onSaved, isScheduled));
+  if (call.record.hasForeignDatabase) return FOREIGN_RESULT;
   // Replaced data and awaited files come after the backup, because they must not keep new messages out of the
   // storage.
   if (!errors.some(mayPass)) await attempt(saveReplaced(call));

@@ -10,12 +10,17 @@ const RETENTION = { keep: 7, keepDays: 30 };
 export const WEEK_MS = 7 * DAY_MS;
 const CHECK_BYTES_PER_WEEK = 10e6;
 
+/** Tells whether the key has replaced another, and the storage may still lack its marker. */
+export async function needsMarker(call: Call, remote: Remote): Promise<boolean> {
+  return call.record.markedKey !== remote.keyId && (await call.account.keysForRestore()).length > 1;
+}
+
 /**
  * Writes the marker of a new key, which stops devices with an earlier key without waiting for a backup under
  * this one.
  */
 export async function markKey(call: Call, remote: Remote): Promise<void> {
-  if (call.record.markedKey === remote.keyId || (await call.account.keysForRestore()).length < 2) return;
+  if (!(await needsMarker(call, remote))) return;
   await remote.markKey();
   await call.update(() => ({ markedKey: remote.keyId }), true);
 }

@@ -15,9 +15,10 @@ import { removeEmptyAside, swapMainFile } from '../local/aside.ts';
 import type { MarkedData } from '../local/database.ts';
 import { handOverKey, readKey, requireKeyOption, requireWayToKey, sealKey } from '../local/database-key.ts';
 import { lend } from '../local/lend.ts';
+import { claimDatabase } from '../local/owner.ts';
 import type { Source } from '../remote/sources.ts';
 import { nameOf } from '../state/messages.ts';
-import { hasCode, requireConsent } from '../state/problems.ts';
+import { requireConsent, unlessUnavailable } from '../state/problems.ts';
 import { type Aside, afterCommit, type Commit } from '../state/record.ts';
 import { plainFilesOf } from './deliver.ts';
 
@@ -36,6 +37,19 @@ export function requireReplacement(info: SnapshotInfo, accept: readonly Loss[] |
 }
 
 /**
+ * Refuses to replace another account's database, because replaced data is uploaded. Only the person can tell whose
+ * an unreadable one is.
+ */
+export function requireOwnDatabase(call: Call, accept: readonly Loss[] | undefined): Promise<void> {
+  return claimDatabase(call).catch((error) => {
+    unlessUnavailable(error);
+    const message =
+      'The data on this device cannot be read, and may be another account’s. It will stay in your backups for 30 days. Continue only if it is your own.';
+    requireConsent('other-account-data', message, accept);
+  });
+}
+
+/**
  * Describes the data that is about to be replaced.
  * @param marked undefined if the marks are unknown, or the main file stays
  */
@@ -47,10 +61,7 @@ export function asideOf({ record, clock }: Call, marked?: MarkedData, restoredMa
 
 /** Marks the present data. @returns undefined for a database that is damaged or does not open */
 function markPresentData(call: Call): Promise<MarkedData | undefined> {
-  return (call.database?.mark() ?? markFolder(call)).catch((error) => {
-    if (!hasCode(error, 'store-damaged', 'store-unavailable')) throw error;
-    return undefined;
-  });
+  return (call.database?.mark() ?? markFolder(call)).catch(unlessUnavailable);
 }
 
 function commitOf(call: Call, { source, snapshot, staged, stamps }: Fetched, asideId: string): Commit {
@@ -107,10 +118,9 @@ export async function replaceData(
   // The app may have made a database during the download.
   const isOverData = await hasData(call);
   if (isOverData) requireReplacement(source.info, accept);
+  await requireOwnDatabase(call, accept);
   const replacesMain = isOverData && staged !== undefined;
   const marked = replacesMain ? await markPresentData(call) : undefined;
-  // The database was only busy, and may be another account's. Replacing it would upload it.
-  if (marked && hasCode(call.claimFailure, 'store-unavailable')) throw call.claimFailure;
   // A log also stays if a read-only connection is closed last. Then the app has opened the database anew since.
   const closesAll = leftStamp !== undefined && leftStamp !== (sharedMemoryOf(call)?.stamp ?? '');
   const aside = asideOf(call, marked, markOf(source.entry));

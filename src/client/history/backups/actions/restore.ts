@@ -24,7 +24,7 @@ import { choose, type Wish } from './choose.ts';
 import { deliverAwaited, expectAwaited, plainFilesOf } from './deliver.ts';
 import { writePins } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
-import { asideOf, replaceData, requireReplacement } from './replace.ts';
+import { asideOf, replaceData, requireOwnDatabase, requireReplacement } from './replace.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
 
 /** How often a restore chooses a snapshot. One may be pruned while its database is downloaded. */
@@ -63,6 +63,7 @@ async function stage(call: Call, source: Source, accept: readonly Loss[] | undef
   const { remote, entry, info } = source;
   const isOverData = await hasData(call);
   if (isOverData) requireReplacement(info, accept);
+  await requireOwnDatabase(call, accept);
   // Without a database, the app may still have files. Only the snapshot tells whether any would be replaced.
   const mayAsk = !accept?.includes('device-data') && (await stampsOfFiles(call)).size > 0;
   const early = mayAsk ? await openSource(call, source) : undefined;

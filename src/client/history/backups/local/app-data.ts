@@ -42,7 +42,7 @@ export async function hasData(call: Call): Promise<boolean> {
   return database === undefined && hasFiles(call);
 }
 
-export async function hasFiles(call: Call): Promise<boolean> {
+async function hasFiles(call: Call): Promise<boolean> {
   const { folder } = call.layout;
   if (call.files.find(folder) === undefined) return false;
   const list = listFiles(call);
@@ -104,7 +104,6 @@ export async function markFolder({ files, layout }: Call): Promise<PreparedData 
 
 async function copyDatabase(call: Call, database: Database): Promise<PreparedData> {
   const { files, layout } = call;
-  if (call.claimFailure) throw call.claimFailure;
   files.makeFolders(parentOf(layout.copy));
   const key = await readKey(call);
   const copied = await database.markAndCopy();

@@ -7,13 +7,13 @@ import { waitForNextTick } from '../../files/file-item.ts';
 import type { FileSystem } from '../../files/file-system.ts';
 import { withRetries } from '../../retry.ts';
 import type { AppDatabase, Query } from '../options.ts';
-import { hasCode } from '../state/problems.ts';
+import { unlessUnavailable } from '../state/problems.ts';
 import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
 import { lend } from './lend.ts';
-import { addMark, claim, describe, type Marks, ownerIn } from './marks.ts';
+import { addMark, claim, describe, type Marks, type TakesOver } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint on one loan. Another connection may write between the checkpoint and the
@@ -47,11 +47,6 @@ type BeforeMark = Pick<CopiedData, 'hasCipher' | 'stampBeforeMark'>;
 interface Reader {
   readonly quick: Connection;
   readonly slow: Connection;
-}
-
-/** Turns the failure of a connection into undefined. Pass it to `catch`. */
-function unlessUnavailable(error: unknown): undefined {
-  if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
 }
 
 /** Begins a read transaction. If the write-ahead log is empty now, no checkpoint changes the file until it ends. */
@@ -135,16 +130,8 @@ export class Database {
   }
 
   /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
-  claim(owner: string, takesOver: boolean): Promise<string> {
+  claim(owner: string, takesOver: TakesOver): Promise<boolean> {
     return this.#whenFree((connection) => claim(connection, owner, takesOver));
-  }
-
-  /** Returns the owner that the database names, unless it has none or cannot be read. */
-  owner(): Promise<string | undefined> {
-    return this.#whenFree(ownerIn).catch((error) => {
-      if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
-      return undefined;
-    });
   }
 
   /** Tells whether the app can read its database. */

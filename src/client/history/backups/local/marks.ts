@@ -34,22 +34,25 @@ export function* addMark(connection: Connection): Steps<void> {
   yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
 }
 
-export function* ownerIn(connection: Connection): Steps<string | undefined> {
+function* ownerIn(connection: Connection): Steps<string | undefined> {
   const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
   return hasTable ? (yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`))[0] : undefined;
 }
 
+/** Tells from a database's marks whether to replace the owner that it names. */
+export type TakesOver = (marks: readonly string[]) => boolean;
+
 /**
  * Notes the database's owner, unless it names another.
  * @param owner in hex
- * @param takesOver whether to replace another owner
- * @returns the owner that it names afterwards
+ * @returns whether it names this owner afterwards
  */
-export function* claim(connection: Connection, owner: string, takesOver: boolean): Steps<string> {
+export function* claim(connection: Connection, owner: string, takesOver: TakesOver): Steps<boolean> {
   const found = yield* ownerIn(connection);
-  if (found === owner || (found !== undefined && !takesOver)) return found;
+  if (found === owner) return true;
+  if (found !== undefined && !takesOver((yield* describe(connection)).marks)) return false;
   yield* connection.transaction(writeOwner(connection, owner));
-  return owner;
+  return true;
 }
 
 function* writeOwner(connection: Connection, owner: string): Steps<void> {

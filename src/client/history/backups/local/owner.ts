@@ -1,11 +1,13 @@
-/** Keeps one account's `Backups` away from the folder of another, as after a login that ended without `signOut`. */
-
+/**
+ * Keeps one account's `Backups` away from the data of another, as after a login that ended without `signOut`.
+ * The record names the folder's owner. A database outside the folder names its own, because it can outlive the folder.
+ */
 import { secretOf } from '../../../account/vault/account.ts';
 import { Epoch, keyIdOf } from '../../format/epoch.ts';
 import type { Call } from '../call.ts';
-import { hasCode } from '../state/problems.ts';
-import { asOwnedBy, clearedFor, isForeign } from '../state/record.ts';
-import { hasAnything, hasData, hasFiles } from './app-data.ts';
+import { refuseForeign } from '../state/problems.ts';
+import { asOwnedBy, clearedFor } from '../state/record.ts';
+import { hasAnything, hasData } from './app-data.ts';
 
 /**
  * Finds the owner of a folder whose record names none. Release 0.8 wrote no owner, but the key of its last backup
@@ -34,32 +36,23 @@ export async function claimFolder(call: Call): Promise<void> {
   await claimFolder(call);
 }
 
-/**
- * Takes back an empty folder whose database is outside it and names this account. The `status` of another account
- * claims such a folder, because it does not open the database.
- */
-export async function reclaimFolder(call: Call): Promise<void> {
-  const { record, layout, owner } = call;
-  if (!isForeign(record, owner) || !layout.isMainOutside || record.aside.length > 0) return;
-  if ((await hasData(call)) && !(await hasFiles(call)) && (await call.database?.owner()) === owner)
-    await call.update((current) => clearedFor(current, owner));
+/** Notes the owner in a database that is outside the folder. @returns false if it names another account */
+async function ownsDatabase(call: Call, isAdopted: boolean): Promise<boolean> {
+  const { layout, database, record } = call;
+  // A folder of release 0.8 has no owner until a key has shown whose it is.
+  if (!database || !layout.isMainOutside || record.owner === undefined || !(await hasData(call))) return true;
+  // A database that this account has just restored may name the person's former user id.
+  const restoredMark = record.restoredFrom && record.mark;
+  return database.claim(call.owner, (marks) => isAdopted || marks.some((mark) => mark === restoredMark));
 }
 
 /**
- * Notes the owner in a database that is outside the folder, because the app may delete the folder and its record, and
- * keep that database. If the database names another account, the folder counts as that account's.
- * @param takesOver whether the data is this account's whatever it says, because it was restored or adopted
+ * Makes sure that the database is this account's. Call it before anything of the database is uploaded.
+ * @param isAdopted whether the person has said that it is theirs
+ * @throws the result `refused` if it is another's; as `Database.markAndCopy` if its owner cannot be read
  */
-export async function claimDatabase(call: Call, takesOver: boolean): Promise<void> {
-  call.claimFailure = undefined;
-  // A folder of release 0.8 has no owner until a key has shown whose it is.
-  if (!call.layout.isMainOutside || call.record.owner === undefined || !(await hasData(call))) return;
-  try {
-    const owner = await call.database?.claim(call.owner, takesOver);
-    if (owner !== call.owner) await call.update(() => ({ owner }), true);
-  } catch (error) {
-    if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
-    // Let a restore replace a database that does not open.
-    call.claimFailure = error;
-  }
+export async function claimDatabase(call: Call, isAdopted = false): Promise<void> {
+  const isOwn = await ownsDatabase(call, isAdopted);
+  await call.update(() => ({ hasForeignDatabase: isOwn ? undefined : true }), true);
+  if (!isOwn) refuseForeign();
 }

@@ -160,8 +160,9 @@ function vanishedFiles({ record }: Situation): readonly Finding[] {
   return [{ details, cause: digestOf(names), isUrgent: true, answers: ['restore', 'give-up'] }];
 }
 
-function otherAccount({ isForeign }: Situation): readonly Finding[] {
-  return isForeign ? [{ details: { kind: 'other-account' }, isUrgent: true, answers: ['adopt'] }] : [];
+function otherAccount({ isForeign, record }: Situation): readonly Finding[] {
+  if (!isForeign && !record.hasForeignDatabase) return [];
+  return [{ details: { kind: 'other-account' }, isUrgent: true, answers: ['adopt'] }];
 }
 
 function otherBackup({ record, isOtherBackupNew: isUrgent }: Situation): readonly Finding[] {

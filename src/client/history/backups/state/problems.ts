@@ -29,6 +29,11 @@ export const OTHER_ACCOUNT = 'The data on this device belongs to another account
 export const hasCode = (error: unknown, ...codes: readonly Code[]): error is HoldfastError =>
   error instanceof HoldfastError && codes.includes(error.code);
 
+/** Turns the failure of a database connection into undefined. Pass it to `catch`. */
+export function unlessUnavailable(error: unknown): undefined {
+  if (!hasCode(error, 'store-unavailable', 'store-damaged')) throw error;
+}
+
 export function backupProblemOf(error: unknown): AccountProblem {
   // Report an outage, and not a replaced key: the fleet did not answer, so the key may well be current.
   if (hasCode(error, 'superseded') && isRetryable(error))
@@ -46,6 +51,8 @@ export function backupProblemOf(error: unknown): AccountProblem {
 export function refuse(reason: string, message: string): never {
   throw new Outcome({ kind: 'refused', reason, message });
 }
+
+export const refuseForeign = (): never => refuse('other-account', OTHER_ACCOUNT);
 
 /** Refuses to delete a snapshot that a restore still needs. */
 export function refuseIfRestoring(

@@ -94,6 +94,8 @@ export interface FullQuota {
 export interface BackupRecord {
   /** A hash of the id of the person whose data this is. */
   readonly owner?: string | undefined;
+  /** True if the database is outside the folder, and named another account when it was last read. */
+  readonly hasForeignDatabase?: boolean | undefined;
   /** The time from which this data should have been backed up. */
   readonly sinceMs?: number | undefined;
   readonly last?: { readonly id: string; readonly timeMs: number } | undefined;
@@ -288,7 +290,7 @@ export function afterCommit(
   }));
   return {
     ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: nowMs },
-    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined },
+    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined, hasForeignDatabase: undefined },
     onOffer: staysOnOffer ? [awaited.snapshot] : [],
     ...{ unreadable: [], changing: [], corruptSince: undefined, vacuumed: undefined },
     ...{ mark, change, databaseStamp, restoredFrom: awaited.snapshot, proposed: undefined },
