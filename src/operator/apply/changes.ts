@@ -58,12 +58,6 @@ export function changesFor(target: Target, files: Checksums, found: Found, overr
       `${name}: this folder is older than the installed revision ${found.attempted}, or is for another machine. Use the newest copy of the deployment's folder. If that is lost, pass --allow-older`,
     );
 
-  if (found.hasVolumes && (found.replaced ?? 0) < (target.token?.replaced ?? 0))
-    fail(
-      'not-allowed',
-      `${name}: its volumes still have the store of the replaced token, which this command never deletes. Run "docker compose down --volumes" in ${remoteFolder} there, and then this again`,
-    );
-
   const isKnown = (checksum: string): boolean => found.known.has(checksum) || inherited.includes(checksum);
   const differing = [...files.keys()].filter(
     (path) => !isTokenFile(path) && files.get(path) !== found.files.get(path),

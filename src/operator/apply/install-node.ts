@@ -109,6 +109,16 @@ async function waitForPeers(
   }
 }
 
+/** Stops at a node under Compose whose volumes still have the store of a replaced token. */
+function requireNoOldVolumes({ host, found }: Step): void {
+  const { name, token, remoteFolder } = host.target;
+  if (found.hasVolumes && (found.replaced ?? 0) < (token?.replaced ?? 0))
+    fail(
+      'not-allowed',
+      `${name}: its volumes still have the store of the replaced token, which this command never deletes. Run "docker compose down --volumes" in ${remoteFolder} there, and then this again`,
+    );
+}
+
 /**
  * @returns whether the node serves, or lacks only the other nodes
  * @throws if the installer refuses or fails, or the node's turn does not come
@@ -118,6 +128,8 @@ export async function installNode(run: Run, step: Step): Promise<boolean> {
   await host.upload(changes);
   const isInstalled = found.replaced !== undefined;
   if (isInstalled) await waitForTurn(run, step);
+  // Check this after the wait, so that the operator deletes the old store only once enough other nodes serve.
+  requireNoOldVolumes(step);
   await host.commit(changes);
   if (changes.token !== undefined) run.source.markDelivered(host.target);
   // The installer does not wait, so that custodians can be asked meanwhile. `bringUp` shows how it ends.

@@ -121,14 +121,8 @@ describe('a token', () => {
     expect(() => changes(FILES, BLANK)).toThrow('holdfast deploy replace node-1 --dead');
   });
 
-  test('is not required in the folder if it is in an HSM', () => {
+  test('a machine’s folder needs no token files if the token is in an HSM', () => {
     const inHsm = { token: { name: 'node-1', replaced: 0, isInFiles: false } };
     expect(changes(FILES, BLANK, {}, inHsm).token).toBeUndefined();
-  });
-
-  test("does not replace another under Compose while that one's volumes exist", () => {
-    expect(() => changes({ ...FILES, ...TOKEN }, { hasVolumes: true }, {}, successor)).toThrow(
-      'down --volumes',
-    );
   });
 });
