@@ -119,6 +119,7 @@ describe('the guide to appliances', { timeout: 3_600_000 }, () => {
         url: `https://localhost:${clients}`,
         peer: `${OUTSIDE}:${peer}`,
         agent: url,
+        node: { metrics: { host: '::' } },
       });
     writeFileSync(vault('holdfast.yaml'), stringify(file));
 

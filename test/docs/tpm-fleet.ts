@@ -234,6 +234,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     file.login = { ...file.login, issuer: provider.issuer, node: { jwksFile: 'jwks.json' } };
     file.node = {
       tokenSessions: 1,
+      metrics: { host: '::' },
       timing: { rejoinIntervalMs: 1000, catchUpIntervalMs: 5000 },
       public: { latencyTargetMs: 120_000 },
     };

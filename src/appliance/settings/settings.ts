@@ -123,11 +123,14 @@ export const foldersOf = ({ replaced }: Settings) => ({
   server: join(SERVER_FOLDER, `store-${replaced}`),
 });
 
+const LOOPBACK = '127.0.0.1';
+
 /** The node.json that runs. The image decides on module, source of the PIN, folders and ports. */
 export function confinedConfig(settings: Settings, { module, initString, profile }: Image): ConfigFile {
   const { config } = settings;
   const folders = foldersOf(settings);
   const { label, serial } = config.token;
+  const isPrivate = (config.metrics?.host ?? LOOPBACK) === LOOPBACK;
   return {
     ...config,
     token: { module, initString, profile, label, serial, pin: { fd: 0 } },
@@ -136,6 +139,7 @@ export function confinedConfig(settings: Settings, { module, initString, profile
     ...(config.countersDir !== undefined && { countersDir: folders.counters }),
     public: { ...config.public, host: '::', port: PORTS.public },
     peer: { ...config.peer, host: '::', port: PORTS.peer },
-    metrics: { host: '::', port: PORTS.metrics },
+    // Metrics need no login, so the network reaches them only if the settings ask for that.
+    metrics: { host: isPrivate ? LOOPBACK : '::', port: PORTS.metrics },
   };
 }

@@ -205,6 +205,8 @@ async function writeHost(
   // Without TLS a node speaks only to its own machine, so it gets the service's keys as a file, and sends no events.
   const inside = {
     entryFile: FLEET_FILES.entry,
+    // QEMU forwards a port of this machine's loopback to the guest's network address.
+    metrics: { host: '::' },
     peers: Object.fromEntries(
       params.nodes
         .filter((node) => node.name !== name)

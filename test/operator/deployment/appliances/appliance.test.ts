@@ -265,6 +265,20 @@ describe("an appliance's settings", () => {
     expect(JSON.stringify(config)).not.toContain('evil');
   });
 
+  test.each([
+    ['127.0.0.1', '127.0.0.1'],
+    [undefined, '127.0.0.1'],
+    ['10.0.0.5', '::'],
+  ])('with the metrics address %s make the host listen on %s', (host, expected) => {
+    const settings = withConfig((config) => Object.assign(config.metrics, { host }));
+    const config = confinedConfig(parseSettings(settings), {
+      serial: 1,
+      module: '/good.so',
+      environment: {},
+    });
+    expect(config.metrics).toEqual({ host: expected, port: 9464 });
+  });
+
   test.each(['/proc/self/mem', '../../var/lib/holdfast/pin', '..'])(
     'are refused if they name a file by a path such as %s',
     (passwordFile) => {
