@@ -165,7 +165,11 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
     for (const line of commandsAt(0, '5.').slice(1)) await operator.type(line, user());
     expect(await restore('111222')).toContain('9 guesses are left');
+    const warnings = async () => (await operator.try('holdfast doctor')).screen.match(/the copies of \S+/g);
+    const before = await warnings();
     await operator.type(commandsAt(1, '6.')[0]!);
+    expect(before).toContain('the copies of node-2');
+    expect(await warnings()).not.toContain('the copies of node-2');
   });
 
   test('installing again does not roll the counters back, and a ceremony refuses outdated token files', async () => {

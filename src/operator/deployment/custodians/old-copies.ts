@@ -11,6 +11,7 @@ import { DELIVERED_FILES, filesOf } from '../ceremonies/token-files.ts';
 import type { Site } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
 import { HOSTS, shownPath } from '../layout.ts';
+import { deliveredTokens } from '../machines/delivered-tokens.ts';
 
 /**
  * Returns the folder with a token's files, or undefined if the token does not consist of files.
@@ -55,16 +56,24 @@ function leftBehind(ceremonies: CeremonyHistory, { name }: Site): string[] {
     .filter((path) => existsSync(path));
 }
 
-/** Returns advice for each site that has token copies in the deployment's folder which old cards open. */
+/** Returns advice for each site that has token copies in the deployment's folder which must not stay there. */
 export function oldCopySteps(folder: Folder): string[] {
   const { deployment, ceremonies } = folder;
   const listed = (paths: readonly string[]): string =>
     paths.map((path) => shownPath(deployment, path)).join(', ');
   return deployment.sites.flatMap((site) => {
     const { active } = ceremonies.tokensOf(site.name);
-    const own = wasChangedElsewhere(ceremonies, active) ? nodeCopies(folder, site) : [];
+    const isVendors = filesOf(ceremonies.locationOf(active)) !== undefined;
+    const delivered =
+      isVendors && deliveredTokens(deployment).includes(active) ? nodeCopies(folder, site) : [];
+    const own = !isVendors && wasChangedElsewhere(ceremonies, active) ? nodeCopies(folder, site) : [];
     const former = leftBehind(ceremonies, site);
     return [
+      ...(delivered.length > 0
+        ? [
+            `With enough cards, the copies of ${active} allow unlimited guesses. Once ${site.name} runs, remove ${listed(delivered)}.`,
+          ]
+        : []),
       ...(own.length > 0
         ? [
             `The old cards still open the copies of ${active} in ${listed(own)}. Drill its spare, and run: holdfast deploy delete-copy ${site.name}`,
