@@ -22,7 +22,7 @@ interface ContainerHost {
 }
 
 export class ContainerFleet {
-  readonly file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
+  file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
   readonly room = new Room();
   readonly operator: Machine;
   readonly #host: ContainerHost;

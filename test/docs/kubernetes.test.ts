@@ -93,6 +93,9 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     Object.assign(fleet.file, { runtime: 'kubernetes', release: 'old.tar', image: imageName(old.archive) });
     fleet.file.snapshots = { secrets: 'per-node' };
     for (const site of fleet.file.sites) site.url = `https://${addressOf(site.name)}`;
+    // The last release does not know these keys.
+    const { webhook, alerts, machines: _, ...known } = fleet.file;
+    fleet.file = known;
     await fleet.useCommand(join(old.checkout, 'src/cli/main.ts'));
     await fleet.holdCeremony();
     for (const node of NODES) {
@@ -103,7 +106,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
       await cluster.assignAddress(node, addressOf(node));
     }
     await fleet.useCommand();
-    fleet.file.kubernetes = { siteGuard: true, disruptionBudget: true };
+    Object.assign(fleet.file, { webhook, alerts, kubernetes: { disruptionBudget: true } });
     for (const site of fleet.file.sites) site.kubernetes = { namespace: site.name };
     await fleet.deploy('generate');
     for (const node of NODES) {

@@ -14,7 +14,7 @@ test("the core's container opens a Luna's token and an nShield's", { timeout: 3_
 }) => {
   const obstacle = await whyNoPodman();
   skip(obstacle !== undefined, obstacle);
-  const prepared = await prepareHosts({ runtime: 'compose', image: 'holdfast' });
+  const prepared = await prepareHosts({ runtime: 'compose', image: 'localhost/holdfast' });
   const { world } = prepared;
   const host = new PodmanHost();
   onTestFinished(() => host.end(), 300_000);
@@ -27,7 +27,7 @@ test("the core's container opens a Luna's token and an nShield's", { timeout: 3_
   await shell.type(`git clone --quiet '${ROOT}' clone && cd clone`);
   await overlay(`${ROOT}/node_modules`, 'node_modules');
   await shell.type(
-    `docker build --format docker --build-arg BASE=${BASE} $(scripts/trial-release) -t holdfast .`,
+    `docker build --format docker --build-arg BASE=${BASE} $(scripts/trial-release) -t localhost/holdfast .`,
   );
 
   // The vendors' software stays in the host's own mounts.

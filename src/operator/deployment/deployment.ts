@@ -138,7 +138,11 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       metrics: site.metrics ?? '127.0.0.1:9464',
       agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,
       ...(storePin !== 'never' && { storePin }),
-      kubernetes: { ...kubernetes, namespace: kubernetes.namespace ?? namespace },
+      kubernetes: {
+        ...kubernetes,
+        namespace: kubernetes.namespace ?? namespace,
+        siteGuard: kubernetes.siteGuard ?? true,
+      },
       sealPin: site.sealPin,
       custody: site.custody,
       endorsement: site.endorsement,

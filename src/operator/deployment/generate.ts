@@ -33,6 +33,7 @@ import {
 import { publisherOf } from './fleet-lineage/links.ts';
 import { requireNoRollback, type Summary, saveSummary, withSummary } from './fleet-lineage/summary.ts';
 import { clientProfile } from './hosts/configs.ts';
+import { requirePinnedImage } from './hosts/containers.ts';
 import { hostFiles, type SignedRelease } from './hosts/host-folder.ts';
 import { requireReleaseForPinStore } from './hosts/pin-store.ts';
 import {
@@ -96,6 +97,7 @@ export class Generation {
     const { own } = lineage;
     requireNoRollback(own);
     requirePublishableUrls(own);
+    requirePinnedImage(deployment);
     requireReleaseForPinStore(deployment, release);
     requireReleaseForSecrets(deployment, release);
     requireReleaseForExpiry(deployment, release);

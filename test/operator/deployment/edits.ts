@@ -35,7 +35,7 @@ const GROUPS: readonly (readonly object[])[] = [
     { snapshots: { keepDays: 7 } },
     { pages: 2, network: 'the office', people: { operator: { name: 'Ann' } } },
     { kubernetes: { disruptionBudget: true, siteGuard: true, prometheusOperator: {} } },
-    { image: 'holdfast:2' },
+    { image: 'localhost/holdfast:2' },
   ],
 ];
 
@@ -47,6 +47,6 @@ export const someEdits: fc.Arbitrary<object[]> = fc
 
 export const RUNTIMES: readonly object[] = ['systemd', 'compose', 'kubernetes'].map((runtime) => ({
   runtime,
-  image: 'holdfast:1',
+  image: 'localhost/holdfast:1',
   kubernetes: { acmeSolver: { http01: {} } },
 }));

@@ -69,7 +69,7 @@ const kubernetes = v.optional(
     ),
     siteGuard: described(
       v.optional(v.boolean()),
-      "Makes the namespace refuse another node's folder. Applying it needs rights over the whole cluster.",
+      "Makes the namespace refuse another node's folder. Default: true. Applying it needs rights over the whole cluster.",
     ),
     disruptionBudget: described(
       v.optional(v.boolean()),
@@ -260,7 +260,7 @@ export const deploymentSchema = v.strictObject({
   ),
   image: described(
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
-    'The image of the release, for compose and kubernetes.',
+    'The image of the release, for compose and kubernetes: NAME@sha256:DIGEST, or localhost/NAME if you load it on each host.',
   ),
   kubernetes: described(kubernetes, 'For all clusters. docs/operate/kubernetes.md explains these keys.'),
   appliance: v.optional(

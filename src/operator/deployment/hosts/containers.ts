@@ -1,7 +1,8 @@
 /** Provides the helpers that the generators for Docker Compose and Kubernetes share (docs/operate/nodes.md). */
 import { dirname } from 'node:path';
 import { stringify } from 'yaml';
-import type { Site } from '../deployment.ts';
+import { fail } from '#protocol/base';
+import type { Deployment, Site } from '../deployment.ts';
 import type { Files } from '../layout.ts';
 import type { Release } from '../release/release.ts';
 
@@ -54,3 +55,17 @@ export function clientMounts({ token: { token }, readable, writable }: Site) {
 }
 
 export const isGroupNumber = (group: string): boolean => /^\d+$/.test(group);
+
+/**
+ * Refuses an image that a registry could exchange. (Attack: push other code under the same tag. The launcher would
+ * accept it, because its keys come from that image too.)
+ * @throws `configuration`
+ */
+export function requirePinnedImage({ file, runtime, image = '' }: Deployment): void {
+  const isPinned = /@sha256:[0-9a-f]{64}$/.test(image) || image.startsWith('localhost/');
+  if (!isPinned && (runtime === 'compose' || runtime === 'kubernetes'))
+    fail(
+      'configuration',
+      `${file}: image: whoever can push to the registry could replace ${image}. Name it by its digest, as NAME@sha256:DIGEST, or load it on each host as localhost/NAME`,
+    );
+}

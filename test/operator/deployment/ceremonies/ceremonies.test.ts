@@ -258,7 +258,7 @@ test("the manual's sample module gets its files, device, group and variables und
     'ReadWritePaths=/var/log/vendor\nDeviceAllow=/dev/vendor0 rw\nSupplementaryGroups=hsm\n',
   );
   expect(JSON.parse(read('hosts/node-1/etc/node.json')).tokenTimeoutSeconds).toBe(60);
-  await generated({ modules, sites, runtime: 'compose', image: 'holdfast' });
+  await generated({ modules, sites, runtime: 'compose', image: 'localhost/holdfast' });
   expect(parse(read('hosts/node-1/compose.yaml')).services.core).toMatchObject({
     volumes: expect.arrayContaining([
       '/var/log/vendor:/var/log/vendor',
@@ -270,8 +270,17 @@ test("the manual's sample module gets its files, device, group and variables und
   });
 });
 
+const DIGEST = `sha256:${'ab'.repeat(32)}`;
+
+test.for(['registry.example/holdfast:1', 'holdfast', 'localhost:5000/holdfast'])(
+  'the image %s is refused, because a registry could replace it',
+  async (image) => {
+    await expect(generated({ runtime: 'compose', image })).rejects.toThrow('Name it by its digest');
+  },
+);
+
 test("the Compose file publishes the site's ports, and mounts the token only into the core", async () => {
-  await generated({ runtime: 'compose', image: 'registry.example/holdfast:1' });
+  await generated({ runtime: 'compose', image: `registry.example/holdfast@${DIGEST}` });
   const { core, server } = parse(read('hosts/node-1/compose.yaml')).services;
   expect(server.ports).toEqual(['443:8443', '8444:8444', '127.0.0.1:9464:9464']);
   expect([core, server].map(({ volumes }) => volumes.includes('core:/var/lib/holdfast'))).toEqual([
@@ -283,11 +292,16 @@ test("the Compose file publishes the site's ports, and mounts the token only int
 test.runIf(existsSync(KUBECTL))("kubectl builds a host's folder", async () => {
   const modules = { hsm: { path: '/opt/hsm.so', environment: { HSM_CONF: '/opt/hsm.conf' } } };
   const sites = file.sites.map((site: object, slot: number) => ({ ...site, token: { module: 'hsm', slot } }));
-  await generated({ runtime: 'kubernetes', image: 'registry.example:5000/holdfast:1', modules, sites });
+  await generated({
+    runtime: 'kubernetes',
+    image: `registry.example:5000/holdfast@${DIGEST}`,
+    modules,
+    sites,
+  });
   writeFileSync(at('hosts/node-1/tls.pem'), 'a certificate');
   const built = execFileSync(KUBECTL, ['kustomize', at('hosts/node-1')], { encoding: 'utf8' });
   for (const part of [
-    'image: registry.example:5000/holdfast:1',
+    `image: registry.example:5000/holdfast@${DIGEST}`,
     'node-1.shares.json',
     'name: HSM_CONF',
     'tls.crt:',
