@@ -115,7 +115,7 @@ test('the old image cannot open the token once the new one is ready', async () =
   expect(host.held).toBeUndefined();
 });
 
-test("a new policy activates its release key, and cancels a spare's challenge under the old vendors", async () => {
+test('a policy change activates the new release key, and invalidates a spare’s challenge issued under the old TPM vendor list', async () => {
   const fleet = await ModelFleet.make();
   const [{ host }, key] = [fleet, noteKey('next.example')];
   const policy = { ...POLICY, version: 2, releaseKey: key.vkey.text, vendorRoots: [] };

@@ -94,7 +94,7 @@ it('the end of the input at a prompt ends the CLI, and nothing is done', async (
   });
 });
 
-it('a pasted code may begin with a blank line, be wrapped and have invisible marks, also with the terminal as descriptor', async () => {
+it('a recovery code pasted at a terminal through --recovery-code-fd 0 may have a leading blank line, line breaks and invisible characters', async () => {
   const pasted = `\r\u200e${CODE.slice(0, 18)}\r${CODE.slice(18)}\u200b\r`;
   const { code, shown } = await atTerminal('recovery-code check --recovery-code-fd 0', [
     ['Recovery code: ', pasted],

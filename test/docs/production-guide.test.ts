@@ -182,7 +182,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test('a node that lost its store heals, and serves a recovery with the same count', async () => {
+  test('a node that lost its store rebuilds it from its peers, keeps the guess count, and serves a recovery', async () => {
     await fleet.expectWrongGuessLeaves(9);
     await fleet
       .host(1)

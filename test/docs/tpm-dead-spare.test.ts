@@ -34,24 +34,28 @@ test('a user stores a key, and a dead spare fails the drill', LONG, async () => 
   expect((await operator.try(pageCommand('holdfast appliance drill'))).screen).toContain('unreachable');
 });
 
-test("the dead spare's replacement waits in the log, and then passes the drill", LONG, async () => {
-  await boot(NEW);
-  file.sites[0].spare.agent = fleet.agent(NEW);
-  fleet.save();
-  expect(await operator.type(replaceSpare, room.person)).toContain(`run again: ${replaceSpare}`);
-  expect(await fleet.witness.approve()).toMatch(/in\s+place\s+of\s+its\s+spare/);
-  await fleet.publish();
-  await fleet.afterWait(replaceSpare);
-  await fleet.install(0, install);
-  await fleet.allVote();
-  await fleet.publish();
-  expect(await fleet.verified()).toMatch(/Withdrawn spares: 1.*at most 35 guesses/s);
-  await fleet.eventually(async () => {
-    await snapshot();
-    await operator.type(pageCommand('holdfast appliance drill').replace('spare-1', 'spare-2'));
-  });
-  await operator.type(pageCommand('holdfast operator report-drill'));
-});
+test(
+  'a dead spare’s replacement is accepted after the log’s waiting time, and passes the drill',
+  LONG,
+  async () => {
+    await boot(NEW);
+    file.sites[0].spare.agent = fleet.agent(NEW);
+    fleet.save();
+    expect(await operator.type(replaceSpare, room.person)).toContain(`run again: ${replaceSpare}`);
+    expect(await fleet.witness.approve()).toMatch(/in\s+place\s+of\s+its\s+spare/);
+    await fleet.publish();
+    await fleet.afterWait(replaceSpare);
+    await fleet.install(0, install);
+    await fleet.allVote();
+    await fleet.publish();
+    expect(await fleet.verified()).toMatch(/Withdrawn spares: 1.*at most 35 guesses/s);
+    await fleet.eventually(async () => {
+      await snapshot();
+      await operator.type(pageCommand('holdfast appliance drill').replace('spare-1', 'spare-2'));
+    });
+    await operator.type(pageCommand('holdfast operator report-drill'));
+  },
+);
 
 test(
   'the new spare takes over, and the key can be recovered through it, also with the last release',

@@ -67,7 +67,7 @@ test('the operator publishes again after it has lost its whole folder', LONG, as
 });
 
 test(
-  'a new release key signs an image that a host accepts, and doctor reports the spare that has missed it',
+  'a host accepts an image signed with a new release key, and doctor reports that its spare missed the upgrade',
   LONG,
   async () => {
     rmSync(vault('ceremonies/1-deployment/code-1'), { recursive: true });

@@ -6,7 +6,7 @@ export interface Candidate {
   readonly description: string;
 }
 
-/** Where the finished words of a command line lead. */
+/** The parser's state after the fully typed words of a command line. */
 interface Position {
   readonly command: Command;
   /** How many arguments the command has got. */

@@ -28,7 +28,7 @@ export const applianceLocation = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurements of the images that it may run. */
   images: v.list(v.nonEmptyText(64), 1),
-  /** PEM: the authorities of TPM vendors, and the endorsement certificate of a TPM that does not hold it. */
+  /** On `makers`: The CA certificates of TPM vendors, in PEM. On `endorsement`: The TPM's endorsement certificate in PEM, if the TPM does not store it. */
   makers: v.nonEmptyText(VENDORS_BYTES_MAX),
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */

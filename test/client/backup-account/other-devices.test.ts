@@ -106,7 +106,7 @@ describe('a recovery by contacts', () => {
     return { ...all, recover };
   }
 
-  it('raises an urgent alert on the other devices, and again after a dismissal for the next one', async () => {
+  it('raises an urgent alert on the other devices, and a later recovery raises it again after a dismissal', async () => {
     const { world, phone, second, fresh, memory, recover } = await recovered();
     expect(kindsOf(await fresh.account.refresh())).not.toContain('key-given-out');
     await fresh.account.changePasscode(world.newPasscode());

@@ -242,7 +242,7 @@ describe('the list that 0.8 shared', () => {
     expect(await open(fleet).keysForRestore()).toEqual([]);
   });
 
-  it('gives a rotation the key that has kept a recovery method', async () => {
+  it('supplies a rotation with an earlier key that still owns a recovery method', async () => {
     const fleet = new MemoryFleet();
     const old = openAs08(fleet);
     await old.turnOn({ passcode: '830947', recoveryCode: old.newRecoveryCode() });

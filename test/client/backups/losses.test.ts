@@ -122,7 +122,7 @@ it.each(['messages', 'photos'] as const)(
   },
 );
 
-it('the snapshot of an unanswered alert is kept, even if the backup that raised it was interrupted', async () => {
+it('the snapshot from before a data loss is kept until its alert is answered, even if the backup that raised the alert was interrupted', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   phone.database.exec('DELETE FROM messages');

@@ -322,7 +322,7 @@ describe('another account’s folder', () => {
     expect(await phone.restore()).toEqual(RESTORED);
   });
 
-  it('is recognised by the key of its last backup if release 0.8 has noted no owner', async () => {
+  it('is detected from the key id of its last backup if its record, from release 0.8, has no owner field', async () => {
     const world = new World();
     const phone = await world.device('phone');
     const path = join(phone.folder, '.holdfast-backups/record');

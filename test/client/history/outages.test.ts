@@ -118,7 +118,7 @@ it('backup keeps its packs so small that none times out at 80 kbit/s', async () 
   expect(aborted).toEqual([]);
 });
 
-it('backup succeeds at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
+it('backup succeeds at 32 kbit/s, where even a one-chunk pack exceeds the upload timeout', async () => {
   const bucket = new MemoryBucket();
   const aborted = limitUplink(bucket, 32);
   const items = photos(3, 1 << 20);

@@ -191,7 +191,7 @@ test('a caller who disconnects does not count as a sign of overload', async () =
   expect(() => admission.requireRoom('a', 100)).not.toThrow();
 });
 
-test('the time spent checking an access token counts as waiting, but causes no refusal while there is free capacity', () =>
+test('time spent checking an access token counts towards a request’s queueing limit, but causes no refusal while there is free capacity', () =>
   fc.assert(
     fc.property(fc.nat(TARGET_MS), async (waitedMs) => {
       const [admission, beganMs, perform] = [newAdmission(), Date.now(), vi.fn(() => sleep(60_000))];

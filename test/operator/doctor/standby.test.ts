@@ -34,7 +34,7 @@ test.for([
   [3, 600, true],
   [2, 601, true],
 ])(
-  "doctor compares the root's standby-witness rule with hosts that require %i cosigners and %i seconds (warns: %s)",
+  'doctor warns if hosts require more cosigners or a longer wait than the root’s standby-witness rule (%i cosigners, %i seconds, warns: %s)',
   async ([threshold, waitSeconds, warns]) => {
     const policy = { standby: rootKeyId(STANDBY), threshold };
     const ceremonies = { policy, tpmCustody: [{ published: { waitSeconds } }] } as CeremonyHistory;

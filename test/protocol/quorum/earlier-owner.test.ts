@@ -53,7 +53,7 @@ describe('between the votes for the owner’s first deposit and its activation',
     expect(outcome(other)).toBe('accepted');
   });
 
-  it("a thief's announced change must wait again once the owner has registered and can cancel it", () => {
+  it('the waiting time of a thief’s change restarts at the activation, so that the owner can cancel the change', () => {
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_600_000);

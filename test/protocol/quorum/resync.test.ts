@@ -79,7 +79,7 @@ describe("merging the members' reports in a resync", () => {
     expect(mergeSlot(FIVE, NO_ID, [listed, unlisted(5), unlisted(5), unlisted(0)]).voted).toBe(0);
   });
 
-  it('lets one liar of four change no floor, fence or readmission, and drops its endless list', () => {
+  it('ignores one lying member of four: its inflated `floor`, `fences`, `readmitted` and page count have no effect', () => {
     const honest = { pages: 2, floor: 1, fences: [0, 7, 0, 0, 0], readmitted: 3 };
     const liar = { pages: 1e9, floor: 1e9, fences: [9, 0, 9, 9, 9], readmitted: 1e9 };
     const heads = [liar, honest, honest, honest];

@@ -167,7 +167,7 @@ async function servingMajority(world: World, clock = () => NOW_MS) {
 }
 
 test.each([[[0]], [[0, 13, 13]]])(
-  'a node refuses a bundle that would end registrations sooner, with cosignatures of the ages %j',
+  'a node refuses a bundle whose cosignatures would become too old for registrations sooner than its current ones (ages: %j)',
   async (ages) => {
     const world = worldOf(3);
     const node = await servingMajority(world);

@@ -155,7 +155,7 @@ export function* erase(member: Member, address: SlotAddress): Machine<boolean> {
   const graceMs = active.core.policy.graceSeconds * 1000;
   if (record.grace === undefined || passedMs(record.grace, member.now) < graceMs) return false;
   const { copies: _, ...kept } = record;
-  // If the record came without shares, the others had erased them before.
+  // If this member's record has no share, other members had already erased the shares when it received the record.
   const isLate = lacksShare(member, active);
   const registration = dropShares(
     registrationOf(record.activeRegistration, member.fleet),
