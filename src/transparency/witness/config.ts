@@ -187,7 +187,7 @@ const log = v.strictObject({
   cosignIntervalMs: documented(
     v.optional(ms, 6 * 3_600_000),
     'How often to renew the cosignatures, also those of cosigners. Clients require cosignatures from the last 14 days.',
-    'let the cosignatures grow old. Clients then register nothing',
+    'let the cosignatures grow old. Clients then refuse to register recovery methods',
   ),
 });
 
