@@ -22,7 +22,7 @@ const adopt = pageCommand('From release 0.4', 'holdfast appliance policy');
 test('release 0.4 makes a fleet, and a user deposits a key', LONG, async () => {
   pathWithCommand(folder, MAIN);
   fleet.file.login.minWaitSeconds = undefined;
-  fleet.file.snapshots = undefined;
+  for (const key of ['snapshots', 'webhook', 'alerts', 'machines']) fleet.file[key] = undefined;
   await fleet.prepare();
   // Release 0.4 knows only the old names.
   const { vendors, ...appliance } = fleet.file.appliance;
