@@ -1,4 +1,4 @@
-/** Provides the calls of a `BackupAccount` that few apps need. backup-account.ts adds those of the main path. */
+/** Provides the calls of a `BackupAccount` that few apps need. backup-account.ts adds the common ones. */
 
 import { openSealedKey } from './actions/check-passcode.ts';
 import { addContact, listContacts, removeContact } from './actions/contacts.ts';
@@ -38,8 +38,8 @@ export abstract class AdvancedActions {
   }
 
   /**
-   * Refreshes the state, and returns the details of the same answers: each node's counters, the account's events, and the
-   * recovery methods of earlier keys.
+   * Refreshes the state, and returns further details from the same responses: each node's counters, the account's
+   * events, and the recovery methods of earlier keys.
    * @returns the overview, and the fleet that it is about
    * @throws as `connect` and `AccountManager.read`
    * @example
@@ -96,7 +96,7 @@ export abstract class AdvancedActions {
   /**
    * Removes a recovery contact. The others keep their codes. It calls `verifyPerson` for `removeMethod`.
    * @param name as `contacts` lists it
-   * @param options how many of the others must help
+   * @param options how many of the remaining contacts must help in a recovery
    * @returns `confirm` first; then `done` with `contacts`; `refused` for the last recovery method
    * @example
    * await account.removeContact('Bob', { accept: ['contact'] });
@@ -133,7 +133,7 @@ export abstract class AdvancedActions {
   }
 
   /**
-   * Moves the account out of retiring fleets. With the default `keep`, a refresh does that by itself.
+   * Moves the account out of retiring fleets. With the default `keep`, a refresh does that automatically.
    * @param options the person's consent to end the methods that an earlier call listed in `moved.superseded`. With
    *   that, it calls `verifyPerson` for `removeMethod`.
    * @returns `done` with `moved`
@@ -181,9 +181,9 @@ export abstract class AdvancedActions {
   }
 
   /**
-   * Continues the changes that this device has announced, or that were interrupted. With `keep: 'owner-key'`, call it
-   * at each start, because the key with which they could be repeated is gone.
-   * @returns what became of each
+   * Resumes the changes that this device has announced, or that were interrupted. With `keep: 'owner-key'`, call it
+   * at each start: the backup key is gone after a restart, so the changes cannot simply be repeated.
+   * @returns the outcome of each change
    * @throws as `connect`
    * @example
    * const resumed = await account.resumeChanges();
@@ -208,7 +208,7 @@ export abstract class AdvancedActions {
   /**
    * Opens the copy of a key that an interrupted rotation has saved on this device. It uses no guess. `finishRotation` does
    * that by itself, and so does `unlock` if the passcode is locked.
-   * @param passcode the new one of that rotation
+   * @param passcode the new passcode that was chosen for that rotation
    * @returns `done`, and `keysForRestore` then has the key; `wrong` if no copy opens; `wait` as `checkPasscode`
    * @example
    * const { kind } = await account.openSealedKey(typed);
@@ -231,7 +231,8 @@ export abstract class AdvancedActions {
   }
 
   /**
-   * Removes the backup keys that the key store has from before `keep: 'owner-key'`. It sends no request.
+   * Removes the backup keys that were saved in the key store before the app switched to `keep: 'owner-key'`. It
+   * sends no request.
    * @returns `confirm` if there are any; then `done`
    * @example
    * const { kind } = await account.forgetKeys();
@@ -244,7 +245,7 @@ export abstract class AdvancedActions {
 
   /**
    * Lists the owner keys of all keys that this device has had. It sends no request.
-   * @returns no backup key
+   * @returns the owner keys and their status, but never a backup key
    * @throws `device-storage` or `device-storage-damaged` if the key store cannot be read
    * @example
    * const active = (await account.ownerKeys()).find(({ status }) => status === 'active');

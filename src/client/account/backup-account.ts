@@ -80,7 +80,7 @@ export class BackupAccount extends AdvancedActions {
     this.#runner = runner;
   }
 
-  /** @internal Returns the runner for `Backups`, which follows the account without making it refresh. */
+  /** @internal Returns the runner for `Backups`, which watches the account without triggering refreshes. */
   static runnerOf(account: BackupAccount): Runner {
     return account.#runner;
   }
@@ -178,7 +178,7 @@ export class BackupAccount extends AdvancedActions {
   /**
    * Gets the key onto this device, and cancels all pending changes. Only a passcode uses a guess, and the right one
    * restores all guesses.
-   * @param method what the person has
+   * @param method the recovery method or printed key that the person has
    * @returns `done` with the number of cancelled requests; `wrong`, `wait`, `locked`, `refused` or `earlier-key`
    * @example
    * const { kind, message } = await account.unlock({ passcode: typed });
@@ -339,7 +339,8 @@ export class BackupAccount extends AdvancedActions {
   }
 
   /**
-   * Hides an alert whose `actions` allow it. A reminder comes back later. For a restored fleet's conflicts, it accepts the account as it is.
+   * Hides an alert whose `actions` allow it. A reminder comes back later. Dismissing the conflicts after a fleet
+   * restore accepts the restored account as it is.
    * @param id the id of one of `state.alerts`
    * @returns `done`
    * @example
@@ -368,8 +369,9 @@ export class BackupAccount extends AdvancedActions {
   }
 
   /**
-   * Connects to the lower layer, as for a history. Refresh after you change the account there.
-   * @returns the vault. Ask again for each task, because the account may move.
+   * Returns the lower-level `Vault`, for example to open a history. Call `refresh` after you change the account
+   * through it.
+   * @returns the vault. Call this again for each task, because the account may move to another fleet.
    * @throws as `connect`
    * @example
    * const { safetyNumber } = await account.vault();

@@ -1,5 +1,5 @@
 /**
- * Holds what a `BackupAccount` keeps between its calls: the device's records, the connection, and the last
+ * Holds the state that a `BackupAccount` keeps between calls: the device's records, the connection, and the last
  * failure.
  */
 import { fail, type Id, systemClock, utf8 } from '#protocol/base';
@@ -14,13 +14,13 @@ import type { AccountProblem } from './state/types.ts';
 import type { ConnectOptions } from './vault/connect.ts';
 import type { Vault } from './vault/vault.ts';
 
-/** What a platform adds to the app's options. */
+/** The defaults and functions that a platform adds to the app's options. */
 export interface AccountPlatform {
   /** The profile, with the contents of any files that it names. */
   readonly profile: string | object;
   readonly storage: TextStorage | undefined;
   readonly keyStore: TextStorage | undefined;
-  /** Set where other apps use the same default stores. */
+  /** Set on platforms where other apps use the same default stores. */
   readonly share?: (options: SharedStoreOptions) => SharedStore;
   connect(options: ConnectOptions): Promise<Vault>;
 }
@@ -74,7 +74,8 @@ export class AccountContext {
 
   static async open(options: BackupAccountOptions, platform: AccountPlatform): Promise<AccountContext> {
     const context = new AccountContext(options, platform);
-    // A key store that fails is reported when the keys are loaded. The next reading takes over those of 0.8.
+    // Ignore a key store failure, which is reported when the keys are loaded. The next read of the account migrates
+    // the keys of release 0.8.
     await context.shared?.open(context.profile).catch(() => undefined);
     return context;
   }

@@ -2,10 +2,10 @@
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
 
-/** What the account needs of one `Backups` object. */
+/** The part of a `Backups` object that the account uses. */
 export interface OpenFolder {
   readonly path: string;
-  /** @returns the question for the person, if data would stay unsaved */
+  /** @returns a `confirm` result for the person, if data would be left without a backup */
   beforeSignOut(options: ConfirmOptions): Promise<ActionResult | undefined>;
   afterTurnOff(): Promise<void>;
 }
@@ -13,12 +13,12 @@ export interface OpenFolder {
 export class OpenBackups {
   readonly all = new Set<OpenFolder>();
 
-  /** The newest object of each folder. An older one may belong to a task that has closed its database. */
+  /** The newest `Backups` object of each folder. An older one may belong to a task that closed its database. */
   get #newest(): Iterable<OpenFolder> {
     return new Map([...this.all].map((folder) => [folder.path, folder])).values();
   }
 
-  /** Backs up each folder. @returns the question for the person, if data would stay unsaved */
+  /** Backs up each folder. @returns a `confirm` result for the person, if data would be left without a backup */
   async beforeSignOut(options: ConfirmOptions): Promise<ActionResult | undefined> {
     for (const folder of this.#newest) {
       const question = await folder.beforeSignOut(options);
@@ -27,7 +27,7 @@ export class OpenBackups {
     return undefined;
   }
 
-  /** Tells each storage that backups are off, if they are. @returns the same result */
+  /** If `result` is `done`, tells each backup storage that backups are off. @returns `result`, unchanged */
   async afterTurnOff(result: ActionResult): Promise<ActionResult> {
     if (result.kind === 'done') for (const folder of this.#newest) await folder.afterTurnOff();
     return result;

@@ -19,13 +19,13 @@ export interface BackupAccountOptions
    */
   readonly keyStore?: TextStorage;
   /**
-   * What the device saves of a key. With `owner-key`, a backup key stays only in this object's memory, from an unlock
-   * until `lock`, and the account moves to another fleet only by `move`. Default: `backup-key`.
+   * Which key the device saves. With `owner-key`, the backup key stays only in this object's memory, from an unlock
+   * until `lock`, and the account moves to another fleet only when you call `move`. Default: `backup-key`.
    */
   readonly keep?: 'backup-key' | 'owner-key';
   /**
-   * Derives a public key from a backup key, for a device that encrypts its backups without that. The result is saved
-   * before the key is used, and `prepareBackup` returns it.
+   * Derives a public encryption key (a recipient) from a backup key, so that a device can encrypt backups without
+   * the backup key. The result is saved before the key is used, and `prepareBackup` returns it.
    */
   readonly recipientOf?: (key: string) => string | Promise<string>;
   /**
@@ -43,7 +43,10 @@ export interface BackupAccountOptions
   readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'>;
 }
 
-/** An action that needs a verified person. `deleteBackups` is `erase` of `Backups`, or an answer that gives up data. */
+/**
+ * An action that needs a verified person. `deleteBackups` stands for `Backups.erase`, and for any answer to an
+ * alert that discards data.
+ */
 export type GuardedAction =
   | 'changePasscode'
   | 'addMethod'
@@ -63,10 +66,10 @@ export type ExtraMethod =
 /** One recovery method to store. */
 export type NewMethod = { readonly passcode: string } | ExtraMethod;
 
-/** The first recovery methods of a new key: best a passcode together with a recovery code. */
+/** The first recovery methods of a new key. A passcode together with a recovery code is recommended. */
 export type FirstMethod = NewMethod | { readonly passcode: string; readonly recoveryCode: string };
 
-/** What a person unlocks with. */
+/** A recovery method or printed key with which a person unlocks. */
 export type UnlockMethod =
   | { readonly passcode: string }
   | { readonly recoveryCode: string }
@@ -76,10 +79,10 @@ export type UnlockMethod =
   /** The codes of recovery contacts. The first call begins a waiting time. */
   | { readonly contactCodes: readonly string[] };
 
-/** What `unlock` takes. A passcode that has come as bytes may also be a result of `passcodeInputs`. */
+/** The input of `unlock`. A passcode that was read as bytes may also be passed as a result of `passcodeInputs`. */
 export type UnlockInput = UnlockMethod | { readonly passcode: Secret<Uint8Array> };
 
-/** Options of the actions that can lose something. */
+/** Options of the actions that can lose data or access, and so ask for confirmation. */
 export interface ConfirmOptions extends CallOptions {
   /** The `losses` that a `confirm` result listed. Pass them once the person has agreed to its message. */
   readonly accept?: readonly Loss[] | undefined;
@@ -94,13 +97,13 @@ export interface TurnOnOptions extends CallOptions {
 /** Options of `finishReset`. */
 export interface FinishResetOptions extends ConfirmOptions, TurnOnOptions {
   /**
-   * Your organisation's order, which names this device's `resetClaim`. It takes the place of `requestReset`: the first
-   * call begins its waiting time, and nobody can cancel it.
+   * Your organisation's reset order, which names this device's `resetClaim`. It replaces `requestReset`: the first
+   * call starts the waiting time, and nobody can cancel it.
    */
   readonly resetOrder?: ResetOrder | undefined;
   /**
-   * Replaces a passcode whose record the nodes have lost, without `requestReset`. It waits unless this device or `key`
-   * has that passcode's owner key.
+   * Replaces a passcode whose record the nodes have lost, without `requestReset`. A waiting time applies unless
+   * this device or `key` has that passcode's owner key.
    */
   readonly replaceLostRecord?: boolean | undefined;
 }
@@ -111,9 +114,9 @@ export interface DeletionOptions extends ConfirmOptions, Pick<FinishResetOptions
 /** Options of `removeContact`. */
 export interface ContactChangeOptions extends ConfirmOptions, ContactRules {}
 
-/** Options of `addContact`. Pass `code` or `show`, so that no code becomes active that nobody has seen. */
+/** Options of `addContact`. Pass `code` or `show`, so that a code never becomes active unseen. */
 export interface NewContactOptions extends ContactChangeOptions {
-  /** A code from `newRecoveryCode` that the contact has got already. */
+  /** A code from `newRecoveryCode` that the contact already has. */
   readonly code?: string | undefined;
   /** Gives a new code to the contact. All other calls wait until it returns. */
   readonly show?: ((code: string) => unknown) | undefined;

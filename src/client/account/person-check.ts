@@ -1,13 +1,13 @@
 /**
- * Has the app verify the person before an action with which somebody who merely holds the device could take the
- * account, or destroy the backups.
+ * Asks the app to verify the person before any action that would let somebody who merely holds the device take over
+ * the account or destroy the backups.
  */
 import { fail } from '#protocol/base';
 import { abortable } from '../transport/abort.ts';
 import type { BackupAccountOptions, GuardedAction } from './options.ts';
 import { type ActionResult, Outcome } from './results.ts';
 
-/** How long an unlock or a setup shows that the owner holds the device. */
+/** How long an unlock or a setup counts as proof that the owner holds the device. */
 const UNLOCK_LIFETIME_MS = 300_000;
 
 const UNVERIFIED: ActionResult = {
@@ -16,13 +16,13 @@ const UNVERIFIED: ActionResult = {
   message: 'Nothing was changed, because you have not confirmed that it is you.',
 };
 
-/** Ends an attempt unless the person is verified. An action calls it after its questions, and before any change. */
+/** Aborts the attempt unless the person is verified. Actions call it after confirmations, before any change. */
 export type RequirePerson = () => void;
 
-/** What a setup needs to know, and can show, of whoever holds the device. */
+/** Lets a setup require verification of whoever holds the device, and record that the setup has verified them. */
 export interface Holder {
   readonly requirePerson: RequirePerson;
-  /** Call it once the holder has chosen the account's first method, or has shown that they know it. */
+  /** Call it once the person has chosen the account's first recovery method, or has proved that they know it. */
   readonly noteSetup: (mayDelete: boolean) => void;
 }
 
@@ -42,8 +42,9 @@ export class PersonCheck {
   }
 
   /**
-   * Notes an unlock or a setup.
-   * @param mayDelete false for a setup on a device that has keys: it shows no right to the backups under those
+   * Records an unlock or a setup.
+   * @param mayDelete false for a setup on a device that has other keys, which proves no right to delete their
+   *   backups
    */
   noteUnlock(mayDelete = true): void {
     this.#unlockedAtMs = this.#clock();
@@ -68,8 +69,8 @@ export class PersonCheck {
   }
 
   /**
-   * Runs an action, and runs it again once the person is verified, if it has come as far as `requirePerson`. So the
-   * app is asked only if something would change, and no lock is held while the person answers.
+   * Runs an action. If it stops at `requirePerson`, verifies the person and runs the action again. So the app is
+   * asked only if something would change, and no lock is held while the person answers.
    * @throws as `verify`
    */
   async guard(
@@ -81,7 +82,7 @@ export class PersonCheck {
     return this.guardIfAble(action, signal, attempt);
   }
 
-  /** Runs an action like `guard`, for a setup, which needs no `verifyPerson`. Without it, the person stays unverified. */
+  /** Like `guard`, but for a setup, where `verifyPerson` may be missing. The person then stays unverified. */
   async guardIfAble(
     action: GuardedAction,
     signal: AbortSignal | undefined,

@@ -1,4 +1,4 @@
-/** Reads the account afresh, and does the upkeep that needs no decision by the person. */
+/** Reads the account from its fleets, and does the maintenance that needs no decision by the person. */
 import { unlessLost } from '#protocol/base';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import type { Device } from './device/device.ts';
@@ -18,7 +18,7 @@ import type { AccountReading } from './reading/reading.ts';
 import { isForDeveloper, problemOf } from './results.ts';
 import type { Vault } from './vault/vault.ts';
 
-/** A fresh reading, and the connection that took it. */
+/** A fresh read of the account, with the device and connection that made it. It is the context of an action. */
 export interface Look {
   readonly device: Device;
   readonly vault: Vault;
@@ -38,7 +38,7 @@ interface RefreshOptions {
 
 /**
  * Reads the account, and moves it out of retiring fleets if that is safe.
- * @throws the error of the reading. That becomes the state's problem, unless the app has aborted the call.
+ * @throws the error of the read, which also becomes the state's `problem` unless the app aborted the call
  */
 export async function refresh(device: Device, options: RefreshOptions): Promise<Look> {
   // Mark the refresh as due first, so that it is repeated after a crash. A push message arrives only once.
@@ -73,7 +73,8 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
   if (device.keys === undefined) return look;
 
   try {
-    // Save a report's marks too: it also covers keys that the device could not read then, or has unlocked since.
+    // Mark the keys as exposed again if a device was reported lost. The report also covers keys that this device
+    // could not read at that time, or has unlocked since.
     await device.updateKeys((keys) => reconcile(underReport(keys, device.notes.report), reading, isVerified));
     const hasAllKeys = await copyEarlierKeys(look);
     const isPaused = !isVerified && device.currentKey?.status === 'pending';
@@ -144,7 +145,7 @@ async function readThrough(
 /**
  * Copies the earlier keys to the device once, so that they outlive a reset, and open backups without the
  * fleet.
- * @returns false if it must be tried again
+ * @returns false if the copy must be retried
  */
 async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promise<boolean> {
   const { key, hasEarlierKeys } = device.currentKey ?? {};
@@ -152,16 +153,16 @@ async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promis
   const earlier = await vault.earlierKeys(key, { signal }).catch(ignoreFleetFailure);
   if (earlier === undefined) return false;
   await device.updateKeys((keys) => withEarlierKeys(keys, key, earlier));
-  // Keys that are only in memory here must stay in 0.8's list.
+  // Remove the keys from release 0.8's shared list only if this device saves them. Otherwise they must stay there.
   if (device.context.memory === undefined) await device.context.shared?.release(earlier);
   return true;
 }
 
 /**
- * Moves the account out of retiring fleets. It waits while a change is pending, because the move would end that
- * change before the owner has seen it. If it fails, the next refresh tries again. A device that saves only the
+ * Moves the account out of retiring fleets. It does nothing while a change is pending, because the move would end
+ * that change before the owner has seen it. If it fails, the next refresh tries again. A device that saves only the
  * owner key moves only when the person asks.
- * @returns whether it has tried
+ * @returns whether a move was attempted
  */
 async function moveIfSafe({ device, vault, reading, signal }: Look): Promise<boolean> {
   const { key, status } = device.currentKey ?? {};

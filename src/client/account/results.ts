@@ -1,6 +1,4 @@
-/**
- * Defines the results of a `BackupAccount`'s actions, and maps the errors of the lower layer to them. Pure.
- */
+/** Defines the results of a `BackupAccount`'s actions, and maps the errors of `Vault` to them. Pure. */
 import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
 import { type MissingNodes, RefusedInput } from '#protocol/client';
 import type { CancelResult } from './changes/announcements.ts';
@@ -13,10 +11,10 @@ import type { AccountProblem } from './state/types.ts';
 import { waitIn, withoutDoubt } from './vault/causes.ts';
 import type { UnfinishedFleet } from './vault/results.ts';
 
-/** What an action would lose. */
+/** The data or access that an action would lose, and that the person must confirm. */
 export type Loss = KeyLoss | DataLoss;
 
-/** What an action of `Backups` would lose. */
+/** The data that an action of `Backups` would lose. */
 export type DataLoss =
   /** The data on this device, which stays in the backups for 30 days. */
   | 'device-data'
@@ -26,12 +24,12 @@ export type DataLoss =
   | 'backed-up-data'
   /** The backups that were made with another key, as before a reset. */
   | 'other-key-backups'
-  /** What only the other backups have: a restore takes the one that the message names first. */
+  /** Data that only the other backups have. A restore uses the backup that the message names first. */
   | 'several-backups'
-  /** The privacy of another account's data, which this account's backups would then have. */
+  /** The privacy of another account's data, which would be included in this account's backups. */
   | 'other-account-data';
 
-/** What an action of a `BackupAccount` would lose. */
+/** The keys, codes or secrets that an action of a `BackupAccount` would lose. */
 export type KeyLoss =
   /** The account's key, and so the backups on every device that lacks it. */
   | 'backups'
@@ -48,11 +46,11 @@ export type KeyLoss =
   /** The value that one of the app's secrets has now. */
   | 'secret';
 
-/** What an action has found or done, whether or not it is finished. */
+/** Optional details of an action's result. They may be present even if the action did not finish. */
 export interface ResultDetails {
   /** The error behind a failure, if there was one. It is not enumerable, and so not in the result's JSON. */
   readonly cause?: HoldfastError;
-  /** For `unlock` and `cancelPendingChanges`: what became of each announced change. */
+  /** For `unlock` and `cancelPendingChanges`: the outcome for each announced change. */
   readonly cancellations?: readonly CancelResult[];
   /** For `unlock`: how many nodes gave false answers. Tell the operator if there are any. */
   readonly liars?: number;
@@ -60,7 +58,7 @@ export interface ResultDetails {
   readonly deletions?: readonly Deletion[];
   /** For a rotation that has activated its key: the recovery methods that no longer work. */
   readonly ended?: readonly AccountItem[];
-  /** For a rotation that has activated its key: the fleets in which the old key may still have power. */
+  /** For a rotation that has activated its key: the fleets in which the old key may still control the account. */
   readonly unfinished?: readonly UnfinishedFleet[];
 }
 
@@ -77,7 +75,7 @@ export type ActionResult = { readonly message: string } & ResultDetails &
         readonly contacts?: Contacts;
         /** For `secrets`: the app's secrets by their names. */
         readonly secrets?: ReadonlyMap<string, Uint8Array>;
-        /** For `move`: what has moved, and what stays. */
+        /** For `move`: the items that have moved, and those that stay in a retiring fleet. */
         readonly moved?: Moved;
       }
     /** The passcode, code or passkey does not open the key. */
@@ -98,7 +96,10 @@ export type ActionResult = { readonly message: string } & ResultDetails &
       }
     /** The input cannot be used, so the person must choose or enter another. With the reason `needs-unlock`, unlock first. */
     | { readonly kind: 'refused'; readonly reason: string }
-    /** Nothing was done. Ask the person, and call again with `accept: losses`. For `other-key`, `unopened` names the parts. */
+    /**
+     * Nothing was done. Ask the person, and call again with `accept: losses`. For `other-key`, `unopened` lists the
+     * items that would be deleted.
+     */
     | {
         readonly kind: 'confirm';
         readonly losses: readonly Loss[];
@@ -106,7 +107,7 @@ export type ActionResult = { readonly message: string } & ResultDetails &
       }
     /** The recovered key is not the current one. The device keeps it to open earlier backups. */
     | { readonly kind: 'earlier-key' /** Its public owner key, in hex. */; readonly owner?: string }
-    /** The account is not as the screen showed it. Show the new state. */
+    /** The account has changed since the screen was shown. Show the new state. */
     | { readonly kind: 'state-changed' }
     /** The fleet or the device's storage fails. The action may have taken effect, and it is safe to repeat. */
     | ({ readonly kind: 'unavailable' } & AccountProblem)
@@ -187,7 +188,7 @@ export function problemOf(error: unknown): AccountProblem {
 const withCause = <T extends object>(value: T, cause: unknown): T =>
   Object.defineProperty({ ...value }, 'cause', { value: cause });
 
-/** Tells whether an error is for the app's developer, and no person can act on it. */
+/** Tells whether an error is for the app's developer, because the user cannot act on it. */
 export const isForDeveloper = (error: unknown): boolean =>
   !(error instanceof HoldfastError) || ['configuration', 'aborted', 'alarm'].includes(error.code);
 

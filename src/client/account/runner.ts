@@ -27,7 +27,7 @@ const SIGNED_OUT: AccountState = {
 
 let lastId = 0;
 
-/** Lets a call's text tell two secrets apart. */
+/** A `JSON.stringify` replacer that reveals secrets, so that calls with different secrets serialise differently. */
 function revealSecrets(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
   const original = this[name];
   return original instanceof Secret ? original.reveal() : value;
@@ -107,7 +107,7 @@ export class Runner {
       : this.inTurn(work, signal);
   }
 
-  /** Runs an action between two readings. */
+  /** Runs an action, and reads the account before and after it. */
   act(
     call: readonly unknown[],
     signal: AbortSignal | undefined,
@@ -141,7 +141,7 @@ export class Runner {
     );
   }
 
-  /** Runs a setup between two readings, and has the person verified if it would change an account that works. */
+  /** Runs a setup like `act`, and verifies the person if the setup would change a working account. */
   setUp(
     call: readonly unknown[],
     signal: AbortSignal | undefined,
@@ -174,8 +174,8 @@ export class Runner {
     work: () => Promise<ActionResult>,
   ): Promise<ActionResult> {
     const text = JSON.stringify(call, revealSecrets);
-    // Merge only with the latest call. Once a different call has followed, an earlier one must not stand in
-    // for this one.
+    // Merge only with the latest call. Once a different call has followed, an earlier call's result must not be
+    // reused.
     if (this.#lastCall?.text !== text) this.#lastCall = { text, name: `backup account call ${++lastId}` };
     const own = this.#lastCall;
     return once(own.name, () => this.publisher.whileBusy(work), signal).finally(() => {
@@ -217,7 +217,7 @@ export async function betweenReadings(
   action: (look: Look) => Promise<ActionResult>,
 ): Promise<ActionResult> {
   const look = await refresh(device, { signal });
-  // Mark a refresh as due, so that the next start asks the fleet whatever becomes of the action.
+  // Mark a refresh as due, so that the next start asks the fleet regardless of the action's outcome.
   await device.note({ isDue: true });
   const readAgain = (isThorough: boolean): Promise<unknown> =>
     refresh(device, { signal, isThorough }).catch(() => undefined);

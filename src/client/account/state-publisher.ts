@@ -1,7 +1,7 @@
-/** Tells subscribers of each new state, and keeps it up to date for as long as there are any. */
+/** Notifies subscribers of each new state, and keeps the state up to date while there are subscribers. */
 import type { AccountState } from './state/types.ts';
 
-/** The longest timer. It is short, because timers stand still while a device sleeps. */
+/** The longest time between checks. It is short, because timers pause while a device sleeps. */
 const CHECK_INTERVAL_MS = 60_000;
 /** The pause between retries. It is long, because all open apps retry after an outage. */
 const RETRY_INTERVAL_MS = 300_000;
@@ -23,7 +23,7 @@ export class StatePublisher {
   /** Ends the running update when the last subscriber leaves. */
   #updates = new AbortController();
 
-  /** @param update computes the state anew, and asks the fleet if that is due */
+  /** @param update recomputes the state, and asks the fleet if a refresh is due */
   constructor(first: AccountState, clock: () => number, update: Update) {
     this.#state = first;
     this.#clock = clock;

@@ -1,4 +1,4 @@
-/** Cancels what was requested without the key. `BackupAccount` documents this action. */
+/** Cancels changes that were requested without the backup key. `BackupAccount` documents this action. */
 import type { CancelResult } from '../changes/announcements.ts';
 import { type KeyName, ownerIn } from '../device/key-list.ts';
 import type { Look } from '../refresh.ts';
@@ -26,7 +26,10 @@ export function describeCancelled(count: number): string {
 export const cancelPendingChanges = (look: Look): Promise<ActionResult> =>
   cancelWith(look, requireCurrent(look));
 
-/** Cancels all pending requests with this key. @returns `done` only if none of them waits or has taken effect */
+/**
+ * Cancels all pending requests with this key.
+ * @returns `done` only if no request is still pending or has already taken effect
+ */
 export async function cancelWith(look: Look, key: KeyName): Promise<ActionResult> {
   const { requests } = look.reading;
   // The person needs no alert about a reset that they cancel here.
@@ -42,7 +45,7 @@ export async function cancelWith(look: Look, key: KeyName): Promise<ActionResult
   return { kind: 'done', cancelled: requests.length, message, ...(requests.length > 0 && { cancellations }) };
 }
 
-/** Cancels with this key, and with earlier ones in a fleet that a rotation has not reached. */
+/** Cancels with the current key, and with earlier keys in any fleet that a rotation has not reached. */
 async function cancelInAllFleets(
   { device, vault, signal }: Look,
   current: KeyName,

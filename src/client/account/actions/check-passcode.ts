@@ -11,8 +11,8 @@ import { textOf } from '../vault/account.ts';
 import { requireCurrentKey } from './guards.ts';
 
 /**
- * After so many wrong answers, each further one must wait for a day. The nodes do not count these, so whoever holds
- * the device could otherwise find the passcode by trying.
+ * After this many wrong answers, each further attempt must wait a day. The nodes do not count these attempts, so
+ * whoever holds the device could otherwise brute-force the passcode.
  */
 const WRONG_ANSWERS_MAX = 10;
 
@@ -22,13 +22,14 @@ const WRONG: ActionResult = {
     'This is not your current passcode. Try again, or choose a new one while this device has your key.',
 };
 
-/** Notes that the person has just shown a recovery method of this key. A passcode also answers the reminder. */
+/** Records that the person has just proved they have a recovery method. A passcode also answers the reminder. */
 export async function noteProof(device: Device, method: MethodKind, key: string): Promise<void> {
   const nowMs = device.context.clock();
   const { reminder } = device.notes;
   await device.note({ proof: { method, owner: ownerKeyOf(key), atMs: nowMs } });
   if (method !== 'passcode' || reminder === undefined) return;
-  // An early answer does not lengthen the pause: it does not show that the person remembers for that long.
+  // An early answer does not lengthen the reminder interval: it does not show that the person remembers the
+  // passcode for that long.
   const next = isReminderDue(reminder, nowMs)
     ? nextReminder(nowMs, reminder, reminder.wrongAnswers === 0)
     : { dueMs: nowMs + reminder.days * DAY_MS, days: reminder.days };
@@ -62,12 +63,12 @@ export const isCurrentPasscode = (
 ): Promise<boolean> => countingWrong(device, () => vault.checkPasscode(textOf(passcode), key, { signal }));
 
 /**
- * Gets the key of an interrupted rotation back from this device's encrypted copy. That needs no guess, so it works with
- * a locked passcode too.
- * @returns undefined if the device has none that this passcode opens
+ * Recovers the key of an interrupted rotation from this device's encrypted copy. This uses no guess, so it also
+ * works when the passcode is locked.
+ * @returns undefined if the device has no copy that this passcode decrypts
  */
 export async function openSealedKey({ device, vault }: Look, passcode: string): Promise<string | undefined> {
-  // Of several tries with one passcode, the one that has taken effect comes first.
+  // If several attempts used the same passcode, try the key of the successful attempt first.
   const sealed = [
     device.currentKey ?? [],
     device.keys?.filter(({ status }) => status !== 'pending') ?? [],
@@ -92,7 +93,7 @@ export async function checkPasscode(look: Look, passcode: string): Promise<Actio
   return { kind: 'done', message: 'That is your passcode.' };
 }
 
-/** Says what a failure means for a reminder: another device may have changed the passcode. */
+/** Rewords an `unavailable` result for a passcode reminder: another device may have changed the passcode. */
 export const explainUnchecked = (result: ActionResult): ActionResult =>
   result.kind === 'unavailable'
     ? {

@@ -42,7 +42,7 @@ export async function removeContact(
     requireAccepted('contact', accept);
     requirePerson();
     const contacts = reading.methods.find(({ kind }) => kind === 'contacts');
-    // The last contact may be the last recovery method, which only `removeMethod` guards.
+    // The last contact may be the account's last recovery method, and only `removeMethod` checks for that.
     if (names.length === 1 && contacts !== undefined) await removeMethod(look, contacts.id);
     else await vault.removeContact(key, name, rules);
   }

@@ -1,4 +1,4 @@
-/** Hides an alert until its cause occurs again, or puts a reminder off. `BackupAccount` documents this action. */
+/** Hides an alert until its cause occurs again, or postpones a reminder. `BackupAccount` documents this action. */
 import { DAY_MS } from '#protocol/base';
 import type { Device } from '../device/device.ts';
 import type { Notes } from '../device/records.ts';
@@ -9,7 +9,7 @@ import type { AccountAlert } from '../state/types.ts';
 /** How many dismissed alerts are remembered: far more than an account has at once. */
 const DISMISSED_MAX = 32;
 
-/** Returns the notes that hide an alert. */
+/** Returns the changes to the device's notes that hide this alert. */
 function without(alert: AccountAlert, notes: Notes, nowMs: number): Notes {
   const { interrupted, baseline, reminder, dismissed = [] } = notes;
   switch (alert.kind) {

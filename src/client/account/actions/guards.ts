@@ -22,7 +22,7 @@ const MUST_MOVE: ActionResult = {
 };
 
 /**
- * Returns what the device has of the account's current key.
+ * Returns this device's entry for the account's current key.
  * @throws the result `state-changed` unless this device has at least its owner key
  */
 export function requireCurrent({ device }: Look): StoredKey {
@@ -43,8 +43,9 @@ export function requireCurrentKey(look: Look): string {
 }
 
 /**
- * Returns the current key like `requireCurrentKey`, after moving the account out of a retiring fleet, which
- * would refuse the change. It throws if the move fails, or if only the person may ask for it.
+ * Returns the current key like `requireCurrentKey`, after moving the account out of a retiring fleet, which would
+ * refuse the change. It throws if the move fails, or if the device saves only owner keys and so never moves
+ * automatically.
  */
 export async function requireMoved(look: Look): Promise<string> {
   const { device, vault, reading, signal } = look;
@@ -64,12 +65,12 @@ export function nextKey({ device, reading }: Look): string {
   return backupKeysIn(unused)[0] ?? generateKey();
 }
 
-/** If a lost device was reported, returns the note that exempts this new key: that device cannot have it. */
+/** If a device was reported lost, returns a note that marks this new key as safe: that device cannot have it. */
 export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'report'> => ({
   report: device.notes.report && { safeOwner: ownerKeyOf(key) },
 });
 
-/** Tells whether the lower layer has refused an input before it wrote anything. */
+/** Tells whether the `Vault` layer rejected an input before it wrote anything. */
 export const isRefusedInput = (error: unknown): boolean =>
   error instanceof RefusedInput || error instanceof ConsentNeeded;
 
@@ -85,7 +86,7 @@ export async function changing(
   const before = device.notes.interrupted ?? [];
   const others = before.filter((kind) => kind !== method);
   const { proof } = device.notes;
-  // A new passcode or code ends the one that the person has shown, even if its outcome stays unknown.
+  // A new passcode or code invalidates the person's proof of the old one, even if the change's outcome is unknown.
   const endsProof = method === proof?.method && method !== 'passkey';
   await device.noteBeforeChange({ interrupted: [...others, method], ...(endsProof && { proof: undefined }) });
   try {

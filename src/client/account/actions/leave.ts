@@ -28,7 +28,7 @@ export async function turnOff(
   requireAccepted('backups', accept);
   requirePerson();
   await device.noteBeforeChange({ isInDoubt: true });
-  // An earlier key may still have a part of the account, and deletes that at once too.
+  // An earlier key may still own part of the account. Its approval lets that part be deleted immediately too.
   const others = device
     .requireKeys()
     .filter((stored) => reading.otherOwners.length > 0 && stored !== current);
@@ -63,7 +63,7 @@ async function finishDeletion(device: Device, deletions: readonly Deletion[]): P
   return { kind: 'done', message: 'Backups are off.', ...details };
 }
 
-/** Notes that this device has deleted the account's key, so that no alert blames another one. */
+/** Records that this device deleted the account's key, so that no alert blames another device. */
 export async function noteTurnedOff(device: Device): Promise<void> {
   await device.updateKeys((keys) => activate(keys, undefined));
   await device.note({ interrupted: [], backedUpAtMs: undefined, report: undefined });
@@ -74,18 +74,21 @@ export const HAS_SIGNED_OUT: ActionResult = { kind: 'done', message: 'You are si
 const UNPROVEN =
   'You have not used your passcode, recovery code or passkey here for four weeks. Try one before you sign out: without them, your backups could be lost for good.';
 
-/** Tells whether the person has lately shown a recovery method that still opens the key. */
+/** Tells whether the person has recently proved that they have a recovery method that still opens the key. */
 function hasRecentProof({ notes: { proof, reading }, context }: Device): boolean {
   if (proof === undefined || proof.owner !== reading?.owner) return false;
   return isRecent(proof.atMs, context.clock()) && reading.methods.some(({ kind }) => kind === proof.method);
 }
 
-/** Tells whether 0.8's shared list has keys. Only a reading shows whether one of them is this account's. */
+/**
+ * Tells whether the key list that release 0.8 shared between services still has keys. Only a read of the account
+ * shows whether one of them belongs to it.
+ */
 const hasUnassignedKeys = async ({ context }: Device): Promise<boolean> =>
   Boolean((await context.shared?.unassignedKeys())?.length);
 
 export async function signOut(device: Device, { accept, signal }: ConfirmOptions): Promise<ActionResult> {
-  // Owner keys open no backup, so the person loses nothing with them.
+  // Owner keys cannot decrypt backups, so the person loses nothing when they are removed.
   const hasOnlyOwnerKeys =
     device.context.memory && device.keys?.every(({ key, sealedKey }) => !key && !sealedKey);
   if (!accept?.includes('keys-on-device') && !hasOnlyOwnerKeys) {

@@ -25,8 +25,7 @@ const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
 export function kindOf(method: NewMethod): MethodKind {
   const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
   const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
-  // Refuse extra members even if they are undefined, because the actions choose their branch by a member's
-  // name.
+  // Reject extra properties even if they are undefined, because the actions branch on property names.
   if (Object.keys(propertiesOf(method)).length !== 1 || typeof given[0] !== 'string')
     fail(
       'configuration',
@@ -47,7 +46,7 @@ export function passkeyOptions({ device }: Look, name: string): NewPasskey {
   return { ...given, name, evenAsOnlyMethod: true };
 }
 
-/** Stores the key under one more method, or under a new one of its kind. */
+/** Stores the key under a recovery method, which is either added or replaces the existing one of its kind. */
 export async function storeMethod(
   look: Look,
   key: string,
@@ -79,7 +78,10 @@ export async function storeMethod(
   }
 }
 
-/** Notes a new method as a proof. A recovery code is none: the app shows it, and the person has not entered it. */
+/**
+ * Records that the person knows the method they just chose. A recovery code does not count: the app displayed it,
+ * and the person has not typed it.
+ */
 export async function noteChosen({ device }: Look, kind: MethodKind, key: string): Promise<void> {
   if (kind !== 'recovery-code') await noteProof(device, kind, key);
 }
@@ -93,10 +95,10 @@ export async function setMethod(look: Look, method: NewMethod): Promise<ActionRe
   return { kind: 'done', message: SAVED[kind] ?? '' };
 }
 
-/** Tells whether another device has stored the account's code since the person agreed to replace the one before. */
+/** Tells whether another device has stored a new recovery code since the person agreed to replace the old one. */
 function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: Look): boolean {
   const isOwn = slots.some(({ method, isWrittenHere }) => isWrittenHere && method?.id === recoveryCodeId);
-  // An app may ask the person itself, from the state that it shows.
+  // The app may have asked for consent itself, based on the state that it displays.
   const agreed = device.notes.questionedCode ?? (shown?.slots ? shown.recoveryCodeId : recoveryCodeId);
   return agreed !== recoveryCodeId && !isOwn;
 }

@@ -16,15 +16,15 @@ import { refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { noteTurnedOff } from './leave.ts';
 
-/** What a device has of one key, without the backup key. */
+/** A key's owner key and status on this device. It never includes the backup key. */
 export interface OwnerKey {
   /** The public owner key, in hex, as in `AccountState.owner`. */
   readonly owner: string;
   /** The private owner key, in hex, for `ownerFrom`. It controls the account, and opens no backup. */
   readonly ownerScalar: string;
-  /** As in `DeviceKey`, or `earlier` for a key that only opens backups. */
+  /** The key's status: one of those of `DeviceKey`, or `earlier` for a key that is only used to open backups. */
   readonly status: 'pending' | 'active' | 'replaced' | 'earlier';
-  /** What the option `recipientOf` has derived. */
+  /** The recipient that the option `recipientOf` derived from the backup key. */
   readonly recipient?: string;
   /** Whether the backup key is in the key store. */
   readonly isSaved: boolean;
@@ -44,7 +44,7 @@ export function describeKey(stored: StoredKey): OwnerKey {
   };
 }
 
-/** Drops the backup keys from memory. The current one stays if nothing else would give it back. */
+/** Drops the backup keys from memory. Keeps the current key if no recovery method could recover it. */
 export async function lock(device: Device): Promise<void> {
   const isOnlyCopy = device.state.methods.length === 0;
   device.context.memory?.clear(isOnlyCopy ? device.currentKey : undefined);
@@ -66,7 +66,7 @@ export async function forgetKeys(device: Device, { accept }: ConfirmOptions): Pr
   return { kind: 'done', message: 'This device keeps no backup key.' };
 }
 
-/** Adds the keys that the device lacks, as they are. A known key keeps its status, so a repeated import changes nothing. */
+/** Adds the imported keys that the device lacks. Known keys keep their status, so a repeated import is a no-op. */
 export async function importKeys(device: Device, imported: KeyList): Promise<void> {
   device.requireKeys();
   const saved = await device.context.keys.load();
@@ -86,13 +86,14 @@ export async function importKeys(device: Device, imported: KeyList): Promise<voi
   await device.reload();
 }
 
-/** Continues the changes that this device has begun or announced, and follows their outcome. */
+/** Resumes the changes that this device started or announced, and updates its keys and notes with the outcome. */
 export async function resumeChanges(
   device: Device,
   signal: AbortSignal | undefined,
 ): Promise<readonly Resumed[]> {
   const { settingUp, interrupted = [] } = device.notes;
-  // Leave a stand-in passcode unfinished: without the backup key, no method can follow it.
+  // Do not finish a stand-in passcode (a random one, stored when the person chose none): without the backup key, no
+  // real recovery method can be added after it.
   if (settingUp !== undefined && interrupted.length > 0 && !interrupted.includes('passcode')) return [];
   const vault = await device.context.vault(signal);
   // A passcode or a deletion that takes effect may change which key is current.
@@ -107,7 +108,7 @@ export async function resumeChanges(
   const { reading } = (await refresh(device, { signal }).catch(ignoreFleetFailure)) ?? {};
   if (!finished.includes(PASSCODE) || reading === undefined) return resumed;
   if (reading.isEmpty) await noteTurnedOff(device);
-  // This device has announced a passcode for a key of its own, and has given that key up during the wait.
+  // Find a key that this device generated for an announced passcode, but retired during the waiting time.
   const made = device.keys?.find(
     (stored) => stored.unusedAt && stored.status === 'earlier' && publicKeyIn(stored) === reading.owner,
   );

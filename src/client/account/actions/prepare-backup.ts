@@ -13,9 +13,9 @@ export interface PreparedBackup {
   readonly key: string | undefined;
   /** The urgent alerts. Show each as a system notification, even if there is a key. */
   readonly urgentAlerts: readonly AccountAlert[];
-  /** With the option `recipientOf`, and if backups may be made: the key's recipient and its owner key. */
+  /** The key's recipient and owner key. Set only with the option `recipientOf`, and if backups may be made. */
   readonly ownerKey?: OwnerKey;
-  /** With `ownerKey`: the ids of the key's fleet, of the fleet entry and of the account, to store with the backup. */
+  /** The ids of the key's fleet, the fleet entry and the account, to store with the backup. Set with `ownerKey`. */
   readonly place?: { readonly fleet: Id; readonly entry: Id; readonly slot: Id };
 }
 

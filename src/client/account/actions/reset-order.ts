@@ -9,7 +9,10 @@ import { ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
 import type { Look } from '../refresh.ts';
 import { generateKey } from '../vault/vault.ts';
 
-/** The claim has a key of its own, because a thief may have the owner key of any backup key. */
+/**
+ * Returns this device's claim: the owner key for a reset order to name. The claim uses a separate key, because a
+ * thief may have the owner key of any backup key.
+ */
 export async function resetClaim(device: Device): Promise<string> {
   const claim = device.requireKeys().find(({ isClaim }) => isClaim) ?? {
     ownerScalar: scalarOf({ key: generateKey() }),

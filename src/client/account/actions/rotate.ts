@@ -32,7 +32,7 @@ const IS_UNFINISHED: ActionResult = {
     'This passcode is set already, but replacing your key is not finished. Finish it, or choose another passcode if you have lost a device since.',
 };
 
-/** What `noteReport` has changed. */
+/** The state that `noteReport` changed, so that the report can be undone. */
 interface NotedReport {
   readonly earlier: LossReport | undefined;
   /** The keys that were not marked as exposed before. */
@@ -46,8 +46,8 @@ interface NotedReport {
 export async function noteReport(device: Device, report: LossReport = {}): Promise<NotedReport> {
   const earlier = device.notes.report;
   await device.note({ report });
-  // Mark the keys in the key store too, because notes that cannot be read once are lost. A failure is
-  // reported by the rotation, which writes there again.
+  // Mark the keys as exposed in the key store too, because a single failed read can lose the notes. Ignore a
+  // failure here: the rotation writes to the key store again, and reports it.
   const marked = underReport(device.keys ?? [], earlier).filter(
     (stored) => isCandidate(stored) && !stored.isExposed,
   );
@@ -56,8 +56,8 @@ export async function noteReport(device: Device, report: LossReport = {}): Promi
 }
 
 /**
- * Notes a report ahead of the rotation, unless an alert shows an earlier one already.
- * @returns a function that takes it back, unless a rotation or another report has followed
+ * Records a lost device before the rotation starts, unless an alert already shows an earlier report.
+ * @returns a function that withdraws the report, unless a rotation or another report has followed
  */
 export async function noteEarlyReport(device: Device): Promise<(later: Device) => Promise<void>> {
   const [before, id, { report }] = [device.requireKeys(), generateKey(), device.notes];
@@ -66,7 +66,10 @@ export async function noteEarlyReport(device: Device): Promise<(later: Device) =
   return async (later) => (later.notes.report?.id === id ? withdrawReport(later, before) : undefined);
 }
 
-/** Without an earlier report, only this one can have marked the keys that were unlocked since. */
+/**
+ * Withdraws a report, and unmarks the keys marked as exposed since `before`. There was no earlier report, so only
+ * this one can have marked the keys that were unlocked in between.
+ */
 async function withdrawReport(device: Device, before: KeyList): Promise<void> {
   const wasExposed = (stored: StoredKey): boolean =>
     before.some((known) => known.isExposed && isSameKey(known, stored));
@@ -86,7 +89,8 @@ async function takeReportBack(device: Device, { earlier, marked }: NotedReport):
 /**
  * Rotates to a new key. It never finishes an earlier rotation instead, because only the person knows whether
  * a device was lost since.
- * @param noted from `noteReport`. A refused passcode takes the report back, because the person may give up then.
+ * @param noted the result of `noteReport`. If the passcode is refused, the report is withdrawn, because the person
+ *   may then give up.
  */
 export async function reportLostDevice(
   look: Look,
@@ -111,8 +115,8 @@ export async function reportLostDevice(
 }
 
 /**
- * Tells whether an interrupted rotation can be finished. It judges by the reading from the start of the
- * action, which has changed nothing yet.
+ * Tells whether an interrupted rotation can be finished. It uses the account as read at the start of this action,
+ * which has changed nothing yet.
  */
 const isInterrupted = (device: Device): boolean =>
   accountState(device.notes.reading, { ...device.facts, isInDoubt: false }, 0).actions.includes(
@@ -125,7 +129,7 @@ export async function finishRotation(
   options: RotationOptions,
 ): Promise<ActionResult> {
   const { vault, signal } = look;
-  // Allow it after any rotation, because an older fleet that does not answer now may still have the old key.
+  // Allow finishing after any rotation, because an older fleet that is unreachable now may still have the old key.
   if (requireCurrent(look).isExposed || look.reading.rotation === 'none') return STATE_CHANGED;
   if (requireCurrent(look).key === undefined) await openSealedKey(look, passcode);
   const newKey = requireCurrentKey(look);
@@ -161,7 +165,8 @@ async function rotate(
 
   const before = device.requireKeys();
   const { interrupted } = device.notes;
-  // Note the code as interrupted from the start. The person has saved it, and must learn if it does not work.
+  // Mark the new recovery code as interrupted until it is stored. The person has already saved it, and must be told
+  // if it does not work.
   const unsaved = recoveryCode === undefined ? [] : (['recovery-code'] as const);
   await device.noteBeforeChange({
     isInDoubt: true,
@@ -169,7 +174,8 @@ async function rotate(
     ...safeFromReport(look, newKey),
   });
   await device.updateKeys((keys) => {
-    // The report may have marked the key of an interrupted try, but no other device can have an unused key.
+    // The loss report may have marked an interrupted attempt's key as exposed. Clear that mark: no other device can
+    // have an unused key.
     const status =
       newKey !== current &&
       ({ status: 'pending', unusedAt: [reading.version], isExposed: undefined } as const);
@@ -204,18 +210,20 @@ async function rotate(
     });
   if (recoveryCode !== undefined) {
     const after = await refresh(device, { signal });
-    // Replace no code that another device has added since the rotation.
+    // Do not replace a recovery code that another device has added since the rotation.
     const replaces =
       after.reading.recoveryCodeId === reading.recoveryCodeId ? reading.recoveryCodeId : undefined;
     await after.vault.addRecoveryCode(newKey, { code: recoveryCode, replaces: replaces ?? 'none', signal });
   }
-  // Other interrupted changes have ended with the old key. But the code of an interrupted report is still missing.
+  // Forget other interrupted changes, which ended with the old key. When finishing an interrupted rotation, keep
+  // the note about its recovery code, which is still not stored.
   await device.note({
     interrupted: interrupted?.filter((kind) => newKey === current && kind === 'recovery-code'),
   });
   await noteProof(device, 'passcode', newKey);
   if (unfinished.some(({ secondsLeft }) => secondsLeft !== undefined)) await noteOwnDeletions(look);
-  // The home fleet is done, so neither this sealed key nor that of an earlier try is needed any more.
+  // The rotation is complete in the account's home fleet, so the encrypted key copies from this and earlier
+  // attempts are no longer needed.
   await device.updateKeys((keys) =>
     keys.map((stored) => (isCandidate(stored) ? { ...stored, sealedKey: undefined } : stored)),
   );

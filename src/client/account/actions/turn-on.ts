@@ -51,10 +51,12 @@ export async function turnOn(
   const key = await requireMoved(look);
   const stored: NewMethod[] = [];
   for (const method of methods) if (await isStored(look, key, method)) stored.push(method);
-  // Anybody can name a passkey. And whoever replaces a method that works may not be who began the setup.
+  // Only a matching passcode or code proves who the person is, because anybody can give a passkey's name. Whoever
+  // replaces a working method may not be the person who began the setup.
   const isProven = stored.some((method) => !('passkeyName' in method));
   const isChange = !isProven && stored.length < methods.length;
-  // Only a stand-in passcode shows that no method was ever stored. Anybody with the login can lock a real one.
+  // An account without usable methods counts as unused only if its passcode is a stand-in (random), not a locked
+  // one: anybody with the login can lock a real passcode.
   const isUnused = reading.methods.length === 0 && !isPasscodeLocked(reading);
   if (isChange && !isUnused) holder.requirePerson();
 
@@ -63,7 +65,7 @@ export async function turnOn(
     if (isUnsettled || !stored.includes(method))
       await changing(look, kindOf(method), () => storeMethod(look, key, method));
   }
-  // Keep the alert about a code that the person has saved, unless this try has settled it.
+  // Keep the alert about an interrupted recovery code, unless this attempt has stored a code.
   const hasCode = methods.some((method) => 'recoveryCode' in method);
   const interrupted = device.notes.interrupted?.filter((kind) => kind === 'recovery-code' && !hasCode);
   await device.note({ interrupted, settingUp: undefined });
@@ -78,8 +80,8 @@ const hasNoOtherKey = ({ device }: Look, key: string): boolean =>
   device.requireKeys().every((stored) => isSameKey(stored, { key }));
 
 /**
- * Tells whether this device's setup has left only a stand-in passcode, and its backup key is gone with the memory.
- * No backup has that key, and nothing opens it.
+ * Tells whether this device's setup stored only a stand-in (random) passcode, and the backup key, held only in
+ * memory, is gone. No backup uses that key, and nothing can recover it.
  */
 function isAbandoned({ device, reading }: Look): boolean {
   const { key, status } = device.currentKey ?? {};
@@ -130,17 +132,18 @@ export async function finishReset(
     requireAccepted('backups', options.accept);
     return beginWithNewKey(look, methods, options, holder);
   }
-  // After the wait, the backup key may be gone with the memory, and no further method could be stored.
+  // A backup key that is held only in memory may be gone after the waiting time, and no further method could then
+  // be stored.
   if (device.context.memory && (methods.length > 1 || !('passcode' in methods[0])))
     fail(
       'configuration',
       'with keep "owner-key", such a reset takes only { passcode }: add other methods afterwards',
     );
-  // The same call may have stored the key already.
+  // An earlier attempt of this call may already have stored the key.
   if (device.currentKey && device.notes.settingUp === reading.owner)
     return turnOn(look, method, options, holder);
   requireAccepted('backups', options.accept);
-  // Whoever holds a device with the owner key could otherwise replace the key at once.
+  // Verify the person. Otherwise whoever holds a device with the owner key could replace the key immediately.
   if (device.currentKey) holder.requirePerson();
   return beginWithNewKey(look, methods, options, holder, replacementOf(look, options));
 }
@@ -175,7 +178,7 @@ async function beginWithNewKey(
     reading.version,
     ...reading.requests.flatMap(({ isOwn, digests }) => (isOwn ? digests : [])),
   ];
-  // A key that the person brings has been in use. So it is never taken for a new one, and a report of its loss holds.
+  // A key that the person supplies has been used before, so never treat it as new, and keep any report of its loss.
   const isNew = given === undefined;
   const unusedAt = isNew ? versions : [];
   await device.updateKeys((keys) =>
@@ -211,7 +214,8 @@ async function beginWithNewKey(
     });
   // Note the setup now, so that the person can repeat an interrupted one at once, with another method.
   if (reading.isEmpty) holder.noteSetup(hasNoOtherKey(look, key));
-  // Note the code as interrupted from the start. The person has saved it, and must learn if it does not work.
+  // Mark the recovery code as interrupted until it is stored. The person has already saved it, and must be told if
+  // it does not work.
   await (code
     ? changing(look, 'recovery-code', () => storeFirst().then(() => storeMethod(look, key, code)))
     : storeFirst());

@@ -78,7 +78,10 @@ export function requireUnlockMethod(method: UnlockInput): void {
     );
 }
 
-/** A printed key and the contacts' codes are no proof that the person knows a method: they use those when they do not. */
+/**
+ * Returns the recovery method that this input proves the person has. A printed key and contacts' codes prove none:
+ * people use them when they have lost their other methods.
+ */
 function provedBy(method: UnlockInput): MethodKind | undefined {
   if ('passcode' in method) return 'passcode';
   if ('recoveryCode' in method) return 'recovery-code';
@@ -134,14 +137,18 @@ async function useKey(first: Look, method: UnlockInput, key: string): Promise<Ac
   };
 }
 
-/** Tells whether a restored fleet may lack this device's key. The fleet's own may then be one that a thief has. */
+/**
+ * Tells whether a fleet that was restored from a snapshot may lack this device's newer key. The key in the fleet
+ * may then be an older one that a thief has.
+ */
 const mayHaveLaterKey = ({ device, reading }: Look): boolean =>
   reading.conflicts.some(({ kind }) => kind === 'passcode' || kind === 'key-history') &&
   (device.keys ?? []).some(({ status }) => status === 'active');
 
 /**
- * Hides this device's recovery by contacts from the cancellation, if it is the only request and the key is not saved.
- * After an interruption, the same codes must give the key again without another wait. A new passcode ends it.
+ * Excludes this device's own recovery by contacts from the cancellation, if it is the only request and the device
+ * does not save the key. After an interruption, the same codes must recover the key without another wait. Setting a
+ * new passcode ends that recovery.
  */
 function keepsOwnRecovery(look: Look, method: UnlockInput): Look {
   const { device, reading } = look;
@@ -269,8 +276,8 @@ async function askContacts(look: Look, codes: readonly string[]): Promise<Recove
       const added: Id[] = (await vault.announced({ signal }))
         .filter(({ method, digest }) => method.kind === 'contacts' && !known.includes(digest))
         .map(({ digest }) => digest);
-      // Claim the new request only if there is exactly one. If somebody else asked at the same time, both
-      // count as a stranger's.
+      // Treat the new request as this device's only if there is exactly one. If somebody else made one at the same
+      // time, both count as a stranger's.
       if (added.length === 1) await device.note({ ownChanges: added });
       throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
     }

@@ -21,7 +21,7 @@ export interface SkippedChange extends PendingChange {
   readonly fleet: Id;
 }
 
-/** What became of one announced change. */
+/** The outcome of cancelling one announced change. */
 export type CancelResult = Cancellation | SkippedChange;
 
 /** Options of `Vault.cancel`. */
@@ -55,8 +55,8 @@ export async function cancelAll(
     cancelIn(at, account, owner, earlierOwners),
   );
   if (errors.length === 0) return results;
-  // Report first the changes that took effect before they could be cancelled: a retry would no longer list
-  // them.
+  // Report changes that took effect before they could be cancelled ahead of other errors: a retry would no longer
+  // list them.
   failIfLate(cancellationsIn(results));
   throw errors[0];
 }

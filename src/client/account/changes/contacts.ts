@@ -124,8 +124,8 @@ async function renewContacts(account: Account, key: BackupKey): Promise<void> {
 }
 
 /**
- * Ends this device's recovery by contacts, once there is a new passcode. Until then the recovery can be
- * repeated without waiting. If this step fails, the recovery stays announced, and the owner can cancel it.
+ * Ends this device's recovery by contacts after a new passcode is stored. Until then the recovery can be repeated
+ * without waiting. If this step fails, the recovery stays announced, and the owner can cancel it.
  */
 export async function endRecovery(account: Account, key: BackupKey): Promise<void> {
   try {

@@ -20,7 +20,7 @@ const PAUSE_MS = 100;
  * if a move was interrupted after the passcode.
  */
 export interface Held extends Slot {
-  /** False while another write may be under way. */
+  /** False while another write may be in progress. */
   readonly isSettled: boolean;
 }
 
@@ -46,8 +46,8 @@ export async function read(account: Account, method: RecoveryMethodId): Promise<
 }
 
 /**
- * Deletes the originals of a slot that an interrupted move has left in retiring fleets. They would survive a
- * change of the copy, and undo a removal.
+ * Deletes the originals of a slot that an interrupted move left in retiring fleets. Otherwise they would outlive a
+ * change to the copy, and bring back data that was removed.
  */
 export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
   const { at: account, method, registration } = copy;

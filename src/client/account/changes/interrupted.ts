@@ -104,7 +104,7 @@ export async function told(
 }
 
 /**
- * Stops a guess if an interrupted change has replaced the passcode or code without the person knowing.
+ * Prevents a guess if an interrupted change has replaced the passcode or code without the person knowing.
  * @throws `superseded`, once for each such change
  */
 export async function refuseIfChanged(account: Account, method: RecoveryMethodId): Promise<void> {
@@ -125,7 +125,7 @@ export interface Change {
   readonly owner?: UnreportedOwner | undefined;
   /** Saves `owner` before the deposit is sent, so that it survives a crash too. */
   readonly savesOwner?: boolean | undefined;
-  /** Whether an announced change is continued. Otherwise this change replaces it. */
+  /** Whether to continue an already announced change. Otherwise this change replaces the announced one. */
   readonly continues?: boolean;
 }
 
@@ -187,7 +187,7 @@ export async function changeMethod(
 }
 
 /**
- * The most owner keys of failed `store` calls that a note keeps. It is far more than the calls that a person
- * tries in a row.
+ * The maximum number of owner keys from failed `store` calls that a note keeps. It is far more than a person's
+ * consecutive attempts.
  */
 const OWNERS_MAX = 16;

@@ -1,6 +1,6 @@
 /**
- * Keeps `store` from changing an account's key, which only a rotation or a reset may do. (Attack: the old key
- * keeps a recovery method, so nodes still obey it, and whoever has it deletes the new key at once.)
+ * Keeps `store` from changing an account's key, which only a rotation or a reset may do. (Attack: the old key still
+ * owns a recovery method, so nodes accept its approvals, and whoever has it can delete the new key immediately.)
  */
 import { fail } from '#protocol/base';
 import { PASSCODE, parseRegistration, type Registration } from '#protocol/registration';
@@ -10,15 +10,15 @@ import { type Account, type BackupKey, keeps } from '../vault/account.ts';
 interface Circumstances {
   /** The passcode's registration. If its record is lost, an earlier one that the nodes still show. */
   readonly shown: Registration | undefined;
-  /** Whether that passcode has the key of this device's interrupted first `store`, which no backup uses. */
+  /** Whether that passcode protects the key of this device's interrupted first `store`. No backup uses it. */
   readonly isUnreported: boolean;
   /** The option `replace`. */
   readonly replace: boolean;
 }
 
 /**
- * Checks that a key which the passcode does not open may be stored without a reset order.
- * @param slot the passcode's
+ * Checks that a key other than the passcode's current one may be stored without a reset order.
+ * @param slot the passcode's slot
  * @throws `not-allowed`, with the evidence `hasOtherKey`
  */
 export async function requireNoKeyChange(
@@ -26,7 +26,7 @@ export async function requireNoKeyChange(
   key: BackupKey,
   { shown, isUnreported, replace }: Circumstances,
 ): Promise<void> {
-  // Only the nodes know the key of a lost record. They make any other key wait.
+  // If the record is lost, only the nodes know its owner key. They impose the waiting time on any other key.
   if (slot.isLost && replace) return;
   const hasPasscode = shown?.core.tombstone === false;
   // Finish a replacement that an earlier release has announced, because the app may back up with its key already.
@@ -49,7 +49,7 @@ export async function announcedPasscode({
   return deposit?.announced && !deposit.told ? parseRegistration(deposit.registration, fleet) : undefined;
 }
 
-/** Tells whether the account has other recovery methods or secrets, and this key has none of them. */
+/** Tells whether the account has other recovery methods or secrets, and none of them belongs to this key. */
 async function belongsToOtherKey(passcode: Slot, key: BackupKey): Promise<boolean> {
   // Skip the requests for a new account: its first registration must be a passcode.
   if (passcode.generation === 0) return false;

@@ -26,7 +26,7 @@ export async function removeMethod(
   owner: Owner,
   { keepsOneOf }: RemoveMethodOptions,
 ): Promise<void> {
-  // Only the backup key shows that a method really opens it. A device without it goes by the owner key.
+  // Only the backup key can verify that a method really opens it. Without it, compare the owner key instead.
   const isOwn = (slot: Slot): boolean =>
     isKeyOrSecret(keepsOneOf) ? isMadeWith(slot.registration, asSecret(keepsOneOf)) : namesOwner(slot, owner);
   const leavesOne = async (): Promise<boolean> =>

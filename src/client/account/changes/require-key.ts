@@ -1,4 +1,7 @@
-/** Refuses a change with a key that the passcode does not open. Nodes would obey it while it has a method. */
+/**
+ * Refuses a change made with a key that the passcode does not protect. The nodes would accept the change as long as
+ * that key owns any recovery method.
+ */
 import { PASSCODE, type Policy } from '#protocol/registration';
 import { readSlot } from '../reading/slots.ts';
 import { type Account, type BackupKey, keeps, refuseKey } from '../vault/account.ts';

@@ -7,7 +7,7 @@ import { changes } from '../vault/connection.ts';
 import type { CallOptions } from '../vault/results.ts';
 import { loadNote, saveNote } from './interrupted.ts';
 
-/** What became of a change that this device had begun. After an error it stays saved. */
+/** The outcome of a change that this device had started. After an error, the change stays saved. */
 export interface Resumed {
   /** The recovery method. */
   readonly method: RecoveryMethodId;

@@ -50,14 +50,14 @@ export function secretsIn({ registration }: Slot, keys: readonly BackupKey[]): A
   return registration && tryVerify(() => openAppSecrets(keys, registration));
 }
 
-/** Adds the secrets whose names are missing, as far as they fit. */
+/** Adds the secrets whose names are not present yet, as far as the size limits allow. */
 function withMissing(secrets: AppSecrets, added: AppSecrets): AppSecrets {
   return [...added].reduce((all, secret) => mergeAppSecrets(all, new Map([secret])) ?? all, secrets);
 }
 
 /**
  * Merges the secrets of several fleets.
- * @param slots of several fleets. Of two values for one name, the first counts.
+ * @param slots the slots of several fleets. If two have a secret of the same name, the first wins.
  */
 export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[]): AppSecrets {
   const each = slots
@@ -67,8 +67,8 @@ export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[])
 }
 
 /**
- * Puts the secrets of a slot under this key, and adds those whose names it lacks, if they fit.
- * @param keys to open the slot
+ * Re-encrypts a slot's secrets under this key, and adds those of `added` whose names are new, if they fit.
+ * @param keys the keys that may decrypt the slot
  * @returns undefined if there is nothing to write
  */
 export function addSecrets(

@@ -74,9 +74,9 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
 }
 
 /**
- * With a reset order, deletes the other recovery methods, or announces that. Otherwise the previous owner's
- * methods would still control the account.
- * @returns whether it has deleted any
+ * With a reset order, deletes the other recovery methods, or announces their deletion. Otherwise the previous
+ * owner's methods would still control the account.
+ * @returns whether any method was deleted
  */
 async function deleteOtherMethods(
   account: Account,
@@ -146,7 +146,10 @@ async function depositPasscode(account: Account, input: Input, key: BackupKey, h
   await endRecovery(account, key);
 }
 
-/** Finds the passcode of an account that has not moved yet. If that fleet does not answer, the nodes admit no key here. */
+/**
+ * Finds the passcode of an account that is still in a retiring fleet. If that fleet is unreachable, this fleet's
+ * nodes accept no key for the account.
+ */
 async function passcodeInRetiringFleet(account: Account): Promise<Slot | undefined> {
   for (const at of account.elsewhere('retiring')) {
     const slot = await readSlot(at, PASSCODE).catch(ignoreFleetFailure);
@@ -190,7 +193,7 @@ async function requireExpectedCode({ at, registration }: Slot, expected: string 
     fail('stale-generation', 'another device has added a recovery code meanwhile');
 }
 
-/** @param expected as `replaces` of `CodeOptions` */
+/** @param expected the id of the recovery code that may be replaced, like `replaces` in `CodeOptions` */
 export async function storeCode(
   account: Account,
   key: BackupKey,

@@ -22,7 +22,7 @@ import {
 import { isSameSlot, mayReceiveMove, readAccount, slotsToDelete } from './plan.ts';
 import { type Announcement, isActive, isAtQuorum, readEvents, review } from './review.ts';
 
-/** The state of an announced deletion. All but `waiting` are final: store them, and call no more. */
+/** The state of an announced deletion. All states but `waiting` are final: store the state, and stop calling. */
 export type DeletionState =
   /** The owner can still cancel the deletion. Call again after this time. */
   | { readonly kind: 'waiting'; readonly secondsLeft: number }
@@ -65,7 +65,8 @@ export async function finishDeletion(account: Account, text: string): Promise<De
  * Builds the handle of a request. It records each slot's current version, and the generation of its
  * tombstone.
  * @param toDelete in the order of their deletion
- * @param empty slots that must stay empty. One gets a tombstone only if a quorum lacks its last one.
+ * @param empty slots that must stay empty. Such a slot gets a new tombstone only if its last one has not reached a
+ *   quorum.
  */
 export async function makeHandle(
   { client }: Account,

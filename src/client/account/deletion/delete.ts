@@ -33,7 +33,7 @@ export interface DeleteOptions extends CallOptions {
   readonly resetOrder?: ResetOrder;
   /** Keeps the passcode in this fleet, for a `store` that replaces it. Nothing is deleted in other fleets. */
   readonly keepPasscode?: boolean;
-  /** @internal Throws `not-allowed` instead of announcing the deletion, unless the first of `owners` is current. */
+  /** @internal Throws `not-allowed` instead of announcing the deletion, unless `owners[0]` is the current key. */
   readonly requiresOwner?: boolean;
 }
 
@@ -84,7 +84,7 @@ function requireOwner(slots: readonly Slot[], owner: Owner): void {
 }
 
 /**
- * Deletes what one fleet has of the account, with only the login.
+ * Deletes the account's slots in one fleet, using only the login.
  * @throws `cooling-off` while a deletion waits. A later call on this device continues it.
  */
 export async function deleteByLoginIn(at: Account): Promise<void> {
@@ -140,11 +140,11 @@ function isNewPasscode(slot: Slot, first: readonly Slot[], results: readonly Ste
 /**
  * Returns the slots of a fleet that still need checking. The list is empty once a single quorum reports all
  * slots as they were read, with no later votes.
- * @returns all slots that count, or none
+ * @returns all slots that were checked, or an empty list
  */
 function unsettledIn(at: Account, slots: readonly Slot[], results: readonly StepResult[]): readonly Slot[] {
-  // Skip slots whose votes this key could not close. Those are for a tombstone, or for the first passcode of
-  // another key.
+  // Skip slots whose open votes this key could not invalidate. Those votes are for a tombstone, or for another
+  // key's first passcode.
   const answered = results.filter(({ kind }) => kind === 'not-found' || kind === 'waiting');
   const counted = slots
     .filter((slot) => slot.at === at && slot.method !== KEY_HISTORY && slot.reports.length > 0)
@@ -153,7 +153,7 @@ function unsettledIn(at: Account, slots: readonly Slot[], results: readonly Step
 }
 
 /**
- * Plans one round: first close open votes, then delete the slots. The current passcode goes last, so that the
+ * Plans one round: first invalidate open votes, then delete the slots. The current passcode goes last, so that the
  * status shows an unfinished deletion as long as anything is left.
  */
 function planSteps(

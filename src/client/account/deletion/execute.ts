@@ -45,8 +45,8 @@ export type StepResult = Step & Outcome;
 export type Planner<T> = (results: readonly StepResult[]) => Promise<readonly Step[] | { result: T }>;
 
 /**
- * The limit of consecutive rounds that write nothing. Their pauses add up to the time that a node needs to
- * catch up.
+ * The maximum number of consecutive rounds without a write. The pauses between them add up to the time that a
+ * lagging node needs to catch up.
  */
 const IDLE_ROUNDS_MAX = 6;
 const PAUSE_MS = 400;

@@ -34,7 +34,7 @@ const slotRecord = v.strictObject({
 const members = v.strictObject({
   account: id,
   requestId: v.nonEmptyText(REQUEST_ID_MAX),
-  /** The slots in the order of their deletion, without those that have neither been used nor got votes. */
+  /** The slots in deletion order. Slots that were never used and have no votes are omitted. */
   slots: v.list(slotRecord, 0, 4096),
 });
 
@@ -72,7 +72,7 @@ export function parseHandle({ client }: Account, purpose: Handle['purpose'], tex
   return { ...value, purpose };
 }
 
-/** Returns what a handle records about a slot. */
+/** Returns a slot's entry in a handle: its fleet, id and current version. */
 export const recordOf = ({ at, method, version }: Slot): SlotRecord => ({
   fleet: at.fleet.id,
   slot: at.client.slot(method),

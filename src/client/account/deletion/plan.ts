@@ -21,8 +21,8 @@ export const isSameSlot = (slot: Slot, other: Slot): boolean =>
   slot.method === other.method && slot.at.fleet.id === other.at.fleet.id;
 
 /**
- * Tells whether an empty passcode slot may have the open votes of a move. If the move activated them, the
- * account would be back.
+ * Tells whether an empty passcode slot may have open (not yet activated) votes from a move between fleets.
+ * Activating them would bring the deleted account back.
  */
 export function mayReceiveMove(slot: Slot, results: readonly StepResult[]): boolean {
   const { at, method, generation } = slot;
@@ -43,8 +43,8 @@ export const ownerIdOf = ({ at, registration }: Slot): string =>
 
 /**
  * Tells whether open votes in this slot can block the deletion of another one. Nodes remove an owner key's last
- * method only if no other slot has open votes, or no other owner key remains. An empty slot counts only if so
- * many nodes have voted that they can announce its deletion.
+ * method only if no other slot has open votes, or no other owner key remains. An empty slot counts only if enough
+ * nodes have voted in it for its deletion to be announced.
  * @param slots all slots of the account
  */
 export function blocksOthers(slot: Slot, slots: readonly Slot[]): boolean {
@@ -57,10 +57,10 @@ export function blocksOthers(slot: Slot, slots: readonly Slot[]): boolean {
 }
 
 /**
- * Chooses and sorts the slots that a deletion without a key removes. Slots whose open votes block others go
- * first, as after an interrupted rotation. Of those, one that is all that its owner key has goes last.
+ * Chooses and sorts the slots that a deletion without a key removes. Slots whose open votes block others go first,
+ * as after an interrupted rotation. Among them, a slot goes last if its owner key has no slot outside this group.
  * @param slots all slots of the account
- * @param staysLongest as for `inDeletionOrder`
+ * @param staysLongest chooses the slots that go last, whatever their waiting time
  */
 export function slotsToDelete(
   slots: readonly Slot[],

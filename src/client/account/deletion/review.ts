@@ -14,9 +14,9 @@ import { blocksOthers, waitSecondsOf } from './plan.ts';
 /** A tombstone that a quorum has not activated yet. */
 export interface Announcement extends SlotDeletion {
   /**
-   * How far the announcement has come. `listed`: a quorum counts its wait, or it needs none. `undecided`:
-   * that depends on nodes that do not answer. `lapsed`: too few nodes count its wait, as after its expiry.
-   * `unknown`: no node has heard of it.
+   * The state of the announcement. `listed`: a quorum is counting down its waiting time, or it needs none.
+   * `undecided`: unreachable nodes decide whether a quorum is counting. `lapsed`: too few nodes are counting, for
+   * example after it expired. `unknown`: no node has it.
    */
   readonly state: 'listed' | 'undecided' | 'lapsed' | 'unknown';
   /** The earliest time at which the wait is over at a quorum, by the nodes' clocks; 0 if they cannot tell. */
@@ -29,7 +29,7 @@ export type Review =
   /** `left` has the remaining tombstones, in the order of deletion. `slots` has all slots that were read. */
   | { readonly kind: 'unchanged'; readonly left: readonly Announcement[]; readonly slots: readonly Slot[] };
 
-/** Reads the events in the fleets of these slots. @returns a function that gives those of a slot's fleet */
+/** Reads the events in the fleets of these slots. @returns a function that gives the events of a slot's fleet */
 export async function readEvents(slots: readonly Slot[]): Promise<(slot: Slot) => AccountEvents> {
   const byFleet = new Map<Id, AccountEvents>();
   for (const { at } of slots)
@@ -61,7 +61,7 @@ export async function review(account: Account, handle: Handle): Promise<Review> 
   const next = deletions.findIndex((deletion) => !mayHaveVotes(deletion));
   const notYetSent = next < 0 ? [] : deletions.slice(next);
   const isOvertaken = deletions.some((deletion) => hasOtherVotes(deletion, seenAs('announced', deletion)));
-  // Votes that an empty slot has got since the announcement would block the deletion for good.
+  // Votes that an empty slot has received since the announcement would block the deletion permanently.
   const planned = deletions.filter((deletion) => !isActive(deletion)).map(({ slot }) => slot);
   const isBlocked = slots.some(
     (slot) => !isOccupied(slot) && !planned.includes(slot) && blocksOthers(slot, slots),

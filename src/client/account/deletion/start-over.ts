@@ -62,8 +62,8 @@ async function confirm(
 }
 
 /**
- * Returns when the reset is due. That is the saved date, unless the nodes or the waiting time show it to be
- * too late: the device's clock was ahead, or a node that was down is back.
+ * Returns when the reset is due. That is the saved date, unless the nodes or the waiting time show an earlier one.
+ * This happens if the device's clock was ahead, or a node that was down has returned.
  */
 function dateOf({ untilMs }: SavedReset, left: readonly Announcement[], nowMs: number): number {
   const dueMs = Math.max(0, ...left.map((announcement) => announcement.dueMs));
@@ -88,7 +88,7 @@ async function findReset(account: Account, { handle }: ResetHandleOptions): Prom
   return saved?.untilMs === undefined ? undefined : saved;
 }
 
-/** Returns what `pendingStartOver` does, plus the digests of the announcements that still wait. */
+/** Returns the result of `pendingStartOver`, plus the digests of the announcements that are still waiting. */
 export async function readPendingReset(
   account: Account,
   options: ResetHandleOptions,
@@ -151,7 +151,7 @@ export async function finishStartOver(
     const history = await readSlot(home, KEY_HISTORY);
     if (isOccupied(history) && !isMadeWith(history.registration, key))
       requireDeposited(await deleteSlot(history, key));
-    // If the person has brought the account's own key, nothing was deleted, and the deletions are still announced.
+    // If the person supplied the account's existing key, nothing was deleted, so cancel the announced deletions.
     if (!hasOldKey) await cancelWithKey(account, key, {});
     await saveReset(account, undefined);
   } catch (error) {

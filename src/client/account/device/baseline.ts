@@ -1,16 +1,16 @@
-/** Compares each reading with what the device knew of its key before, to find what other devices have done. Pure. */
+/** Compares each read of the account with the previous one (the baseline), to find other devices' changes. Pure. */
 import type { Id } from '#protocol/base';
 import type { AccountMethod, AccountReading, MethodKind } from '../reading/reading.ts';
 import type { MethodChange } from '../state/types.ts';
 
-/** How many unanswered changes are kept. Each further one takes the place of the oldest. */
+/** The maximum number of undismissed changes that are kept. Beyond it, the oldest is dropped. */
 const CHANGES_MAX = 16;
 
 interface KnownMethod extends AccountMethod {
   readonly slot: Id;
 }
 
-/** What a device last saw of the account under one key. */
+/** The account's state as this device last saw it under one key. */
 export interface Baseline {
   /** The key's public owner key. */
   readonly owner: string;
@@ -46,7 +46,7 @@ const isRestored = ({ conflicts, passcode }: AccountReading, kind: MethodKind): 
 
 /**
  * Finds what has changed since the baseline.
- * @param reading of the baseline's key
+ * @param reading a read of the account while it has the baseline's key
  * @returns the next baseline, and the changes, including this device's own
  */
 export function compare(
@@ -61,7 +61,7 @@ export function compare(
   const replaces = (method: KnownMethod, old: KnownMethod): boolean =>
     method.kind === old.kind && method.kind !== 'passkey';
   const unreplaced = absent.filter((old) => !added.some((method) => replaces(method, old)));
-  // A method has not been removed just because its record is lost, or its fleet does not answer.
+  // Do not count a method as removed if its record is lost, or its fleet is unreachable.
   const unknown = unreplaced.filter(
     (old) => !isComplete || slots.some(({ slot, isLost }) => isLost && slot === old.slot),
   );

@@ -1,4 +1,7 @@
-/** The keys and notes of this device during one call. It is loaded anew each time, because other tabs share them. */
+/**
+ * The keys and notes (non-secret local state) of this device during one call. They are reloaded for each call,
+ * because other tabs share them.
+ */
 import { fail } from '#protocol/base';
 import type { AccountContext } from '../context.ts';
 import type { AccountReading } from '../reading/reading.ts';
@@ -68,7 +71,7 @@ export class Device {
     return this.#keys;
   }
 
-  /** The account's key by the last reading, if this device may use it. */
+  /** The account's current key according to the last read, if this device may use it. */
   get currentKey(): StoredKey | undefined {
     const { reading, report } = this.#notes;
     return this.#keys && reading && currentIn(underReport(this.#keys, report), reading);
@@ -78,7 +81,8 @@ export class Device {
     const { reading, isDue, isInDoubt, ownGuesses, givenOut, backedUpAtMs, interrupted, dismissed } =
       this.#notes;
     const { baseline, reminder, report, secondMethodPutOffAtMs } = this.#notes;
-    // Leave out what concerns a key that the account no longer has. Without an owner, the passcode's record may be lost.
+    // Omit facts about a key that the account no longer has. A read without an owner does not count as a key
+    // change, because the passcode's record may be lost.
     const isFollowed = reading?.isEmpty === false && (reading.owner ?? baseline?.owner) === baseline?.owner;
     return {
       ...(isFollowed && { methodChanges: baseline?.changes, hasLeftSoftware: baseline?.hasLeftSoftware }),
@@ -106,7 +110,10 @@ export class Device {
     return isReadingOld(reading, seenMs, this.context.clock());
   }
 
-  /** Applies a change to what the key store has now, and writes only if that differs. @throws the store's error */
+  /**
+   * Applies a change to the key store's current contents, and writes only if the result differs.
+   * @throws the store's error
+   */
   async updateKeys(change: (keys: KeyList) => KeyList): Promise<void> {
     const known = this.requireKeys();
     if (isSameList(change(known), known) && !known.some((stored) => this.#lacksRecipient(stored))) return;
@@ -118,7 +125,7 @@ export class Device {
     this.#keys = memory?.attach(toSave) ?? toSave;
   }
 
-  /** Derives the recipient of each key that may be used for backups, while the backup key is at hand. */
+  /** Derives the recipient of each key that may be used for backups, while the backup key is available. */
   #withRecipients(keys: KeyList): Promise<KeyList> {
     const complete = async (stored: StoredKey): Promise<StoredKey> =>
       this.#lacksRecipient(stored)
@@ -140,7 +147,7 @@ export class Device {
     else await this.context.notes.save(this.#notes);
   }
 
-  /** Saves notes that must survive a crash of the change that follows. @throws `device-storage` */
+  /** Saves notes that must survive a crash during the change that follows. @throws `device-storage` */
   async noteBeforeChange(change: Notes): Promise<void> {
     if (this.#areNotesProvisional) fail('device-storage', 'the storage of this device cannot be read');
     const notes = { ...this.#notes, ...change, isDue: true };

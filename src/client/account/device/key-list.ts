@@ -18,17 +18,17 @@ export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnf
   /** The key's status. An `earlier` key is used only to open backups. */
   readonly status: DeviceKey['status'] | 'earlier';
   /**
-   * For a key that this device has made: the versions of the passcode's slot which show that it has never
-   * been in use.
+   * For a key that this device generated: the versions of the passcode slot. While the slot has one of them, the
+   * key has never been used.
    */
   readonly unusedAt?: readonly string[] | undefined;
   /** True once this key's earlier keys have been copied from the fleet. */
   readonly hasEarlierKeys?: boolean | undefined;
-  /** What the option `recipientOf` has derived from the key. */
+  /** The recipient that the option `recipientOf` derived from the key. */
   readonly recipient?: string | undefined;
   /** The key of an unfinished rotation, encrypted under the new passcode, if the device must not save it in clear. */
   readonly sealedKey?: string | undefined;
-  /** True for an owner key that only a reset order names. It has no backup key. */
+  /** True for an owner key that exists only to be named in a reset order. It has no backup key. */
   readonly isClaim?: boolean | undefined;
   /** True if the backup key is only in memory, and must not be saved. */
   readonly isInMemory?: boolean | undefined;
@@ -40,7 +40,7 @@ export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnf
  */
 export interface LossReport {
   readonly safeOwner?: string;
-  /** Set while the caller of `noteLostDevice` may take the report back. */
+  /** Set while the caller of `noteLostDevice` can still withdraw the report. */
   readonly id?: string | undefined;
 }
 
@@ -53,16 +53,19 @@ export const scalarOf = (name: KeyName): string =>
 
 export const ownerIn = (name: KeyName): Owner => ownerFrom(new Secret(idToBytes(scalarOf(name) as Id)));
 
-/** Returns the public owner key, as a reading has it. */
+/** Returns the public owner key in hex, as in `AccountReading.owner`. */
 export const publicKeyIn = (name: KeyName): string => toHex(ownerIn(name).publicKey);
 
-/** Compares the backup keys if both are known, because deriving an owner key is slow on phones. */
+/**
+ * Tells whether both name the same key. It compares the backup keys if both are known, because deriving an owner
+ * key is slow on phones.
+ */
 export const isSameKey = (first: KeyName, second: KeyName): boolean =>
   first.key !== undefined && second.key !== undefined
     ? first.key === second.key
     : scalarOf(first) === scalarOf(second);
 
-/** Returns the backup keys that are at hand. */
+/** Returns the backup keys of the entries that have one. */
 export const backupKeysIn = (keys: readonly KeyName[]): readonly string[] =>
   keys.flatMap(({ key }) => key ?? []);
 
@@ -72,7 +75,7 @@ export const isCandidate = ({ status }: StoredKey): boolean => status === 'pendi
 export const currentIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
   keys.find((stored) => isCandidate(stored) && publicKeyIn(stored) === owner);
 
-/** Tells whether this device has made the key, and no passcode has opened it yet. */
+/** Tells whether this device generated the key, and it has never been stored under an active passcode. */
 export const isUnused = ({ status, unusedAt }: StoredKey, { version }: AccountReading): boolean =>
   status === 'pending' && unusedAt !== undefined && unusedAt.includes(version);
 
@@ -91,10 +94,7 @@ export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
     };
   });
 
-/**
- * Marks all keys that a lost device may have as exposed. This device may not even have seen the latest one
- * yet.
- */
+/** Marks as exposed all keys that a lost device may have. This device may not even have seen the latest key yet. */
 export function underReport(keys: KeyList, report: LossReport | undefined): KeyList {
   if (report === undefined) return keys;
   return keys.map((stored) =>
@@ -102,18 +102,19 @@ export function underReport(keys: KeyList, report: LossReport | undefined): KeyL
   );
 }
 
-/** Changes one key. A new one is added in front, as an earlier key unless the change says otherwise. */
+/** Updates one key's entry. An unknown key is added at the front, by default with the status `earlier`. */
 export function withKey(keys: KeyList, which: string | KeyName, change: Partial<StoredKey> = {}): KeyList {
   const key = typeof which === 'string' ? which : which.key;
   const name = key === undefined ? { ownerScalar: scalarOf(which as KeyName) } : { key };
   if (!keys.some((stored) => isSameKey(stored, name)))
     return [{ ...name, status: 'earlier', ...change }, ...keys];
-  // Releases up to 0.8 used the owner key of a deleted backup key as the claim.
+  // Clear `isClaim` once the backup key is known: releases up to 0.8 used a deleted backup key's owner key as the
+  // claim.
   const known = { ...name, ...(key && { isClaim: undefined }), ...change };
   return keys.map((stored) => (isSameKey(stored, name) ? { ...stored, ...known } : stored));
 }
 
-/** Gives these keys their previous state back. A key that was not there before has never been sent, and is dropped. */
+/** Reverts these keys to their previous state. A key that was not in `before` was never sent, and is dropped. */
 export const restored = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
   keys.flatMap((stored) =>
     changed.some((key) => isSameKey(stored, { key }))
@@ -129,7 +130,7 @@ export function activate(keys: KeyList, key: string | KeyName | undefined): KeyL
   return key === undefined ? others : withKey(others, key, { status: 'active', unusedAt: undefined });
 }
 
-/** Adds the keys that rotations have replaced. A thief may have each of them, so none is ever backed up with again. */
+/** Adds the keys that rotations have replaced. A thief may have each of them, so none is used for new backups. */
 export function withEarlierKeys(keys: KeyList, key: string, earlier: readonly string[]): KeyList {
   const replaced = earlier.filter((candidate) => candidate !== key);
   const missing = replaced.filter((found) => !keys.some((stored) => isSameKey(stored, { key: found })));
@@ -154,15 +155,15 @@ export function reconcile(keys: KeyList, reading: AccountReading, isVerified: bo
   const statusOf = (stored: StoredKey): StoredKey['status'] => {
     if (stored.status === 'active' && stored !== current) return 'replaced';
     if (stored.status !== 'pending') return stored.status;
-    // The setup cannot be finished without the backup key, and the passcode no longer gives that.
+    // The setup cannot be finished without the backup key, and a locked passcode can no longer recover it.
     if (stored === current)
       return !stored.key && !isRecoverable && isPasscodeLocked(reading) ? 'earlier' : 'pending';
     // Retire a pending key that may have been in use unnoticed, and so stolen. Keep it if the device has the
     // current key, because a rotation may still activate it.
     return current === undefined && !isUnused(stored, reading) ? 'earlier' : 'pending';
   };
-  // Whoever copies a sealed key can test passcodes without a limit. So it stays only while it may be the only copy of a
-  // key that has been in use.
+  // Whoever copies a sealed (passcode-encrypted) key can test passcodes without limit. So keep it only while it may
+  // be the only copy of a key that has been in use.
   const isSecured = (stored: StoredKey): boolean =>
     stored === current && reading.rotation === 'rotated' && reading.methods.length > 1;
   return keys.map((stored) => {

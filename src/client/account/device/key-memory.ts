@@ -2,7 +2,7 @@
 import { isSameKey, type KeyList, type StoredKey, scalarOf } from './key-list.ts';
 
 export class KeyMemory {
-  /** What is not saved of each key, by its owner key. */
+  /** The fields of each key that stay in memory only, indexed by its private owner key. */
   readonly #unsaved = new Map<string, Pick<StoredKey, 'key' | 'hasEarlierKeys'>>();
 
   /** Adds the backup keys that are in memory to the saved list. */

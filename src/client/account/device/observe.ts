@@ -1,21 +1,24 @@
-/** Updates a device's notes from a fresh reading: what the person must be told, and what they must be asked. Pure. */
+/** Updates a device's notes after a read of the account, for the person's alerts and reminders. Pure. */
 import { nextReminder } from '../../passcode/reminders.ts';
 import type { AccountReading } from '../reading/reading.ts';
 import { baselineOf, compare, type FoundChange } from './baseline.ts';
 import type { Notes } from './records.ts';
 
-/** How many recoveries by contacts are remembered: more than the events of an account show. */
+/** How many recoveries by contacts are remembered: more than an account's event list holds. */
 const RECOVERIES_MAX = 32;
 
 /**
  * Returns the notes that change.
- * @param hasKey whether the device has the reading's key. It begins to follow only a key that it has.
+ * @param hasKey whether the device has the account's current key. It starts tracking changes only if it does.
  */
 export function observe(notes: Notes, reading: AccountReading, hasKey: boolean): Notes {
   return { ...followReset(notes, reading), ...followKey(notes, reading, hasKey) };
 }
 
-/** Remembers this device's reset until a reset has taken the key. A rotation cancels it, and a key remains. */
+/**
+ * Remembers this device's reset request until a reset has deleted the key. A rotation does not count: it cancels
+ * the reset, and the account still has a key.
+ */
 function followReset({ ownReset }: Notes, { owner, resetAtMs, rotation, isEmpty }: AccountReading): Notes {
   if (resetAtMs !== undefined) return { ownReset: { owner, atMs: resetAtMs } };
   const isCarriedOut = isEmpty || (owner !== ownReset?.owner && rotation === 'none');
@@ -43,7 +46,10 @@ function followKey(notes: Notes, reading: AccountReading, hasKey: boolean): Note
   };
 }
 
-/** Tells whether a change may have ended the method that the person has proved. They chose an own new passcode. */
+/**
+ * Tells whether a change may have invalidated the method that the person proved they have. A passcode set on this
+ * device does not count, because the person chose it.
+ */
 const voids = ({ change, method, isOwn }: FoundChange, proof: Notes['proof']): boolean =>
   method === proof?.method && change !== 'added' && !(isOwn && method === 'passcode');
 
@@ -51,7 +57,7 @@ export const withRecoveries = ({ knownRecoveries = [] }: Notes, ids: readonly st
   knownRecoveries: [...new Set([...knownRecoveries, ...ids])].slice(-RECOVERIES_MAX),
 });
 
-/** @param relevant the recoveries that have given out the reading's key */
+/** @param relevant the recoveries that revealed the account's current key */
 function noteRecoveries(
   notes: Notes,
   { owner, contactRecoveries }: AccountReading,
@@ -71,7 +77,7 @@ function noteRecoveries(
   };
 }
 
-/** Begins the reminders anew for each passcode, wherever it was chosen. */
+/** Restarts the reminder schedule for each new passcode, whichever device set it. */
 function planReminder({ reminder }: Notes, { methods, readAtMs }: AccountReading): Notes {
   const passcode = methods.find(({ kind }) => kind === 'passcode')?.id;
   if (passcode === undefined || passcode === reminder?.passcode) return {};

@@ -32,7 +32,7 @@ export interface Records {
   readonly notes: Pick<NotesRecord, 'load' | 'save'>;
 }
 
-/** Calls the key store. The error has a fixed message, because that of a store may quote a key. */
+/** Calls the key store. Errors get a fixed message, because the store's own message may contain a key. */
 export async function useKeyStore<T>(verb: 'read' | 'written', use: () => T): Promise<Awaited<T>> {
   try {
     return await use();
@@ -42,7 +42,7 @@ export async function useKeyStore<T>(verb: 'read' | 'written', use: () => T): Pr
   }
 }
 
-/** Reads and writes the device's keys. No error quotes the record. */
+/** Reads and writes the device's keys. Errors never include the record's contents. */
 export class KeyRecord {
   readonly #store: TextStorage;
   readonly #name: string;
@@ -71,7 +71,7 @@ export class KeyRecord {
     return fail('device-storage-damaged', 'the record in the key store is damaged');
   }
 
-  /** Tells whether keys were ever saved here, if only an empty list. */
+  /** Tells whether a key list was ever saved here, even an empty one. */
   async exists(): Promise<boolean> {
     return typeof (await useKeyStore('read', () => this.#store.getItem(this.#name))) === 'string';
   }
@@ -89,23 +89,23 @@ export class KeyRecord {
 }
 
 interface PasscodeReminder extends Reminder {
-  /** The id of the passcode that it asks for. */
+  /** The id of the passcode that the reminder asks for. */
   readonly passcode: string;
   /** The wrong answers since the last right one. */
   readonly wrongAnswers: number;
   readonly wrongAtMs?: number;
 }
 
-/** What a device remembers besides its keys. Without them it asks the fleet, and may show an alert again. */
+/** A device's saved state besides its keys. If it is lost, the device asks the fleet, and may repeat an alert. */
 export interface Notes {
   readonly reading?: AccountReading | undefined;
   /** The hash of the profile under which the account was read. */
   readonly profile?: Id | undefined;
   /** The digest of the fleet entry under which the account was read. */
   readonly entry?: Id | undefined;
-  /** True if a refresh or an action has begun since the reading, and has not ended with a new one. */
+  /** True if a refresh or an action started after the last account read, and did not end with a new read. */
   readonly isDue?: boolean | undefined;
-  /** True if that unfinished action changes which key is current. */
+  /** True if the unfinished action that set `isDue` may have changed which key is current. */
   readonly isInDoubt?: boolean | undefined;
   /** The latest time that the clock has shown. */
   readonly seenMs?: number | undefined;
@@ -113,7 +113,7 @@ export interface Notes {
   readonly ownGuesses?: { readonly run: string; readonly left: readonly number[] } | undefined;
   readonly ownChanges?: readonly Id[] | undefined;
   readonly resetHandle?: string | undefined;
-  /** The key that this device has asked to reset, and when that was due. */
+  /** The owner key of the account when this device requested a reset, and when the reset is due. */
   readonly ownReset?: { readonly owner: string | undefined; readonly atMs: number } | undefined;
   readonly interrupted?: readonly MethodKind[] | undefined;
   /** The owner key of a `turnOn` or `finishReset` that has not returned `done`. */
@@ -130,7 +130,7 @@ export interface Notes {
   /** When the person last entered a passcode or a code, or used a passkey, and for which owner key. */
   readonly proof?: { readonly method: MethodKind; readonly owner: string; readonly atMs: number } | undefined;
   readonly secondMethodPutOffAtMs?: number | undefined;
-  /** The id of the recovery code that the person was last asked to give up. */
+  /** The id of the recovery code that the person was last asked to confirm replacing. */
   readonly questionedCode?: string | undefined;
 }
 

@@ -1,12 +1,13 @@
 /**
- * Keeps the services apart in a key store that all programs of a user share, as Node's default one is.
+ * Separates the data of different services in a key store that all of a user's programs share, such as Node's
+ * default.
  *
- * Each service has records of its own. No member of a profile names a service for good, so a service is recognised by
- * its identifiers: the ids of its fleets, its root keys, and the ids of the account's recovery methods. A key is
- * none, because a person can bring one key to two services. For each identifier that it has
- * seen, the store holds the id of the service's records.
+ * Each service has records of its own. No field of a profile identifies a service permanently, so a service is
+ * recognised by its identifiers: the ids of its fleets, its root keys, and the ids of the account's recovery
+ * methods. A backup key is no identifier, because a person can use one key with two services. For each identifier
+ * that it has seen, the store holds the id of the service's records.
  *
- * What cannot be read never counts as absent: the call fails, and the next one reads again.
+ * An unreadable record is never treated as missing: the call fails, and the next one reads again.
  */
 import { fail, HoldfastError, type Id, isId, utf8 } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
@@ -25,7 +26,7 @@ import {
 } from './key-list.ts';
 import { KeyRecord, type Notes, NotesRecord, type Records, useKeyStore } from './records.ts';
 
-/** A service's identifiers. They count only within its namespace. */
+/** A service's identifiers. They are unique only within its namespace. */
 interface Identifiers {
   readonly namespace: string;
   readonly ids: readonly string[];
@@ -42,12 +43,12 @@ function identifiersIn({ entry, root = '' }: Profile): Identifiers {
     const { namespace, keys } = parseRoot(lineOf(root, 'root'));
     return { namespace, ids: [...keys.keys()] };
   } catch {
-    // Connecting reports what is wrong with the profile. Until that is mended, it is a service of its own.
+    // Connecting reports the invalid profile later. Until the profile is fixed, treat it as a separate service.
     return { namespace: '', ids: [JSON.stringify([entry, root])] };
   }
 }
 
-/** Puts two lists together. Where both have a key, the first list's status holds, and either one's report of a loss. */
+/** Merges two key lists. A key in both keeps the first list's status, and is exposed if either list says so. */
 const union = (first: KeyList, second: KeyList): KeyList => [
   ...first.map((stored) => {
     // The first list may have only the owner key.
@@ -89,12 +90,12 @@ export class SharedStore implements Records {
     inTurn: (work, signal) => this.#unassigned.keys.inTurn(work, signal),
   };
   readonly notes: Records['notes'];
-  /** The records of release 0.8, which name no service. Their lock guards the records of all services. */
+  /** The records of release 0.8, which all services shared. Their lock guards the records of every service. */
   readonly #unassigned: Service;
   readonly #options: SharedStoreOptions;
-  /** The names of the items that lead from the profile's identifiers to the service. */
+  /** The names of the key store items that map the profile's identifiers to the service's id. */
   readonly #profileItems: readonly string[];
-  /** Undefined until those items have been read. */
+  /** The service's records. Undefined until `#profileItems` have been read. */
   #service: Service | undefined;
   /** Why the last `link` has failed. Other records may then have keys of this service. */
   #linkError: unknown;
@@ -117,8 +118,8 @@ export class SharedStore implements Records {
   }
 
   /**
-   * Takes over the key that 0.8 last read under this very profile. It sends no request.
-   * @param profile the hash of the profile, as the notes have it
+   * Migrates the key that release 0.8 last used with exactly this profile. It sends no request.
+   * @param profile the hash of the profile, as stored in the notes
    */
   async open(profile: Id): Promise<void> {
     const areOwn = (notes: Notes): boolean => notes.profile === profile;
@@ -130,8 +131,8 @@ export class SharedStore implements Records {
   }
 
   /**
-   * Records what a reading has shown of the service, and takes over the keys that this shows to be its own. Call it
-   * in the key store's turn.
+   * Records the service's identifiers from a read of the account, and migrates the keys that belong to this
+   * service. Call it while holding the key store's lock (`inTurn`).
    * @returns whether the keys or the notes have changed
    */
   async link(entry: FleetEntry, reading: AccountReading): Promise<boolean> {
@@ -147,7 +148,7 @@ export class SharedStore implements Records {
   }
 
   /**
-   * Returns the keys of 0.8's list that no service has taken over. Use them only to open backups.
+   * Returns the keys in release 0.8's shared list that no service has claimed. Use them only to open backups.
    * @throws if the list cannot be read. A damaged one gives no key, and `keys` reports it.
    */
   unassignedKeys(): Promise<KeyList> {
@@ -157,7 +158,7 @@ export class SharedStore implements Records {
     });
   }
 
-  /** Removes keys from 0.8's list that the fleet has shown to be this account's, once its own record has them. */
+  /** Removes this account's keys from release 0.8's shared list. Call it once the service's own record has them. */
   async release(keys: readonly string[]): Promise<void> {
     const listed = await this.unassignedKeys();
     const left = listed.filter(({ key }) => !keys.some((released) => released === key));
@@ -184,8 +185,8 @@ export class SharedStore implements Records {
   }
 
   /**
-   * Lets all identifiers of the service lead to one set of records.
-   * @returns whether it has continued with other records
+   * Merges the records stored under any of the service's identifiers, and points all identifiers at the result.
+   * @returns whether any identifier pointed at other records than this store's
    */
   async #linkIdentifiers(entry: FleetEntry, { methods }: AccountReading): Promise<boolean> {
     const { namespace, ids } = identifiersOf(entry);
@@ -202,12 +203,15 @@ export class SharedStore implements Records {
     return others.length > 0;
   }
 
-  /** Takes over the keys of 0.8 that have a part of this account. @returns whether it has changed anything */
+  /**
+   * Migrates the keys in release 0.8's shared list that own any part of this account.
+   * @returns whether it has changed anything
+   */
   async #takeKeysOf({ owner, otherOwners }: AccountReading): Promise<boolean> {
     const areOwn = (notes: Notes): boolean => owner !== undefined && notes.reading?.owner === owner;
     const hasTakenOver = await this.#takeOver(owner, areOwn);
     const hasCopied = owner !== undefined && (await this.#copyTakenKey(owner));
-    // A key that has kept a recovery method here is this account's too, and a rotation needs it.
+    // A key that still owns a recovery method here belongs to this account too, and a rotation needs it.
     const leftovers = (await this.unassignedKeys()).filter((stored) =>
       otherOwners.includes(publicKeyIn(stored)),
     );
@@ -226,8 +230,9 @@ export class SharedStore implements Records {
   }
 
   /**
-   * Copies this owner's key from the service that has taken it out of 0.8's list: the person had brought it to both.
-   * A service that has ever saved keys copies none, so that a sign-out lasts.
+   * Copies this owner's key from another service that already took it from release 0.8's list. This happens if the
+   * person used one key with both. A service that has ever saved keys copies nothing, so that a sign-out is not
+   * undone.
    * @returns whether it has copied the key
    */
   async #copyTakenKey(owner: string): Promise<boolean> {
@@ -254,7 +259,7 @@ export class SharedStore implements Records {
   async #takeOver(owner: string | undefined, areOwn: (notes: Notes) => boolean): Promise<boolean> {
     const stored = await this.#unassignedKeyOf(owner);
     const hasMovedNotes = this.#options.isStorageShared && (await this.#takeOverNotes(areOwn));
-    // Have the earlier keys copied from the fleet again, which shows whose they are.
+    // Clear `hasEarlierKeys`, so that the earlier keys are fetched again. That shows which ones are this account's.
     await this.#assign(stored ? [{ ...stored, hasEarlierKeys: undefined }] : []);
     return hasMovedNotes || stored !== undefined;
   }
@@ -268,7 +273,10 @@ export class SharedStore implements Records {
     return true;
   }
 
-  /** Continues with the records that the service had under another profile. Keys are copied before they are removed. */
+  /**
+   * Merges this store's records into those that the service had under another profile, and switches to them. Keys
+   * are copied before they are removed.
+   */
   async #moveTo(to: Service): Promise<void> {
     const from = await this.#own();
     const keys = await from.keys.load();

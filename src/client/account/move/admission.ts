@@ -23,7 +23,7 @@ import { type Account, type BackupKey, keeps, requireDeposited } from '../vault/
  * Makes this key an owner in the older fleets, by writing a placeholder over the earlier passcode. Those
  * fleets cannot be emptied yet: they may have the only copy of the secrets, and only the new fleet accepts
  * them.
- * @param slots of the other fleets, the newest first
+ * @param slots the slots of the other fleets, newest fleet first
  * @param keys all known keys
  * @param mayLoseUnopened whether a slot of an unknown key may be overwritten
  */

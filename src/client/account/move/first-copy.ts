@@ -18,7 +18,7 @@ const COPY_NOTE = 'copy of ';
  * Writes the account's first passcode in a new fleet, but only if the source slot is unchanged.
  * @param target the passcode's slot in the new fleet
  * @param source a slot of this key, as it was read before
- * @throws `stale-generation` if that has changed
+ * @throws `stale-generation` if the source slot has changed
  */
 export async function beginFrom(
   target: Slot,

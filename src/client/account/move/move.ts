@@ -35,9 +35,9 @@ import { beginWithCopy } from './first-copy.ts';
 export interface Moved {
   /** The id of the fleet that has the account now. */
   readonly fleet: Id;
-  /** What this call moved, each with the fleet that it came from. */
+  /** The items that this call moved, each with the fleet that it came from. */
   readonly moved: readonly AccountItem[];
-  /** What this call deleted without a copy, because of `endSuperseded`. */
+  /** The items that this call deleted without copying them, because of `endSuperseded`. */
   readonly ended: readonly AccountItem[];
   /**
    * The items that stay in a retiring fleet, and are lost when it is retired. They belong to another key, or
@@ -74,8 +74,8 @@ async function moveTo(
     sources.push(source);
     const occupied = source.filter(isOccupied);
     const isOwned = occupied.some(({ method }) => method !== KEY_HISTORY);
-    // Skip a fleet that the account has left, unless this key's history is there: clients of 0.4 leave it
-    // behind.
+    // Skip a fleet that the account has left, unless it still has this key's key history, which clients of release
+    // 0.4 leave behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
     const done = await copyAccount(source, home, key, sources.slice(0, -1));
@@ -109,12 +109,11 @@ async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
 }
 
 /**
- * Copies this key's slots from one fleet to the home fleet. If the key already has the same slot there, that
- * one is newer and stays.
- * @param source from `readSlots`
+ * Copies this key's slots from one fleet to the home fleet. If the key already has the same slot in the home fleet,
+ * that version is newer and is kept.
+ * @param source the source fleet's slots, from `readSlots`
  * @param between the slots of each retiring fleet that is newer than the source
- * @returns the slots of the source that the home fleet has now, and those that a newer fleet has removed or
- *   replaced
+ * @returns the source slots that the home fleet now has, and those that a newer fleet has removed or replaced
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(
@@ -186,8 +185,8 @@ function isReplacedBy(
 }
 
 /**
- * Chooses the slot for a copy in the new fleet. A passkey may need another slot, because one that was added
- * there may have taken its own.
+ * Chooses the slot for a copy in the new fleet. A passkey may need a different slot, because a passkey added in the
+ * new fleet may occupy its original one.
  */
 function placeFor(
   { core }: Registration,

@@ -5,7 +5,7 @@
 import type { Id } from '#protocol/base';
 
 /**
- * Returns the fleet to name in a tombstone that only invalidates open votes. A tombstone that names no fleet
- * means "removed", so the slot must keep whichever meaning it had.
+ * Returns the fleet id for a tombstone that only invalidates open votes. A tombstone without a fleet id means that
+ * the method was removed, so the id is omitted only if the slot already counted as removed.
  */
 export const fleetForClosing = (own: Id, isRemoved: boolean): Id | undefined => (isRemoved ? undefined : own);

@@ -33,11 +33,11 @@ export type KeyAccess =
       readonly spare: RecoveryMethodId | undefined;
       readonly hasSecrets: boolean;
     }
-  /** The passcode opens another key. `untilMs`: this device has announced a new key, which waits until then. */
+  /** The passcode opens another key. If this device has announced a new key, `untilMs` is when its wait ends. */
   | { readonly kind: 'replaced'; readonly untilMs?: number }
   /** The nodes have lost the record of the passcode. It may come back. */
   | { readonly kind: 'record-lost' }
-  /** No fleet has anything of this key. */
+  /** No fleet has any data of this key. */
   | { readonly kind: 'nothing' };
 
 /** The result of `AccountManager.health`. */
@@ -52,7 +52,7 @@ export interface AccountHealth {
   readonly waiting: readonly PendingChange[];
   /** The account's events in that fleet, newest first. */
   readonly events: readonly SeenEvent[];
-  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  /** Set if this device knows of changes that a restored fleet lacks. While it is set, do not discard any key. */
   readonly conflicts?: readonly Conflict[];
 }
 
@@ -80,7 +80,7 @@ export async function readHealth(account: Account, ownerKey: Uint8Array | undefi
   };
 }
 
-/** Says how a key that is not replaced could be recovered. */
+/** Determines how a key that has not been replaced could be recovered. */
 function accessTo({ slots, current, home: { guesses } }: WholeAccount, isOwn: IsOwn): KeyAccess {
   if (current?.isLost) return { kind: 'record-lost' };
   const state = current && passcodeStateOf(current);
@@ -105,8 +105,8 @@ async function replacedAt({ at, events }: Part, { registration }: Slot, isOwn: I
 }
 
 /**
- * Finds the key replacement that this device requested with a reset order, or with an earlier release, while
- * it is still announced.
+ * Finds this device's pending request to replace the key, if there is one. Such requests come from a reset order or
+ * from an earlier SDK release.
  */
 async function pendingReplacement(
   at: Account,

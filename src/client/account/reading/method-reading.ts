@@ -1,4 +1,4 @@
-/** Describes an account's recovery methods for a reading: what they are, who wrote them, and who used them. */
+/** Describes recovery methods for an `AccountReading`: what they are, who wrote them, and who used them. */
 import type { SeenEvent } from '#protocol/client';
 import { CONTACTS } from '#protocol/registration';
 import { loadOwnWrites } from '../../device-state/own-writes.ts';
@@ -52,7 +52,7 @@ export function describeSlots(
   );
 }
 
-/** Picks the events that show an answer to a recovery by contacts. The nodes record it as a guess. */
+/** Picks the events in which the nodes answered a recovery by contacts. They record such a recovery as a guess. */
 export const contactRecoveriesIn = (
   { client }: Pick<Account, 'client'>,
   events: readonly SeenEvent[],

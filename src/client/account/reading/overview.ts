@@ -1,4 +1,4 @@
-/** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
+/** Reads the account details that a settings screen shows. `AccountManager` documents these calls. */
 
 import { equalBytes, type Id } from '#protocol/base';
 import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
@@ -50,9 +50,9 @@ export interface Overview {
   })[];
   /** The other retiring fleets that still have a recovery method or secrets of the passcode's key. */
   readonly unmoved: readonly Id[];
-  /** Retiring fleets that did not answer. The other fields lack what those fleets have. */
+  /** Retiring fleets that did not answer. The other fields omit the data in those fleets. */
   readonly unreached: readonly Id[];
-  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  /** Set if this device knows of changes that a restored fleet lacks. While it is set, do not discard any key. */
   readonly conflicts?: readonly Conflict[];
 }
 

@@ -1,4 +1,4 @@
-/** Reads what each fleet has of an account. The state, the overview and the health are views of the result. */
+/** Reads an account's data from each fleet. Its state, overview and health are derived from the result. */
 import { medianTimeMs, type SeenEvent } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
@@ -20,7 +20,7 @@ import {
 /** The part of an account that one fleet has. */
 export interface Part {
   readonly at: Account;
-  /** All slots, the passcode first. A short reading has only those that it needs. */
+  /** All slots, the passcode first. With the option `isEnough`, only the slots that were needed. */
   readonly slots: readonly Slot[];
   /** The account's events, newest first. */
   readonly events: readonly SeenEvent[];
@@ -28,7 +28,7 @@ export interface Part {
   readonly waiting: readonly PendingChange[];
   /** The passcode's guesses. Absent without a passcode. */
   readonly guesses?: GuessCounts;
-  /** The time until the next guess is allowed. A short reading does not ask, and has 0. */
+  /** The time until the next guess is allowed. With the option `isEnough` it is not requested, and is 0. */
   readonly waitMs: number;
 }
 
@@ -48,8 +48,8 @@ interface PartsOptions {
   /** The events of the vault's own fleet, if the caller has read them. */
   readonly events?: readonly SeenEvent[];
   /**
-   * Makes the reading a short one, as before a backup. A fleet then gets two requests if this accepts its passcode.
-   * Otherwise the other recovery methods and the secrets are read too.
+   * Shortens the read, for example before a backup. If this function accepts a fleet's passcode, that fleet gets
+   * only two requests. Otherwise the other recovery methods and the secrets are read too.
    */
   readonly isEnough?: (passcode: Slot) => boolean;
 }
@@ -59,7 +59,7 @@ export async function readParts(account: Account, { events, isEnough }: PartsOpt
   const own = await readPart(account, events ?? (await readEvents(account)), isEnough);
   const current = currentPasscodeAmong(own.slots);
   const isAtHome = account.isActive && current !== undefined;
-  // If the current passcode is not enough, its copy in an older fleet must not hide the methods there.
+  // If the current passcode fails `isEnough`, read older fleets in full, even if their copy of it passes.
   const isEnoughElsewhere =
     isEnough && ((passcode: Slot) => isEnough(passcode) && isEnough(current ?? passcode));
   const parts: [Part, ...Part[]] = [own];
@@ -100,18 +100,20 @@ async function readNeededSlots(at: Account, isEnough: (passcode: Slot) => boolea
   return [passcode, ...(await readAll(OTHER_METHODS, (method) => readSlot(at, method)))];
 }
 
-/** What the parts say together. */
+/** The account's data from all fleets, combined. */
 export interface WholeAccount {
   /** The slots of all fleets. */
   readonly slots: readonly Slot[];
   /** The passcode that determines the current key. */
   readonly current: Slot | undefined;
-  /** The part that has that passcode, or else the vault's own. */
+  /** The part that has the current passcode, or else the part in the vault's own fleet. */
   readonly home: Part;
   readonly waiting: readonly PendingChange[];
 }
 
-/** @throws the failure of another fleet unless one has shown a passcode: an outage must not look like an empty account */
+/**
+ * @throws the error of an unreachable fleet if no passcode was found: an outage must not look like an empty account
+ */
 export function joinParts({ parts, failures }: Parts): WholeAccount {
   const slots = parts.flatMap((part) => part.slots);
   const current = currentPasscodeAmong(slots);

@@ -1,4 +1,4 @@
-/** The rules that judge an account by its passcode. Every view of an account uses them. Pure. */
+/** Derives an account's key and passcode states from its passcode slot. All views of an account use this. Pure. */
 import { equalBytes } from '#protocol/base';
 import { guessesLeft } from '#protocol/client';
 import type { Registration } from '#protocol/registration';

@@ -5,7 +5,7 @@ import type { Registration } from '#protocol/registration';
 import { hash } from '#protocol/statements';
 import type { PendingKind } from '../../low-level/pending-changes.ts';
 
-/** The ways to get a key back. */
+/** The kinds of recovery methods. */
 export type MethodKind = 'passcode' | 'recovery-code' | 'passkey' | 'contacts';
 
 /** A recovery method that opens the account's current key now. */
@@ -26,7 +26,7 @@ export const methodIdOf = ({ core }: Registration): string => hash(core.unlockKe
 export interface MethodSlot {
   /** The id of the slot, which is the same in every fleet. */
   readonly slot: Id;
-  /** The current key's method in it, even a locked passcode. Absent if it was removed, or is another key's. */
+  /** The current key's method in the slot, even a locked passcode. Absent if removed, or if it has another key. */
   readonly method?: AccountMethod;
   /** Set if the nodes have lost the slot's record, so that its method is unknown. */
   readonly isLost?: true;
@@ -34,9 +34,9 @@ export interface MethodSlot {
   readonly isWrittenHere: boolean;
 }
 
-/** An answer of the nodes to a recovery by contacts. Whoever asked has the key if they had the codes. */
+/** A recovery by contacts that the nodes answered. If the requester had the right codes, they have the key. */
 export interface ContactRecovery {
-  /** An opaque value that tells one recovery from the next. */
+  /** An opaque id that distinguishes recoveries. */
   readonly id: string;
   /** False if the contacts have changed since, so that the recovery may concern an earlier key. */
   readonly isOfCurrentContacts: boolean;
@@ -45,9 +45,9 @@ export interface ContactRecovery {
 /** The passcode of an account. */
 export interface PasscodeReading {
   /**
-   * Whether the passcode can be used. `last-guess`: no guess is left, and the nodes have not decided yet
-   * whether the last one was right. `lost`: the nodes have lost its record, or it does not open the key that
-   * it names. `stand-in`: nobody knows it.
+   * Whether the passcode can be used. `last-guess`: no guess is left, and the nodes have not decided yet whether
+   * the last one was right. `lost`: the nodes have lost its record, or it does not open the key that it names.
+   * `stand-in`: a random passcode that nobody knows, stored because the person chose none.
    */
   readonly state: 'usable' | 'last-guess' | 'locked' | 'lost' | 'stand-in';
   /** Set if the nodes have lost the passcode's record. */
@@ -90,7 +90,7 @@ export interface AccountReading {
   readonly account: Id;
   /** When the account was read, in milliseconds since 1970. */
   readonly readAtMs: number;
-  /** Lets the next reading tell that nothing has changed. Absent unless one active fleet has the whole account. */
+  /** Lets the next read detect that nothing has changed. Absent unless one active fleet has the whole account. */
   readonly fingerprint?: string;
   /** The owner keys of the backup keys with which the recovery methods were checked. */
   readonly checkedWith?: readonly string[];
@@ -109,19 +109,22 @@ export interface AccountReading {
   readonly passcode?: PasscodeReading;
   /** The recovery methods that open the current key now, the passcode first. */
   readonly methods: readonly AccountMethod[];
-  /** The slots of recovery methods that have been written, to find out what another device has changed. */
+  /** The recovery method slots that were ever written. They are used to detect changes by other devices. */
   readonly slots: readonly MethodSlot[];
   /** The recoveries by contacts that the account's events still show. */
   readonly contactRecoveries: readonly ContactRecovery[];
-  /** The fleet that has the passcode, and whether the disks of its software tokens would open the key. */
+  /** The fleet with the passcode. `isSoftware` means that the disks of its software HSMs could reveal the key. */
   readonly home: { readonly fleet: Id; readonly isSoftware: boolean };
   /** Whether an app keeps secrets under the current key. */
   readonly hasSecrets?: boolean;
   /** Whether the account has a recovery code, even one of another key. A new code would replace it. */
   readonly hasRecoveryCode: boolean;
-  /** The id of that code, as in `methods`. Absent if its record is lost. */
+  /** The id of the account's recovery code, as in `methods`. Absent if its record is lost. */
   readonly recoveryCodeId?: string;
-  /** The owner keys of recovery methods and secrets that the current key has not made. They control the account too. */
+  /**
+   * The owner keys of recovery methods and secrets that were not made with the current key. These keys also control
+   * the account.
+   */
   readonly otherOwners: readonly string[];
   /** Whether a rotation made the current key, and whether another key still has a part of the account. */
   readonly rotation: 'none' | 'interrupted' | 'rotated';
@@ -136,7 +139,7 @@ export interface AccountReading {
   readonly requests: readonly RequestReading[];
   /** The time from which this device can finish the account reset that it requested. */
   readonly resetAtMs?: number;
-  /** When the tenant ordered a reset of the account, while that order waits. */
+  /** When the tenant ordered a reset of the account. Set only while that order is pending. */
   readonly resetOrderedAtMs?: number;
   /** Changes that this device knows of, and that a restored fleet lacks. */
   readonly conflicts: readonly Conflict[];

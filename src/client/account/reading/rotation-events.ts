@@ -5,9 +5,9 @@ import { type Part, timeOf } from './parts.ts';
 import { slotOf } from './slots.ts';
 
 /**
- * A rotation writes the key history right after the passcode (docs/spec/rotation.md). The feed has the events of that
- * slot only if it is asked for there, which takes one more request.
- * @returns the passcode's events that a write of the key history has followed
+ * Finds the passcode events that were rotations. A rotation writes the key history right after the passcode
+ * (docs/spec/rotation.md). The key history's events must be requested separately, which takes one more request.
+ * @returns the passcode's events that were followed by a write of the key history
  */
 export async function rotationsIn({ at: { client }, slots, events }: Part): Promise<readonly SeenEvent[]> {
   if (slotOf(slots, KEY_HISTORY).generation === 0) return [];

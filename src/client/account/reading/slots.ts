@@ -55,7 +55,7 @@ export interface Slot {
   readonly movedTo?: string | undefined;
   /** The status from each node. Empty if the record is lost, or the nodes run a release without this slot. */
   readonly reports: readonly Status[];
-  /** The answer that the other members are taken from. */
+  /** The status response from which the other fields are derived. */
   readonly status: SlotStatus;
 }
 
@@ -75,7 +75,7 @@ export function readSlot(at: Account, method: RecoveryMethodId): Promise<Slot> {
   return slotFrom(at, method, at.client.status(method), CATCH_UP_PAUSES_MS);
 }
 
-/** Reads a slot like `readSlot`, but only to look for changes: the result may lack the reports beyond a quorum. */
+/** Like `readSlot`, but only for detecting changes: the result may have the reports of just a quorum of nodes. */
 export function readSlotFromQuorum(at: Account, method: RecoveryMethodId): Promise<Slot> {
   return slotFrom(at, method, at.client.quorumStatus(method), CATCH_UP_PAUSES_MS);
 }
@@ -172,8 +172,8 @@ export const namesOwner = ({ registration }: Slot, { publicKey }: Owner): boolea
   registration !== undefined && equalBytes(registration.core.ownerKey, publicKey);
 
 /**
- * Tells whether an owner key is that of the current passcode. Without a passcode, it is true for every key.
- * The client must check this, because nodes also obey a replaced key.
+ * Tells whether an owner key is that of the current passcode. Without a passcode, it is true for every key. The
+ * client must check this, because nodes also accept the approvals of a replaced key.
  */
 export const isCurrentOwner = (current: Slot | undefined, owner: Owner): boolean =>
   current?.registration === undefined || namesOwner(current, owner);
@@ -214,7 +214,7 @@ export function requireKnownFleets(slots: readonly Slot[]): void {
     fail('unreachable', 'the account has moved to a fleet that this connection does not know: connect again');
 }
 
-/** Sorts the active fleets first, and then the one that began to retire last. */
+/** Sorts the active fleets first, and then the retiring ones, starting with the one that began to retire last. */
 const byAge = (a: Account, b: Account): number =>
   a.isActive || b.isActive ? Number(b.isActive) - Number(a.isActive) : b.listed.since - a.listed.since;
 

@@ -58,7 +58,8 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
   const checkedWith = keys
     .filter((key) => passcode.registration === undefined || keeps(passcode.registration, key))
     .map((key) => toHex(ownerOf(key).publicKey));
-  // A key reveals methods that only claim to open it. So details that were read without it are not enough.
+  // Only a backup key can expose methods that falsely claim to open it. So do not reuse details that were read
+  // without one of these keys.
   const isUnchanged =
     previous?.fingerprint === fingerprint && checkedWith.every((key) => previous.checkedWith?.includes(key));
   const readDetails = async (): Promise<Details> => {
@@ -245,8 +246,8 @@ function describePasscode(
 }
 
 /**
- * Lists the announced requests, and when this device's reset is due. If the nodes that answer cannot tell
- * what became of that reset, it keeps its previous date while it is still announced.
+ * Lists the announced requests, and when this device's reset is due. If the reachable nodes cannot tell the state
+ * of that reset, its previous date is kept as long as it is still announced.
  */
 async function readRequests(
   account: Account,

@@ -12,8 +12,8 @@ import { type BackupKey, keeps } from '../vault/account.ts';
 import { withoutDoubt } from '../vault/causes.ts';
 
 /**
- * Returns the slots that may be the only way to a key or to secrets, and that the rotation cannot carry over.
- * @param slots of one or more fleets, those of the home fleet first
+ * Returns the slots that the rotation cannot carry over, and that may be the only way to recover a key or secrets.
+ * @param slots the slots of one or more fleets, the home fleet's first
  */
 export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]): readonly Slot[] {
   const occupied = slots.filter(isOccupied);
@@ -33,9 +33,9 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
   });
 }
 
-/** Says that a rotation would lose something, and that the person must agree first. */
+/** Thrown if a rotation would lose data, and the person must agree first. */
 export class ConsentNeeded extends HoldfastError {
-  /** What cannot be carried over. Empty if the rotation would drop the oldest keys instead. */
+  /** The kinds of items that cannot be carried over. Empty if the rotation would drop the oldest keys instead. */
   readonly unopened: readonly AccountItem['kind'][];
 
   constructor(code: Code, message: string, evidence: Evidence, unopened: ConsentNeeded['unopened'] = []) {
@@ -43,7 +43,7 @@ export class ConsentNeeded extends HoldfastError {
     this.unopened = unopened;
   }
 
-  /** Finds the question in an error, also behind one that adds that the rotation has begun. */
+  /** Finds the `ConsentNeeded` in an error, even if an `InDoubt` wraps it because the rotation has begun. */
   static in(error: unknown): ConsentNeeded | undefined {
     const cause = withoutDoubt(error);
     return cause instanceof ConsentNeeded ? cause : undefined;

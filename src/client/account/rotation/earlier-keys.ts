@@ -54,9 +54,9 @@ export function requireKeyHistory({ reports, isLost }: Slot): void {
 }
 
 /**
- * Adds keys to the history of this key.
- * @param earlier the newest first
- * @returns undefined if it has them already
+ * Adds earlier keys to this key's key history.
+ * @param earlier the keys to add, newest first
+ * @returns undefined if the key history already has them
  */
 export function addEarlierKeys(
   slot: Slot,
@@ -94,9 +94,9 @@ export function carriesAll(passcode: Registration, key: BackupKey, keys: readonl
 /**
  * Writes the key history under the key that is about to be replaced. The next passcode cannot carry all
  * earlier keys, and the current passcode may be the only place that has the oldest.
- * @param slots the slots to collect earlier keys from. The history gets only keys that this key already leads
- *   to, because a thief has this key.
- * @returns false if the tokens have no room for it
+ * @param slots the slots to collect earlier keys from. The history gets only keys that this key can already
+ *   decrypt, because a thief has this key.
+ * @returns false if the HSM tokens have no room for it
  */
 export async function beginHistory(
   history: Slot,

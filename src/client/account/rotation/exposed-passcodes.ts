@@ -32,7 +32,7 @@ async function loadRemembered(at: Account): Promise<readonly Registration[]> {
 /**
  * Saves a copy of the passcode registration that this device saw last. Call it before reading the passcode,
  * which overwrites that registration.
- * @returns that one, and those of earlier tries of this rotation
+ * @returns that registration, and those saved by earlier attempts of this rotation
  */
 export async function rememberPasscodes(at: Account): Promise<readonly Registration[]> {
   const remembered = await loadRemembered(at);

@@ -61,9 +61,10 @@ class Overtaken extends Error {}
 type Write = (writing: Promise<Deposited | undefined> | Deposited | undefined) => Promise<void>;
 
 /**
- * Drops this device's unfinished changes, so that it never resumes what it began with the old key. It skips a
- * fleet that no known key controls, because the deletion that `emptyFleet` has announced there would wait anew.
- * @param slots of all fleets that answer
+ * Drops this device's unfinished changes, so that it never resumes a change begun with the old key. It skips fleets
+ * that no known key controls, because the deletion that `emptyFleet` announced there would restart its waiting
+ * time.
+ * @param slots the slots of all reachable fleets
  */
 export async function forgetChanges(slots: readonly Slot[], revocation: Revocation): Promise<void> {
   for (const at of inAllFleets(revocation.home)) {
@@ -74,9 +75,9 @@ export async function forgetChanges(slots: readonly Slot[], revocation: Revocati
 }
 
 /**
- * Revokes the old keys in the home fleet: saves the key history, closes open votes, deletes the old keys'
- * methods, re-encrypts the secrets, and cancels announced changes. It works without a free slot. (Attack: the
- * thief fills the HSMs with new accounts, and so keeps the old key's power.)
+ * Revokes the old keys in the home fleet: saves the key history, invalidates open votes, deletes the old keys'
+ * methods, re-encrypts the secrets, and cancels announced changes. It works even if the HSMs have no free slot.
+ * (Attack: the thief fills the HSMs with new accounts, so that the old key keeps control.)
  * @returns the recovery methods that it ended
  */
 export async function revokeAtHome(revocation: Revocation): Promise<readonly AccountItem[]> {
@@ -192,7 +193,8 @@ function approverAmong(owning: readonly Slot[], { old, keys }: Revocation): Back
 }
 
 /**
- * Lists the items that the rotation ends, after checking the person's consent to lose the unopened ones.
+ * Lists the items that the rotation ends, after checking that the person agreed to lose those in `unopened`, which
+ * cannot be carried over.
  * @throws as `requireConsent`
  */
 function itemsToEnd(
@@ -231,7 +233,7 @@ export function openVotes(
   return isSettled(fleet, counted, counted) ? [] : counted.filter(hasOpenVote);
 }
 
-/** Reads the account and lets `correct` write, until two readings in a row need no write and are final. */
+/** Reads the account and calls `correct`, until two consecutive reads need no write and show a settled state. */
 async function repeatUntilSettled(
   at: Account,
   revocation: Revocation,

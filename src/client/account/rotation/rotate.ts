@@ -1,4 +1,4 @@
-/** Replaces the backup key of a whole account: steps 1 to 3 of docs/spec/rotation.md. revoke.ts has the others. */
+/** Replaces the backup key of a whole account: steps 1 to 3 of docs/spec/rotation.md. revoke.ts has the rest. */
 
 import {
   fail,
@@ -78,9 +78,12 @@ export interface Rotated {
   readonly fleet: Id;
   /** True if an earlier call had activated this key, and this one finished its work. */
   readonly resumed: boolean;
-  /** The recovery codes, passkeys and contacts that this call ended, and what it deleted unopened. */
+  /**
+   * The recovery codes, passkeys and contacts that this call ended, and any items that it deleted without being
+   * able to decrypt them.
+   */
   readonly ended: readonly AccountItem[];
-  /** Other fleets in which the old key may still have power, each with the error. Repeat the call later. */
+  /** Other fleets where the old key may still control the account, each with its error. Repeat the call later. */
   readonly unfinished: readonly UnfinishedFleet[];
 }
 
@@ -236,8 +239,8 @@ async function findSuccessor(
 }
 
 /**
- * Lists all known keys for the key history. Keys beyond the history's limit come last, and the `given` keys
- * are always within the limit.
+ * Lists all known keys for the key history. Keys that exceed the history's size limit come last, and the `given`
+ * keys are always within the limit.
  * @returns the latest keys first
  */
 function keysToKeep(
@@ -277,8 +280,8 @@ async function closeVotes(
 }
 
 /**
- * Gives the account a passcode of this key in the home fleet, unless it has one there.
- * @returns that slot
+ * Stores a passcode for this key in the home fleet, unless the current passcode is already there.
+ * @returns the passcode's slot in the home fleet
  */
 async function beginAtHome(
   slots: readonly Slot[],
@@ -306,7 +309,10 @@ async function beginAtHome(
   return begun;
 }
 
-/** Makes sure that the account has a history before it needs one. @throws `too-large` if keys would be lost */
+/**
+ * Creates the key history in advance if the new passcode's registration cannot hold all earlier keys.
+ * @throws `too-large` if keys would be lost
+ */
 async function requireRoomForKeys(
   { keys, dropOldestKeys }: Revocation,
   slots: readonly Slot[],

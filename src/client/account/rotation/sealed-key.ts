@@ -30,7 +30,9 @@ export async function sealKey(account: Account, key: BackupKey, passcode: string
   return toBase64url(concatBytes(salt, sealSecret(await keysOf(account, passcode, salt), key)));
 }
 
-/** @returns undefined for another passcode, and if the text is damaged: the fleet has the key too */
+/**
+ * @returns undefined if the passcode is wrong or the text is damaged. Neither throws, as the fleet has the key too.
+ */
 export async function unsealKey(
   account: Account,
   sealed: string,

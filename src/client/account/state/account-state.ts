@@ -1,4 +1,4 @@
-/** Computes the screen and its actions from a reading of the account, and from what the device knows. Pure. */
+/** Computes the screen and its actions from an `AccountReading`, and from what the device knows. Pure. */
 import type { AccountReading } from '../reading/reading.ts';
 import { alertsOf } from './alerts.ts';
 import { currentKeyOf, isPasscodeLocked, usedKeyOf } from './facts.ts';
@@ -78,13 +78,14 @@ function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowM
 }
 
 /**
- * Tells whether the device may back up. A locked passcode does not stop backups while the backup key is saved here, or may be
- * in an app that keeps secrets: anybody with the login can lock it, and a new one opens them all. Having no method does,
- * because the person may have begun to turn backups off.
+ * Tells whether the device may back up. A locked passcode does not stop backups while the backup key is saved here,
+ * or may be in an app that keeps secrets: anybody with the login can lock a passcode, and a new passcode recovers
+ * all backups. Otherwise an account without recovery methods does stop them, because the person may have begun to
+ * turn backups off.
  */
 function canBackUp(reading: AccountReading, key: DeviceKey): boolean {
   if (key.status !== 'active' || key.isExposed || (key.needsUnlock && !key.hasRecipient)) return false;
-  // A lost record may come back.
+  // A passcode whose record is lost may work again if the record comes back.
   const mayGetKey =
     !(key.needsUnlock || key.isInMemory) || reading.hasSecrets || reading.passcode?.isRecordLost;
   return reading.methods.length > 0 || (isPasscodeLocked(reading) && Boolean(mayGetKey));

@@ -1,4 +1,4 @@
-/** Lists what needs the person's attention, the most urgent first. Pure. */
+/** Lists the alerts that need the person's attention, the most urgent first. Pure. */
 import { DAY_MS, HOUR_MS } from '#protocol/base';
 import type { AccountReading, RequestReading } from '../reading/reading.ts';
 import { currentKeyOf, isPasscodeLocked, isRecent, isReminderDue, usedKeyOf } from './facts.ts';
@@ -63,12 +63,12 @@ export function alertsOf(
       message: describeAlert(details, screen, nowMs, key?.needsUnlock),
       ...rest,
     }))
-    // Release 0.8 has listed `no-second-method` as dismissed too, which now only puts it off.
+    // Ignore `no-second-method` in the dismissed list, where release 0.8 saved it. Dismissal only postpones it.
     .filter(({ id, kind }) => kind === 'no-second-method' || !device.dismissed?.includes(id));
   return [...alerts.filter(({ isUrgent }) => isUrgent), ...alerts.filter(({ isUrgent }) => !isUrgent)];
 }
 
-/** Returns these actions if the device has the key, and otherwise the action that gets it the key. */
+/** Returns these actions if the device has the key, and otherwise the action with which it can get the key. */
 function withKey(
   { screen, device, key }: Situation,
   ...actions: readonly AccountAction[]
@@ -82,14 +82,15 @@ function pendingChanges(situation: Situation): readonly Finding[] {
   const isReady = (request: RequestReading): boolean =>
     situation.screen === 'reset-ready' && request.isOwn && request.change !== 'recovery';
   const { requests } = situation.reading;
-  // List a stranger's request first: finishing the own reset would hide it.
+  // List other people's requests first, because finishing this device's reset would hide them.
   return [...requests.filter(({ isOwn }) => !isOwn), ...requests.filter(({ isOwn }) => isOwn)].map(
     (request) => {
       const { digests, ...details } = request;
       return {
         details: { kind: 'pending-change', ...details },
         cause: [...digests].sort()[0],
-        // Anybody who holds this device can request a reset, so one is urgent here too if it ends the device's key.
+        // Anybody who holds this device can request a reset, so its own reset is urgent too if it would delete the
+        // device's key.
         isUrgent:
           !request.isOwn ||
           isReady(request) ||
@@ -170,7 +171,7 @@ function missingKey(situation: Situation): readonly Finding[] {
   const { keys, problem, backedUpAtMs } = device;
   if (backedUpAtMs === undefined || device.isInDoubt) return [];
   const details = { kind: 'key-missing' } as const;
-  // An owner key alone encrypts nothing.
+  // A device with only the owner key and no recipient cannot encrypt backups.
   if (key)
     return key.needsUnlock && !key.hasRecipient ? [{ details, isUrgent: true, actions: ['unlock'] }] : [];
   const isBroken = problem?.code === 'device-storage-damaged' || nowMs - backedUpAtMs > 3 * DAY_MS;
@@ -196,7 +197,8 @@ function unfinishedRotation(situation: Situation): readonly Finding[] {
   const next: readonly AccountAction[] = needsNewKey
     ? ['reportLostDevice']
     : ['finishRotation', 'reportLostDevice'];
-  // Offer `unlock` too: the leftover method may be the only way to its key, which a rotation then keeps.
+  // Offer `unlock` too: the leftover method may be the only way to recover its key, which a rotation then
+  // preserves.
   const actions = isLeftover ? withKey(situation, ...next, 'unlock') : withKey(situation, ...next);
   const details = { kind: 'unfinished-rotation', needsNewKey, ...(isLeftover && { isLeftover }) } as const;
   return [{ details, cause: owner, isUrgent: true, actions }];
@@ -224,7 +226,7 @@ function methodChanges(situation: Situation): readonly Finding[] {
  */
 function lockedOut({ reading, screen, key }: Situation): readonly Finding[] {
   if (key === undefined) return [];
-  // Without the backup key and a method, only a printed key or a reset leads on.
+  // Without the backup key or a recovery method, the only options are a printed key or a reset.
   const waysOut: readonly AccountAction[] | undefined =
     key.needsUnlock && reading.methods.length === 0
       ? ['unlock', ...(screen === 'on' ? (['requestReset'] as const) : [])]
@@ -260,7 +262,7 @@ function wrongGuesses({ reading: { passcode }, device, screen }: Situation): rea
   if (count <= 0) return [];
   return [
     {
-      // Show the time only if this device made no guess: the nodes date only the latest one.
+      // Show the time only if this device made no guess: the nodes record the time of only the latest guess.
       details: { kind: 'wrong-guesses', count, ...(ownGuesses === 0 && lastGuessAtMs && { lastGuessAtMs }) },
       cause: `${guessRun} ${count}`,
       isUrgent: guessesUsed >= guessesLeft,
@@ -302,7 +304,10 @@ function leftSoftwareFleet(situation: Situation): readonly Finding[] {
   ];
 }
 
-/** Asks only on a device with the backup key. Elsewhere the answer would cost a guess, and nothing could be done. */
+/**
+ * Asks for the passcode only on a device with the backup key. On other devices the answer would cost a guess, and a
+ * forgotten passcode could not be changed.
+ */
 function passcodeReminder({ reading, device: { reminder }, key, nowMs }: Situation): readonly Finding[] {
   if (key === undefined || key.needsUnlock || reading.passcode?.state !== 'usable') return [];
   if (reminder === undefined || !isReminderDue(reminder, nowMs)) return [];

@@ -5,13 +5,16 @@ import type { AccountReading } from '../reading/reading.ts';
 import type { AccountScreen, DeviceFacts, DeviceKey } from './types.ts';
 
 /**
- * Finds the account's key among the device's keys. A key that was replaced once may be stolen, and counts
- * only after an unlock.
+ * Finds the account's key among the device's keys. A key with the status `replaced` may be stolen, so it counts
+ * only after another unlock.
  */
 export const currentKeyOf = (reading: AccountReading, { keys }: DeviceFacts): DeviceKey | undefined =>
   keys?.find(({ owner, status }) => owner === reading.owner && status !== 'replaced');
 
-/** Returns the current key if the screen shows it as in use. A device with only the owner key can also request a reset. */
+/**
+ * Returns the current key if the screen shows it as in use. That includes the reset screens, because a device with
+ * only the owner key can request a reset.
+ */
 export const usedKeyOf = (
   reading: AccountReading,
   device: DeviceFacts,
@@ -19,7 +22,7 @@ export const usedKeyOf = (
 ): DeviceKey | undefined =>
   screen === 'on' || screen.startsWith('reset') ? currentKeyOf(reading, device) : undefined;
 
-/** Tells whether the person has chosen a passcode that opens nothing now. */
+/** Tells whether the account has a passcode that the person chose, but that can no longer recover the key. */
 export const isPasscodeLocked = ({ passcode }: AccountReading): boolean =>
   passcode !== undefined && passcode.state !== 'usable' && passcode.state !== 'stand-in';
 
@@ -29,6 +32,6 @@ const FOUR_WEEKS_MS = 28 * DAY_MS;
 export const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   atMs !== undefined && atMs <= nowMs && nowMs - atMs < FOUR_WEEKS_MS;
 
-/** A reminder is also due if it was planned in the future, by a clock that was wrong. */
+/** Tells whether a reminder is due. One that was scheduled while the clock was ahead is due too. */
 export const isReminderDue = ({ dueMs, days }: Reminder, nowMs: number): boolean =>
   nowMs >= dueMs || nowMs < dueMs - days * DAY_MS;

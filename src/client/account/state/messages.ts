@@ -98,7 +98,7 @@ export function describeAlert(
   }
 }
 
-/** The name of a passkey is left out, because a thief may have chosen it to mislead. */
+/** Describes another device's change. It omits a passkey's name, which a thief may have chosen to mislead. */
 function describeMethodChange({
   kind,
   method,

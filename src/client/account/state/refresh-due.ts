@@ -7,8 +7,8 @@ const INTERVAL_MAX_MS = 2 * DAY_MS;
 const LAST_GUESS_INTERVAL_MS = 60_000;
 
 /**
- * Tells whether a reading is too old. A third of the waiting time leaves room for a missed refresh, and for the
- * person to cancel.
+ * Tells whether the last read of the account is too old. The limit is at most a third of the waiting time for
+ * announced changes, which leaves time for a missed refresh, and for the person to cancel.
  * @param seenMs the latest time that this device's clock has shown
  */
 export function isReadingOld(reading: AccountReading, seenMs: number, nowMs: number): boolean {

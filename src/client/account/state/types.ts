@@ -46,7 +46,7 @@ export type AccountAction =
 
 /** A change of a recovery method. */
 export interface MethodChange {
-  /** An opaque value that tells one change from the next. */
+  /** An opaque id that distinguishes changes. */
   readonly id: string;
   readonly change: 'added' | 'changed' | 'removed';
   readonly method: MethodKind;
@@ -56,7 +56,7 @@ export interface MethodChange {
   readonly noticedAtMs: number;
 }
 
-/** What an alert is about. Times are milliseconds since 1970. */
+/** The kind and details of an alert. Times are milliseconds since 1970. */
 export type AlertDetails =
   /** Somebody has requested a change without the key. Unless it is cancelled, it can take effect at `effectiveAtMs`. */
   | {
@@ -71,21 +71,21 @@ export type AlertDetails =
   | { readonly kind: 'reset-cancelled' }
   /** Your organisation has ordered a reset of the account. The key cannot cancel that. */
   | { readonly kind: 'reset-order'; readonly requestedAtMs: number }
-  /** The fleet was restored from a snapshot. It lacks these changes, or has the passcode of that time. */
+  /** The fleet was restored from a snapshot. It lacks the changes in `conflicts`, or has that old passcode. */
   | {
       readonly kind: 'fleet-restored';
       readonly conflicts: readonly Conflict[];
       readonly snapshot?: FromSnapshot;
     }
-  /** The account has another key than this device, which therefore makes no backups. */
+  /** The account's key differs from this device's key, so this device makes no backups. */
   | { readonly kind: 'key-replaced' }
   /** Another device has turned backups off. */
   | { readonly kind: 'key-deleted' }
   /** This device has made backups, and its key store is now empty or damaged, or has failed for days. */
   | { readonly kind: 'key-missing' }
   /**
-   * A key that was to be replaced may still control the account. If `needsNewKey`, that may be the current one.
-   * With `isLeftover` no rotation has begun: an earlier key has kept a recovery method or secrets.
+   * A key that was to be replaced may still control the account. With `needsNewKey`, this may be the current key.
+   * With `isLeftover`, no rotation has begun, but an earlier key still owns a recovery method or secrets.
    */
   | { readonly kind: 'unfinished-rotation'; readonly needsNewKey: boolean; readonly isLeftover?: true }
   /** The nodes have answered another device's recovery by contacts, so whoever asked may have the key. */
@@ -97,11 +97,11 @@ export type AlertDetails =
       readonly name?: string;
       readonly noticedAtMs: number;
     }
-  /** The account has left a fleet of software tokens. Their disks still open the key until it is replaced. */
+  /** The account has left a fleet of software HSMs. Their disks can still reveal the key until it is replaced. */
   | { readonly kind: 'left-software-fleet' }
   /** It is time for the person to show that they remember the passcode. */
   | { readonly kind: 'passcode-reminder' }
-  /** The passcode opens nothing any more. */
+  /** The passcode can no longer recover the key. */
   | { readonly kind: 'passcode-locked' }
   /** The account has neither a passcode that the person chose nor another method, so backups are paused. */
   | { readonly kind: 'no-recovery-method' }
@@ -109,13 +109,13 @@ export type AlertDetails =
   | { readonly kind: 'wrong-guesses'; readonly count: number; readonly lastGuessAtMs?: number }
   /** A change of this method was interrupted on this device, so it may or may not have been saved. */
   | { readonly kind: 'interrupted-change'; readonly method: MethodKind }
-  /** The fleet's keys may be outdated. The key opens backups, and makes none until a refresh confirms it. */
+  /** The fleet's keys may be outdated. Restores work, but backups wait until a refresh confirms the key. */
   | { readonly kind: 'outdated-fleet-keys' }
   /** The account is in a fleet that will be shut down. A device with the key moves it. */
   | { readonly kind: 'fleet-retiring' }
   /**
-   * The account has only one recovery method. A forgotten passcode or a lost passkey would lose the backups.
-   * It comes back four weeks after it was dismissed.
+   * The account has only one recovery method. A forgotten passcode or a lost passkey would lose the backups. The
+   * alert comes back four weeks after it was dismissed.
    */
   | { readonly kind: 'no-second-method' };
 
@@ -131,7 +131,7 @@ export type AccountAlert = AlertDetails & {
   readonly actions: readonly AccountAction[];
 };
 
-/** Why something cannot be done now. */
+/** The reason why the account cannot be read or changed now. */
 export interface AccountProblem {
   /** The code of the error. */
   readonly code: Code;
@@ -149,7 +149,7 @@ export interface AccountState {
   readonly screen: AccountScreen;
   /** The alerts, most urgent first. Show them on every screen. */
   readonly alerts: readonly AccountAlert[];
-  /** What the person can do on this screen. */
+  /** The actions that are available on this screen. */
   readonly actions: readonly AccountAction[];
   /** Whether `prepareBackup` gives a key. If the screen is `on` and this is false, an alert says why. */
   readonly canBackUp: boolean;
@@ -158,7 +158,7 @@ export interface AccountState {
    * backups off. Other changes need `unlock`, and a reset is possible too.
    */
   readonly needsUnlock?: true;
-  /** The public owner key of the account's key, in hex. It tells one key from the next, and opens nothing. */
+  /** The public owner key of the account's backup key, in hex. It identifies the key, and decrypts nothing. */
   readonly owner?: string;
   /** The recovery methods that open the current key now. A locked passcode is not among them. */
   readonly methods: readonly AccountMethod[];
@@ -170,13 +170,13 @@ export interface AccountState {
   readonly resetAtMs?: number;
   /** When the fleet last answered. */
   readonly checkedAtMs?: number;
-  /** Set if the last try to ask the fleet or the key store failed. The rest is then as of `checkedAtMs`. */
+  /** Set if the last try to reach the fleet or the key store failed. Other fields date from `checkedAtMs`. */
   readonly problem?: AccountProblem;
   /** True while an action or `refresh` runs. */
   readonly isBusy: boolean;
 }
 
-/** What a device knows of one of its keys, without the secret. */
+/** The public information that a device has about one of its keys. */
 export interface DeviceKey {
   /** The key's public owner key, in hex. */
   readonly owner: string;
@@ -198,21 +198,21 @@ export interface DeviceKey {
   readonly hasRecipient?: boolean | undefined;
 }
 
-/** What a device knows besides the fleet's answer. */
+/** The device's local knowledge, which `accountState` combines with the fleet's answer. */
 export interface DeviceFacts {
   /** The device's keys. Undefined if the key store cannot be read. */
   readonly keys: readonly DeviceKey[] | undefined;
   /** A change of the key began after the reading, so the reading no longer says which key is current. */
   readonly isInDoubt?: boolean | undefined;
-  /** The person has reported a lost device here, and this device has not made the account's key since. */
+  /** The person reported a lost device here, and this device has not generated the account's key since then. */
   readonly isLossReported?: boolean | undefined;
   /** When this device's reset was due, unless the device has finished or cancelled it. */
   readonly ownResetAtMs?: number | undefined;
-  /** The owner key of a key that the nodes gave out to a recovery by contacts on another device. */
+  /** The owner key of a backup key that the nodes released to a recovery by contacts on another device. */
   readonly givenOut?: string | undefined;
-  /** What other devices have done to the current key's recovery methods, and the person has not dismissed. */
+  /** Other devices' changes to the current key's recovery methods that the person has not dismissed. */
   readonly methodChanges?: readonly MethodChange[] | undefined;
-  /** Whether the current key has been in a fleet of software tokens that the account has left. */
+  /** Whether the current key was stored in a fleet of software HSMs that the account has since left. */
   readonly hasLeftSoftware?: boolean | undefined;
   /** When to ask for the passcode. */
   readonly reminder?: Reminder | undefined;

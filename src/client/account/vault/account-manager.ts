@@ -45,8 +45,8 @@ export class AccountManager {
   /**
    * Reads the state and the history of the account. It uses no guess.
    * @returns the guesses, the recovery methods, what is announced, and the events. If the nodes have lost the
-   *   passcode's record, `passcode.lost` is set: then do not take the account for empty.
-   * @throws only as every call
+   *   passcode's record, `passcode.lost` is set: do not treat the account as empty then.
+   * @throws only the errors common to all calls
    * @example
    * const isAttacked = (await vault.account.overview()).waiting.length > 0;
    */
@@ -55,8 +55,9 @@ export class AccountManager {
   }
 
   /**
-   * Reads what `accountState` needs, for a program that keeps its keys itself. It uses no guess.
-   * @param options an earlier reading, with which an unchanged account takes two requests, and what this device knows
+   * Reads the input of `accountState`, for a program that manages its keys itself. It uses no guess.
+   * @param options this device's local knowledge, and the previous result, with which an unchanged account needs
+   *   only two requests
    * @returns plain JSON without secrets
    * @throws `no-quorum` unless it is certain whether the account has a passcode
    * @example
@@ -85,8 +86,8 @@ export class AccountManager {
 
   /**
    * Lists the recovery methods and the secrets, also those in retiring fleets that answer.
-   * @returns those of this fleet first, beginning with the passcode
-   * @throws only as every call
+   * @returns this fleet's methods first, beginning with the passcode
+   * @throws only the errors common to all calls
    * @example
    * const passkeys = (await vault.account.methods()).flatMap(({ passkey }) => passkey ?? []);
    */
@@ -121,8 +122,8 @@ export class AccountManager {
    * Checks whether the owner could recover the backup key. Call it before an unattended backup. It uses no
    * guess.
    * @param owner as for `checkOwner`. Without one, only a rotation counts as a replacement of the key.
-   * @returns what opens the key, and what is announced
-   * @throws only as every call
+   * @returns how the key can be recovered, and the announced changes
+   * @throws only the errors common to all calls
    * @example
    * const isLocked = (await vault.account.health(key)).access.kind === 'locked';
    */
@@ -138,7 +139,7 @@ export class AccountManager {
   /**
    * Finds which parts of the account are still in retiring fleets, so that the person types a passcode only
    * if there is something to move.
-   * @returns what is left there, and which recovery methods give the key for `Vault.move`
+   * @returns the items left in retiring fleets, and the recovery methods that give the key for `Vault.move`
    * @throws `no-quorum` also if a retiring fleet is unreachable; `not-allowed` if no fleet takes registrations
    * @example
    * const shouldMove = (await vault.account.planMove()).unlockWith.length > 0;
@@ -178,7 +179,8 @@ export class AccountManager {
   }
 
   /**
-   * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has no power.
+   * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has lost
+   * control.
    * @returns `none` unless a rotation made the key; `interrupted` while another key has a part of the account
    * @throws `record-lost`
    * @example
@@ -190,7 +192,7 @@ export class AccountManager {
 
   /**
    * Lists the changes that this device knows of, and that a restored fleet lacks. It sends no request.
-   * @returns what earlier calls have found. While there is any, discard no key.
+   * @returns the conflicts that earlier calls found. While there are any, do not discard any key.
    * @throws `device-storage`, `device-storage-damaged`
    * @example
    * const mustKeepKeys = (await vault.account.conflicts()).length > 0;
@@ -205,7 +207,7 @@ export class AccountManager {
   /**
    * Accepts the account's state in the restored fleet. This device discards the records that it could not
    * re-upload.
-   * @throws only as every call
+   * @throws only the errors common to all calls
    * @example
    * await vault.account.dismissConflicts();
    */
@@ -233,7 +235,7 @@ export class AccountManager {
   /**
    * Cancels all announced changes, in all fleets that answer.
    * @param owner the backup key, or its owner key
-   * @param options further keys, for other fleets that do not have this one
+   * @param options earlier keys, for fleets in which the account does not have this key
    * @returns the outcome of each cancellation. Unlike `Vault.cancel`, it does not throw just because one was
    *   late.
    * @throws `not-allowed` for another owner key
@@ -256,7 +258,7 @@ export class AccountManager {
   /**
    * Deletes the account in all fleets, or announces the deletion. If it throws or a part must wait, call it
    * again.
-   * @param options who approves it
+   * @param options the keys or the reset order that approve the deletion
    * @returns one item for each recovery method, and one for the secrets
    * @throws `cancelled` if the owner has cancelled the deletion; `stale-generation` if a passcode was stored
    *   during the call
@@ -289,7 +291,7 @@ export class AccountManager {
   /**
    * Carries out an announced deletion if its waiting time is over. Any process can call it, with a login for the account.
    * @param handle from `announceDeletion`
-   * @returns `waiting`; or `done`, `cancelled` or `changed`, which are final: store them, and call no more
+   * @returns `waiting`; or `done`, `cancelled` or `changed`, which are final: store the result, and stop calling
    * @throws `not-allowed` for the handle of another account; `no-quorum` if any fleet is unreachable
    * @example
    * const isGone = (await vault.account.finishDeletion(text)).kind === 'done';
@@ -299,10 +301,10 @@ export class AccountManager {
   }
 
   /**
-   * Continues the changes that this device began in this fleet, also those whose call threw. A vault never does
-   * that by itself. Call it after `connect` if your app tells people that an interrupted change goes on.
-   * @returns what became of each; without any, it sends no request
-   * @throws nothing for a change that fails again
+   * Continues the changes that this device began in this fleet, also those whose call threw. A vault never resumes
+   * them automatically. Call it after `connect` if your app tells people that an interrupted change goes on.
+   * @returns the outcome of each change. If there are none, no request is sent.
+   * @throws nothing for a change that fails again: its error is in the result
    * @example
    * const isWaiting = (await vault.account.resume()).some(({ outcome }) => outcome.kind === 'waiting');
    */

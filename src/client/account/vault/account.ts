@@ -30,7 +30,7 @@ export interface Account {
   /** The low-level client, bound to the abort signal of the call. */
   readonly client: PasskeyClient;
   readonly fleet: Fleet;
-  /** This fleet's item in the fleet entry. */
+  /** This fleet's description in the fleet entry. */
   readonly listed: EntryFleet;
   /** Whether the fleet takes registrations. */
   readonly isActive: boolean;

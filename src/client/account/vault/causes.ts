@@ -5,7 +5,7 @@ import { InDoubt, TooEarly } from '#protocol/client';
 export const withoutDoubt = (error: unknown): unknown =>
   error instanceof InDoubt ? withoutDoubt(error.cause) : error;
 
-/** Returns the wait that an error demands, if it demands one. */
+/** Returns the waiting time that a `TooEarly` error asks for, or undefined for any other error. */
 export function waitIn(error: unknown): TooEarly['wait'] | undefined {
   const cause = withoutDoubt(error);
   if (!(cause instanceof TooEarly)) return undefined;

@@ -1,5 +1,5 @@
 /**
- * Re-exports all operations that change a vault. They load on demand, so a page that only recovers never
+ * Re-exports all operations that change a vault. They load on demand, so a web page that only recovers a key never
  * loads them.
  */
 

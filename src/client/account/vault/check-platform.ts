@@ -16,8 +16,8 @@ const TRIAL_HASH = 'c3d79c9dcae911ca02f85773f03debf60fe3914b79bf510b8b906d8aa027
 const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 139) % 256);
 
 /**
- * Checks that this platform has what the client needs. `connect` does it by itself.
- * @param argon2id an implementation that you plug in; it must give a known answer
+ * Checks that this platform has what the client needs. `connect` calls it automatically.
+ * @param argon2id your own implementation, which is checked against a test vector
  * @throws `configuration`, which names what is missing or wrong
  * @example
  * await checkPlatform(nativeArgon2id);

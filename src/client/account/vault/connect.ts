@@ -41,7 +41,7 @@ export interface ConnectOptions
   readonly login: (request: LoginRequest) => Promise<string> | string;
   /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
   readonly storage?: TextStorage;
-  /** Stores of your own, instead of `storage`. Their errors pass through. */
+  /** Your own stores, instead of `storage`. Their errors are passed on unchanged. */
   readonly stores?: DeviceStores;
   /**
    * The id of a fleet, or `active` for a fleet that accepts deposits. Default: the fleet that keeps the
@@ -55,8 +55,8 @@ export interface ConnectOptions
   /** Replaces damaged entries of the device's storage. An unfinished guess may then count twice. */
   readonly resetStorage?: boolean;
   /**
-   * Called when a call goes on without another fleet, usually a retiring one. The result lacks the account's
-   * data in that fleet, and a method that the call removed may still work there until `move`.
+   * Called when a call continues without an unreachable fleet, usually a retiring one. The result then lacks the
+   * account's data in that fleet, and a method that the call removed may still work there until `move`.
    */
   readonly onUnreached?: (fleet: Id, error: HoldfastError) => void;
   /** Ends `connect` with the error `aborted`. Later calls take a signal of their own. */

@@ -18,7 +18,7 @@ export interface Device {
    * @param fleet by default the one that `connect` found
    */
   account(signal?: AbortSignal, fleet?: Id): Account;
-  /** Does what `Vault.flush` does, for all fleets. */
+  /** Implements `Vault.flush` for all fleets. */
   flush(): Promise<boolean>;
 }
 
@@ -46,10 +46,7 @@ export class Connection {
     return once(this.#nameOf(call), () => this.inTurn(options, work), options.signal);
   }
 
-  /**
-   * Queues a call whose work finds the account itself and may move it. Later calls use the fleet that it
-   * returns.
-   */
+  /** Queues a call that locates the account itself, and may move it. Later calls use the fleet in its result. */
   callAndFollow<T extends { readonly fleet: Id }>(
     call: readonly unknown[],
     options: CallOptions,

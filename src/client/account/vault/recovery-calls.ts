@@ -23,7 +23,7 @@ export abstract class RecoveryCalls {
   }
 
   /**
-   * Asks whether a key is stored under a passcode, and what became of an interrupted change. It uses no guess.
+   * Asks whether a key is stored under a passcode, and how an interrupted change ended. It uses no guess.
    * @returns `nothing`, `locked`, or `stored` with the guesses that are left
    * @throws `record-lost` if the nodes have lost the key's record, and this device lacks it too
    * @example
@@ -48,9 +48,9 @@ export abstract class RecoveryCalls {
   /**
    * Makes one guess at the passcode. Ten wrong ones in a row lock it for good.
    * @param passcode as the person typed it. A result of `passcodeInputs` is tried exactly as it is.
-   * @param options whether to return the key before the nodes know of the success
+   * @param options whether to return the key before the success is confirmed to the nodes
    * @returns `opened` with the key, `wrong` with the guesses that are left, or why no guess was made
-   * @throws without a guess: `malformed` for what cannot be a passcode; `superseded`, once, if a `store` that
+   * @throws without a guess: `malformed` for input that cannot be a passcode; `superseded`, once, if a `store` that
    *   threw has changed the passcode
    * @example
    * const got = await vault.recover(typed);
@@ -107,10 +107,10 @@ export abstract class RecoveryCalls {
   }
 
   /**
-   * Asks for the key with the codes of contacts, and gets it when it is called again after the waiting time.
-   * Then store a new passcode.
+   * Requests the key with the contacts' codes. Call it again after the waiting time to get the key, and then store
+   * a new passcode.
    * @param codes codes, or links and messages that contain them
-   * @returns `waiting`, `opened` with the key, or why not
+   * @returns `waiting`, `opened` with the key, or the reason for the failure
    * @throws `malformed` if a code is mistyped
    * @example
    * const got = await vault.recoverWithContacts([typed]);
@@ -128,7 +128,7 @@ export abstract class RecoveryCalls {
 
   /**
    * Waits until the confirmation of a recovery with `confirmLater` is sent.
-   * @returns false if too few nodes took it: the next `connect` sends it again
+   * @returns false if too few nodes accepted it: the next `connect` sends it again
    * @example
    * await vault.flush();
    */

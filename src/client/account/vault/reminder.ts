@@ -16,7 +16,7 @@ const REMINDER_PATIENCE_MS = 5000;
 
 /**
  * Reads the passcode for a reminder, because another device may have changed it.
- * @returns undefined if the fleet does not tell in time
+ * @returns undefined if the fleet does not answer in time
  */
 async function readForReminder(
   connection: Connection,

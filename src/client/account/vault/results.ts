@@ -24,21 +24,20 @@ export type VaultStatus = (
   readonly interruptedCode?: Interrupted;
   /** Set if the passcode is from before the fleet was restored. Say so before you ask for it. */
   readonly fromSnapshot?: FromSnapshot;
-  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  /** Set if this device knows of changes that a restored fleet lacks. While it is set, do not discard any key. */
   readonly conflicts?: readonly Conflict[];
 };
 
 /**
- * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
- * may be outdated: the key then opens your backups, but must not encrypt new ones. The same holds for a key
- * that is `replaced`: a recovery code, a passkey or contacts gave it, and the passcode opens another key by
- * now.
+ * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys may be
+ * outdated: the key then opens your backups, but must not encrypt new ones. The same holds if `replaced` is set:
+ * the key came from a recovery code, a passkey or contacts, but the passcode now opens another key.
  */
 export type WithKey<T> = T extends { readonly kind: 'opened' }
   ? T & { readonly key: string; readonly stale: boolean; readonly replaced?: true }
   : T;
 
-/** What the account's passcode opens: this key, another one, or nothing because there is no passcode. */
+/** Which key the account's passcode opens: this key, another one, or none because there is no passcode. */
 export type KeyState = 'current' | 'replaced' | 'nothing';
 
 /** Whether a rotation made the account's key, and whether an earlier key still has a part of the account. */
@@ -64,8 +63,8 @@ export interface StoreOptions extends CallOptions {
    */
   readonly about?: readonly string[];
   /**
-   * Overwrites a passcode whose record the nodes have lost. With another key than that passcode's, the change is
-   * announced and waits. It also finishes a replacement that this device announced with an earlier release.
+   * Overwrites a passcode whose record the nodes have lost. If the key differs from that passcode's, the change is
+   * announced and must wait. It also finishes a replacement that this device announced with an earlier release.
    */
   readonly replace?: boolean;
   /** The owner key that `resetOrder` names, or that of a lost record. By default that of the stored key. */
@@ -76,7 +75,10 @@ export interface StoreOptions extends CallOptions {
    * @internal The passcode is random, and nobody sees it. It never replaces an existing passcode of this key.
    */
   readonly isStandIn?: boolean;
-  /** @internal The device cannot repeat the call with this key after a crash, so the next key needs its approval. */
+  /**
+   * @internal Saves the owner key on the device first. Set it if the backup key would not survive a crash: storing
+   * the next key then needs this owner key's approval.
+   */
   readonly savesOwner?: boolean;
   /** The policy for this passcode, instead of the app's policy. */
   readonly policy?: Partial<Policy>;
@@ -132,7 +134,10 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
    * guess, and works also if somebody has locked the new passcode meanwhile.
    */
   readonly newKey?: Key;
-  /** The old passcode, if the person has typed it. Then it is refused in every spelling, and not only in the usual ones. */
+  /**
+   * The old passcode, if the person has typed it. It is then refused as the new passcode in every spelling, not
+   * only in the common ones.
+   */
   readonly oldPasscode?: string | undefined;
   /** Further keys to keep, such as the one that `recoverWithCode` gave for a code from before a replacement. */
   readonly earlierKeys?: readonly Key[];
@@ -154,7 +159,7 @@ export interface UnfinishedFleet {
 /** Options of `Vault.addRecoveryCode`. */
 export interface CodeOptions extends CallOptions {
   /**
-   * Shows the code to the person. The code is stored only after this has resolved, so an unseen code never
+   * Shows the code to the person. The code is stored only after this callback resolves, so an unseen code never
    * becomes active.
    */
   readonly show?: (code: string) => unknown;
@@ -176,7 +181,7 @@ export interface ContactOptions
 
 /** Options of `Vault.removeContact`. */
 export interface RemoveContactOptions extends ContactRules, CallOptions {
-  /** Called if no contact has this name. That is no error, because a repeated call finds none. */
+  /** Called if no contact has this name. This is not an error, because a repeated call finds no such contact. */
   readonly onUnknown?: () => void;
 }
 

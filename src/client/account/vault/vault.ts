@@ -53,7 +53,7 @@ export function generateKey(): string {
  * const vault = await connect({ profile, login: () => login() });
  */
 export class Vault extends RecoveryCalls {
-  /** The low-level client, for everything else. It renews the login too. */
+  /** The low-level client, for operations that `Vault` lacks. It also renews the login. */
   readonly client: PasskeyClient;
   /** The calls for a settings screen, which need no backup key. */
   readonly account: AccountManager;
@@ -63,7 +63,7 @@ export class Vault extends RecoveryCalls {
   readonly fleet: EntryFleet;
   /** The other fleets of the entry that may still keep keys: the active ones, then the retiring ones, newest first. */
   readonly otherFleets: readonly EntryFleet[];
-  /** What was verified about the fleet's keys. Set only if they were downloaded instead of pinned. */
+  /** The result of verifying the fleet's keys. Set only if they were downloaded instead of pinned. */
   readonly learned?: LearnedFleet;
   /** Twelve groups of five digits. People who see the same ones use the same fleet keys. */
   readonly safetyNumber: readonly string[];
@@ -88,7 +88,7 @@ export class Vault extends RecoveryCalls {
    * this passcode recovers this key. If it throws, call it again.
    * @param passcode as the person typed it: at least 6 digits, or 8 characters
    * @param key the backup key
-   * @param options what is known of the person, and a reset order
+   * @param options strings that an attacker may know about the person, and a reset order
    * @throws `weak-passcode`, `malformed`; `not-allowed` if the vault has another key, which only `rotate` or a
    *   reset changes; `cooling-off` if the change waits; `stale-generation` if another device wrote first. With
    *   the evidence `mayBeInForce`, the old passcode may no longer work.
@@ -125,7 +125,8 @@ export class Vault extends RecoveryCalls {
   /**
    * Announces a reset of the account, for a person who has lost all recovery methods. It deletes nothing, and
    * the owner can cancel it. If it throws, call it again.
-   * @returns from when `finishStartOver` works, and a handle for the person to keep. A repeated call gives the same.
+   * @returns the time from which `finishStartOver` works, and a handle for the person to keep. A repeated call
+   *   returns the same.
    * @throws `no-quorum` if any fleet is unreachable
    * @example
    * const date = new Date((await vault.startOver()).untilMs);
@@ -135,7 +136,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Asks what became of this device's `startOver`. Without one, it sends no request.
+   * Reads the state of this device's `startOver`. If there is none, it sends no request.
    * @param options the handle of a `startOver` that this device has not saved
    * @returns undefined if there is none, it was cancelled or has expired, or the account has changed since
    * @throws as `startOver`
@@ -151,9 +152,9 @@ export class Vault extends RecoveryCalls {
   /**
    * Deletes the old key with all its recovery methods and secrets, and stores a new one. Have the person confirm
    * first. If it throws, call it again with the same key.
-   * @param passcode the new one
+   * @param passcode the new passcode
    * @param key a new key, which opens no earlier backup, or one that the person has
-   * @param options the handle, if this device has not saved it, and what is known of the person
+   * @param options the handle, if this device has not saved it, and known facts about the person
    * @throws `cooling-off` with the evidence `untilMs`; `cancelled` if the owner has cancelled it or changed the
    *   account; `not-allowed` if nothing is announced; as `store`
    * @example
@@ -188,7 +189,7 @@ export class Vault extends RecoveryCalls {
    * While there is any, that key controls the account too.
    * @param key the key that the vault has
    * @returns the recovery methods and secrets in all fleets that this key did not make
-   * @throws only as every call
+   * @throws only the errors common to all calls
    * @example
    * const shouldRotate = (await vault.residualAccess(key)).length > 0;
    */
@@ -199,7 +200,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Reads the keys that `rotate` has replaced. Use them only to open backups of their time.
+   * Reads the keys that `rotate` has replaced. Use them only to open older backups.
    * @param key the key that the vault has
    * @returns the newest first, each of 64 hex digits
    * @throws `not-allowed` for another key
@@ -212,10 +213,10 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Moves the whole account out of retiring fleets. Nobody types anything. If it throws, call it again.
+   * Moves the whole account out of retiring fleets. It needs no passcode. If it throws, call it again.
    * @param key the key that the vault has
    * @param options the person's consent to end recovery methods
-   * @returns what has moved, and what stays; both are empty if there was nothing to move
+   * @returns the items that moved and those that stay; both are empty if there was nothing to move
    * @throws `not-allowed` for another key; `record-lost`
    * @example
    * const { left } = await vault.move(key);
@@ -356,7 +357,7 @@ export class Vault extends RecoveryCalls {
   /**
    * Lists the announced changes that can be cancelled: recoveries by contacts, and changes without the key.
    * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
-   * @throws only as every call
+   * @throws only the errors common to all calls
    * @example
    * const isAsked = (await vault.announced()).some(({ method }) => method.kind === 'contacts');
    */
