@@ -1,6 +1,6 @@
 /**
- * What the SDK needs of the web platform, and a bare engine lacks. It runs before the SDK, so it imports nothing
- * of it.
+ * Polyfills the web APIs that the SDK needs and a bare JavaScript engine lacks. It runs before the SDK, so it
+ * imports nothing from it.
  */
 import { host, type Request, request } from './host.ts';
 
@@ -50,9 +50,10 @@ Object.assign(globalThis, {
   clearTimeout: (timer: Request<unknown>): void => {
     if (timers.delete(timer)) void timer.abort();
   },
-  // Schemas only ask whether it throws. The host's HTTP client refuses what is no address.
+  // A stub is enough: schemas only check whether the constructor throws, and the host's HTTP client rejects invalid
+  // URLs.
   URL: class {},
-  // The functions for URIs convert UTF-8 strictly, and in native code.
+  // Build on `encodeURIComponent` and `decodeURIComponent`, which convert UTF-8 strictly and in native code.
   TextEncoder: class {
     encode(text: string): Uint8Array {
       const binary = NOT_ASCII.test(text) ? unescape(encodeURIComponent(text)) : text;

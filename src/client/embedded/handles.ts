@@ -1,4 +1,7 @@
-/** Runs calls on the accounts, backups, vaults and histories that a host has opened, and ends what they began. */
+/**
+ * Runs calls on the accounts, backups, vaults and histories that the host (the native app) has opened, and aborts
+ * their work when they are closed.
+ */
 import { fail, HoldfastError } from '#protocol/base';
 import { connectMobile, type MobileVault } from '../mobile/connect.ts';
 import type { FileHistory } from '../mobile/file-history.ts';
@@ -36,7 +39,7 @@ interface Handle {
   history?: FileHistory;
   /** The parent handle: the vault of a history, or the account of a `Backups` or a vault. */
   readonly parent: Handle | undefined;
-  /** HTTP requests and syncs. An object shares those of its parent. */
+  /** The open HTTP requests and file syncs. An object shares them with its parent. */
   readonly requests: OpenRequests;
   /** The app's open callbacks. Nothing waits for them to stop, because the app may ignore an abort. */
   readonly callbacks: OpenRequests;
@@ -66,7 +69,8 @@ const METHODS = new Map<string, Method<HandleTarget>>(
   ),
 );
 
-// The packages make these calls by themselves: while the app observes a state, and while it lends its database.
+// The Kotlin and Swift packages call these two methods internally: while the app observes a state, and while the
+// SDK is using the app's database.
 METHODS.set(
   'state.observe',
   methodsOf<HandleTarget>()({
@@ -104,7 +108,7 @@ async function reportStates(handle: Handle): Promise<void> {
   const related = [...handles.values()].filter(
     (other) => other !== handle && lineageOf(other).includes(account),
   );
-  // The app may close one of them meanwhile.
+  // Ignore errors, because the app may close one of the related objects meanwhile.
   await Promise.all(
     related.map((other) =>
       reporterOf(other)
@@ -141,7 +145,7 @@ function callBackThrough(callbacks: OpenRequests): CallBack {
 
 /**
  * Returns the objects that a call can use through its handle.
- * @param handle the one that the call creates, or else its target
+ * @param handle the handle that the call creates, or else the call's target
  */
 function targetOf(id: number, handle: Handle): HandleTarget {
   return {
@@ -181,7 +185,7 @@ function targetOf(id: number, handle: Handle): HandleTarget {
   };
 }
 
-/** Aborts the calls of an object, and resolves once they have ended. It may be closed already. */
+/** Closes an object: aborts its calls, and resolves once they have ended. Closing it twice is allowed. */
 async function close(id: number | undefined): Promise<void> {
   const handle = handles.get(id);
   if (handle !== undefined) {
@@ -236,14 +240,15 @@ export async function callByHandle(
     return toJson(method.result, await running);
   } catch (error) {
     isAborted = controller.signal.aborted;
-    // Ends the other uploads after one has failed.
+    // Abort the call's remaining work, such as other uploads after one has failed.
     controller.abort();
     if (method.creates) release(handle);
     throw error;
   } finally {
     for (const { calls } of lineage) calls.delete(call);
     if (!method.creates) callbacks.close();
-    // The calls of a vault share some requests, such as the renewal of the login.
+    // After an abort, cancel a handle's requests only if it has no other calls: the calls of a vault share some
+    // requests, such as the renewal of the login.
     for (const idle of lineage.filter(({ calls }) => isAborted && calls.size === 0)) {
       idle.callbacks.abortAll();
       if (idle.parent === undefined) idle.requests.abortAll();

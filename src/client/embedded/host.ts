@@ -1,13 +1,16 @@
-/** The functions of a native app, and requests to it in JSON-RPC 2.0 (docs/spec/embedded.md). */
+/**
+ * Declares the functions that the host (a native app) provides, and sends it requests in JSON-RPC 2.0
+ * (docs/spec/embedded.md).
+ */
 import type { NativePrimitives } from '../mobile/platform.ts';
 
 export type FileFunctions = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 
 interface Host {
   readonly version: number;
-  /** Returns bytes of the system's secure generator. */
+  /** Returns bytes from the system's secure random number generator. */
   random(length: number): Uint8Array;
-  /** Takes a message. The host must not call `receive` before this has returned. */
+  /** Delivers a message to the host. The host must not call `receive` before this call has returned. */
   send(message: string, payload?: Uint8Array): void;
   readonly primitives?: NativePrimitives;
   readonly files?: FileFunctions;
@@ -29,7 +32,7 @@ export interface Answer<T> {
 }
 
 export interface Request<T> {
-  /** Rejects with what the host answers as an error. It stays pending after `abort`. */
+  /** Rejects if the host answers with an error. It stays pending after `abort`. */
   readonly answer: Promise<Answer<T>>;
   /** Resolves once the host has stopped its work. */
   abort(): Promise<void>;
@@ -38,13 +41,13 @@ export interface Request<T> {
 const waiting = new Map<number, (reply: Reply, payload: Uint8Array | undefined) => void>();
 let lastId = 0;
 
-/** JNI and some shells spoil other characters. */
+/** Escapes all non-ASCII characters, because JNI and some shells corrupt them. */
 const toAscii = (json: string): string =>
   json.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 export function send(message: object, payload?: Uint8Array): void {
   const text = toAscii(JSON.stringify({ jsonrpc: '2.0', ...message }));
-  // Some bridges count the arguments.
+  // Omit an absent payload instead of passing undefined, because some native bridges check the argument count.
   if (payload === undefined) holdfastHost.send(text);
   else holdfastHost.send(text, payload);
 }
@@ -67,7 +70,7 @@ async function abortRequest(id: number): Promise<void> {
 
 /**
  * Sends a request to the host, and returns its result.
- * @throws what the host answers as an error
+ * @throws the error that the host answers with
  */
 export async function ask<T>(method: string, ...params: readonly unknown[]): Promise<T> {
   return (await request<T>(method, params).answer).result;

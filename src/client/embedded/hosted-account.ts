@@ -1,4 +1,4 @@
-/** A `BackupAccount` with the files, the key store and the passkeys of a host. */
+/** Wraps a `BackupAccount` that uses the files, key store and passkeys of the host (the native app). */
 import type { BackupAccountOptions } from '../account/options.ts';
 import type { AccountState } from '../account/state/types.ts';
 import { inTurn } from '../account/vault/call-queue.ts';
@@ -29,7 +29,7 @@ export class HostedAccount {
 
   /**
    * Opens the account.
-   * @throws `configuration` and `path` now, where a subscription would only show them in the state
+   * @throws `configuration` and `path` immediately. A subscription would only show them in the state.
    */
   constructor(platform: MobilePlatform, { onState, keyStore: given, ...options }: HostedAccountOptions) {
     const { folder, profile } = options;
@@ -47,7 +47,10 @@ export class HostedAccount {
     this.reporter = new StateReporter(this.account, onState, ({ screen }) => screen === 'signed-out');
   }
 
-  /** Lends the account the passkeys of one action. An app's callbacks need a screen, which the account outlives. */
+  /**
+   * Runs one action with these passkey callbacks. They are set per action because they need one of the app's
+   * screens, and the account outlives that screen.
+   */
   withPasskeys<T>(
     passkeys: Passkeys,
     signal: AbortSignal,
@@ -60,7 +63,7 @@ export class HostedAccount {
     return inTurn(`passkeys of ${this.#options.userId}`, turn, signal);
   }
 
-  /** Refuses further use of the stores, and waits for what has begun. */
+  /** Rejects further use of the stores, and waits for their running operations. */
   close(): Promise<unknown> {
     return Promise.all(this.#stores.map((store) => store.close()));
   }

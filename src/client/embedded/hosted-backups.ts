@@ -1,4 +1,4 @@
-/** `Backups` with the database that a host lends. */
+/** Opens `Backups` with a database that the host (the native app) makes available on request. */
 import { Backups } from '../history/backups/backups.ts';
 import type { BackupsState } from '../history/backups/state/types.ts';
 import type { MobileBackupAccount } from '../mobile/backup-account.ts';

@@ -1,6 +1,7 @@
 /**
- * Borrows the database of a host's app (docs/spec/embedded.md). The host fetches each statement with a call of its own,
- * so that all of them run on the thread that holds the app's connection.
+ * Gives the SDK temporary access to the native app's database, called a loan (docs/spec/embedded.md). The host
+ * fetches each statement with a separate call, so that all of them run on the thread that holds the app's
+ * connection.
  */
 import { systemRandom, toHex } from '#protocol/base';
 import type { AppDatabase, Query } from '../history/backups/options.ts';
@@ -17,16 +18,16 @@ interface Outcome {
 
 const RETURNED = 'the app has ended the loan';
 
-/** By random ids, because a host may still hold one of an engine that has failed. */
+/** The open loans. Ids are random, because a host may still hold one from a JavaScript engine that failed. */
 const loans = new Map<string, Loan>();
 
 class Loan {
   readonly #use: (query: Query) => Promise<void>;
   #hasBegun = false;
   #hasEnded = false;
-  /** Answers the host's waiting call. */
+  /** Answers the host's pending call with the next statement. */
   #send: ((sql: string | null) => void) | undefined;
-  /** Answers the waiting statement. */
+  /** Completes the pending statement with its outcome. */
   #settle: ((outcome: Outcome) => void) | undefined;
 
   constructor(use: (query: Query) => Promise<void>) {
@@ -37,7 +38,7 @@ class Loan {
     return this.#hasBegun;
   }
 
-  /** Takes the outcome of a statement. @returns the next one, or null once the work has ended */
+  /** Receives the outcome of a statement. @returns the next statement, or null once the work has ended */
   next(outcome: Outcome): Promise<string | null> {
     if (this.#hasEnded) return Promise.resolve(null);
     return new Promise((resolve) => {
@@ -67,13 +68,13 @@ class Loan {
   }
 }
 
-/** A loan that is unknown has ended, so the host gives the database back at once. */
+/** Returns a loan's next statement. An unknown loan has ended, and gets null: the host releases the database. */
 export const continueLoan = async (id: string, outcome: Outcome): Promise<string | null> =>
   loans.get(id)?.next(outcome) ?? null;
 
 /**
  * Returns an `AppDatabase` that borrows the host's database for each use.
- * @param closed ends the wait for the app's lock. A loan that has begun always runs to its end.
+ * @param closed aborts the wait for the app's lock. A loan that has started always runs to completion.
  */
 export async function borrowFrom(database: HostDatabase, closed: AbortSignal): Promise<AppDatabase> {
   async function borrow(kind: LoanKind, use: (query: Query) => Promise<void>): Promise<void> {

@@ -15,7 +15,7 @@ export class OpenRequests {
 
   /**
    * Sends a request to the host, and tracks it until it is answered.
-   * @throws `aborted`, or what the host answers as an error
+   * @throws `aborted`, or the error that the host answers with
    */
   async ask<T>(
     method: string,
@@ -50,7 +50,7 @@ export class OpenRequests {
     this.abortAll();
   }
 
-  /** Resolves once the host has stopped all that was aborted so far. */
+  /** Resolves once the host has stopped all requests that were aborted so far. */
   async stopped(): Promise<void> {
     await Promise.all(this.#stopping);
   }

@@ -1,4 +1,4 @@
-/** HTTP, files and cryptography, as the host gives them. */
+/** Implements HTTP, files and cryptography on top of the host's functions. */
 import { fail, fromBase64url, HoldfastError, toBase64url, utf8 } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
 import type { DeviceFiles } from '../mobile/files.ts';
@@ -6,7 +6,7 @@ import type { MobilePlatform } from '../mobile/platform.ts';
 import { ask, type FileFunctions, host } from './host.ts';
 import type { OpenRequests } from './open-requests.ts';
 
-/** More than any answer but a range of an object may have. */
+/** The size limit of a response body. Only a range request for a stored object may need more. */
 const BODY_BYTES_MAX = 8 << 20;
 
 interface ResponseHead {
@@ -46,7 +46,10 @@ const argon2id: Argon2id = async (password, salt, { memoryKiB, passes, paralleli
   return fromBase64url(hash);
 };
 
-/** No bridge carries more of an error than its message, so that begins with the name of the POSIX error. */
+/**
+ * Rethrows a host's file error with a `code`. Native bridges pass only an error's message, so the message begins
+ * with the name of the POSIX error.
+ */
 function rethrowWithCode(error: unknown): never {
   if (error instanceof HoldfastError) throw error;
   const message = error instanceof Error ? error.message : String(error);
@@ -77,7 +80,7 @@ function filesOf(functions: FileFunctions, requests: OpenRequests): DeviceFiles 
 
 /**
  * Returns the mobile platform that is backed by the host.
- * @param vault its handle, by which the host chooses the HTTP client
+ * @param vault the vault's handle, by which the host chooses the HTTP client
  */
 export function platformFor(vault: number, requests: OpenRequests): MobilePlatform {
   const { primitives, files } = host();

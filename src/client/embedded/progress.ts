@@ -1,4 +1,4 @@
-/** Tells the host of a call's progress, without a message for each chunk. */
+/** Reports a call's progress to the host, throttled so that not every chunk causes a message. */
 
 import type { HistoryCallOptions, HistoryProgress } from '../history/types.ts';
 import { abortable } from '../transport/abort.ts';
@@ -10,7 +10,10 @@ interface Options {
   readonly onProgress?: (progress: HistoryProgress) => Promise<void>;
 }
 
-/** Reports come one at a time, and the last one has the final figures. An error of the callback ends the call. */
+/**
+ * Runs the work with throttled progress reports. They are sent one at a time, and the last has the final figures.
+ * An error in the callback ends the call.
+ */
 export async function withProgress<O extends Options, R>(
   { onProgress, ...options }: O,
   work: (options: Omit<O, 'onProgress'> & HistoryCallOptions) => Promise<R>,

@@ -1,4 +1,7 @@
-/** The calls for a settings screen, for native apps. They take the backup key where the SDK takes its owner key. */
+/**
+ * The account methods that a native app's settings screen calls. They take the backup key, whereas the SDK's
+ * methods take the owner key derived from it.
+ */
 import { fail, toHex } from '#protocol/base';
 import { medianTimeMs, type Owner, ownerOf } from '#protocol/client';
 import { parseResetOrder } from '#protocol/registration';
@@ -38,7 +41,7 @@ const recoveryMethod = record('RecoveryMethod', 'A recovery method, or the secre
 });
 
 function describeMethod({ method, passkey, fleet }: RecoveryMethod): ValueOf<typeof recoveryMethod> {
-  // A later passkey can take the place of a removed one, so the place does not identify it.
+  // Identify a passkey by its credential id, because a later passkey can reuse the slot of a removed one.
   return {
     id: toHex(passkey?.id ?? method.name),
     kind: method.kind,
@@ -109,11 +112,11 @@ function describeWaiting(changes: readonly PendingChange[]): {
   };
 }
 
-/** With the backup key, `methods`, `usesKey`, `vault.checkKey` and `vault.cancel` do the same. */
+/** Not exposed: with the backup key, `methods`, `usesKey`, `vault.checkKey` and `vault.cancel` do the same. */
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';
-/** A device deletes an account with `delete`. */
+/** Not exposed: these are for backends. A device deletes an account with `delete`. */
 type ForBackends = 'announceDeletion' | 'finishDeletion';
-/** A phone gets the state that is computed from these. */
+/** Not exposed: native apps get the account state that is computed from these. */
 type ForAccountState = 'read' | 'sealKey' | 'unsealKey';
 
 export const accountMethods: Record<

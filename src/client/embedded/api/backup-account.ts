@@ -30,8 +30,9 @@ function passkeysOf({ relyingParty, user, origins, ...ask }: ObjectOf<typeof pas
 }
 
 /**
- * The host observes the state, `vault` makes an object, and `addMethod` is `addRecoveryCode` and `addPasskey`. A phone
- * keeps the backup key, and uses the vault for what few apps need.
+ * The methods that have no direct counterpart in this table. The host observes the state instead of `subscribe`,
+ * `vault` creates an object, and `addMethod` is split into `addRecoveryCode` and `addPasskey`. A phone keeps the
+ * backup key, and uses the vault instead of the advanced actions.
  */
 type Elsewhere = 'subscribe' | 'vault' | 'addMethod' | keyof AdvancedActions;
 
@@ -108,7 +109,7 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
     params: passkeyToUse,
     result: actionResult,
     run({ hosted }, { relyingParty: id, getPasskey, signal }) {
-      // An unlock reads no more than these.
+      // An unlock reads only these fields of the passkey options.
       const passkeys = { authenticators: authenticatorsOf(getPasskey), ...(id && { relyingParty: { id } }) };
       return hosted.withPasskeys(passkeys as Passkeys, signal, (account) =>
         account.unlock({ passkey: true }, { signal }),

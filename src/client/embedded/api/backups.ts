@@ -110,7 +110,10 @@ const backupResult = record('BackupResult', 'The result of `Backups.backUp`.', {
 
 const snapshotId = [string, 'A snapshot from `devices` or `list`.'] as const;
 
-/** The host observes the state, and `open` is `listFiles` and `readFile`. */
+/**
+ * The exposed methods. The host observes the state instead of `subscribe`, and `open` is split into `listFiles` and
+ * `readFile`.
+ */
 type Names = Exclude<MethodNames<Backups>, 'subscribe' | 'open'> | 'listFiles' | 'readFile';
 
 export const backupsMethods: Record<Names, Method<Target>> = {

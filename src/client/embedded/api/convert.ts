@@ -1,13 +1,16 @@
-/** Converts values to and from JSON by their descriptions. Errors name a place, and never a value. */
+/**
+ * Converts values to and from JSON, following the type descriptions of describe.ts. Error messages name the field,
+ * and never include its value.
+ */
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import { type Fields, type LoanKind, nullable, path, string, type Type } from './describe.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Calls a function of the app. Unless it `mustFinish`, the end of its call or object aborts it. */
+/** Invokes a callback of the app. It is aborted when its call or object ends, unless `mustFinish` is set. */
 export type CallBack = (id: number, value: unknown, options?: { mustFinish: boolean }) => Promise<unknown>;
 
-/** Leaves out all that the type does not name, such as the key material in a result of the SDK. */
+/** Converts a value to JSON. Omits fields that the type does not list, such as key material in an SDK result. */
 export function toJson(type: Type, value: unknown): unknown {
   switch (type.kind) {
     case 'void':
@@ -80,7 +83,7 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
         inner(type.gives, await callBack(json, toJson(type.takes, value), { mustFinish: 'isState' in type }));
     case 'keyStore':
       if (typeof json !== 'number') return refuse('the number of a callback');
-      // An abandoned write could land after a later one, and take a key away.
+      // Never abort a key store call: an abandoned write could complete after a later one, and erase a key.
       return {
         getItem: async (name: string) =>
           inner(nullable(string), await callBack(json, { name }, { mustFinish: true })),
@@ -88,7 +91,7 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
       };
     case 'database':
       if (typeof json !== 'number') return refuse('the number of a callback');
-      // An aborted function of the app might not open its database again.
+      // Never abort `lend`: the app's function might then not reopen its database.
       return {
         path: async () => inner(path, await callBack(json, {})),
         lend: (kind: LoanKind, loan: string) => callBack(json, { kind, loan }, { mustFinish: true }),
@@ -96,7 +99,10 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
   }
 }
 
-/** A mistyped name is refused, because the call would otherwise do something that the app did not ask for. */
+/**
+ * Converts a JSON object's fields. Unknown names are rejected, because after a typo the call would do something
+ * that the app did not ask for.
+ */
 export function fieldsFromJson(fields: Fields, json: unknown, place: string, callBack: CallBack): Json {
   if (!isObject(json)) return fail('malformed', `${place}: expected an object`);
   const names = Object.keys(fields);

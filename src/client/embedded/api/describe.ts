@@ -9,23 +9,26 @@ export type Type =
   | { readonly kind: 'string' | 'integer' | 'boolean' | 'key' | 'bytes' | 'path' | 'void' }
   /** An `optional` value may be left out. A `nullable` one must be given, perhaps as null. */
   | { readonly kind: 'list' | 'map' | 'optional' | 'nullable'; readonly of: Type }
-  /** A later release may add values to an open one, so it is no `enum` in Kotlin and Swift. */
+  /** `isOpen` means that a later release may add values, so the type is not an `enum` in Kotlin and Swift. */
   | ({ readonly kind: 'enum'; readonly values: readonly string[]; readonly isOpen?: true } & Named)
   | ({ readonly kind: 'record'; readonly fields: Fields } & Named)
   /** The member `kind` of a value names its case. */
   | ({ readonly kind: 'union'; readonly cases: Cases } & Named)
-  /** In JSON, a number that the host has chosen. */
+  /** In JSON, a callback is a number that the host has chosen. */
   | { readonly kind: 'callback'; readonly takes: Type; readonly gives: Type; readonly isState?: true }
   /** In JSON, the number of a callback. It takes `{name}` to get an item, and `{name, text}` to set one. */
   | { readonly kind: 'keyStore' }
-  /** In JSON, the number of a callback. It takes `{}` to give the path, and `{kind, loan}` to lend the database. */
+  /**
+   * In JSON, the number of a callback. It takes `{}` to return the database's path, and `{kind, loan}` to give the
+   * SDK temporary access to the database.
+   */
   | { readonly kind: 'database' };
 
 export type LoanKind = 'withConnection' | 'whileClosed';
 
 export interface HostDatabase {
   path(): Promise<string>;
-  /** Calls the app's function of this name, and resolves when that has returned. */
+  /** Calls the app's function that `kind` names, and resolves when it has returned. */
   lend(kind: LoanKind, loan: string): Promise<unknown>;
 }
 
@@ -34,7 +37,7 @@ interface Named {
   readonly doc: string;
 }
 
-/** `value` exists only for the compiler. */
+/** A type description with its TypeScript type. `value` exists only for the compiler. */
 export type Typed<T> = Type & { readonly doc?: string; readonly value?: readonly [T] };
 export type Fields = Readonly<Record<string, { readonly type: Type; readonly doc?: string }>>;
 export type Cases = Readonly<Record<string, { readonly doc: string; readonly fields: Fields }>>;
@@ -69,7 +72,10 @@ export function callback<A, R>(takes: Typed<A>, gives: Typed<R>): Typed<(value: 
   return { kind: 'callback', takes, gives };
 }
 
-/** Takes the states of the object that a call creates. The package passes it, and gives the app an observable state. */
+/**
+ * Describes the callback that receives the states of the object that a call creates. The Kotlin or Swift package
+ * supplies it, and exposes an observable state to the app.
+ */
 export function stateCallback<S>(state: Typed<S>): Typed<(state: S) => Promise<void>> {
   return { kind: 'callback', takes: state, gives: nothing, isState: true };
 }
@@ -126,7 +132,7 @@ export interface Method<Target> {
   readonly doc: string;
   readonly params: Fields;
   readonly result: Type;
-  /** The call makes an object of this class under a new handle. The result has that object's properties. */
+  /** Set if the call creates an object of this class under a new handle. The result has its properties. */
   readonly creates?: 'backupAccount' | 'backups' | 'vault' | 'history';
   run(target: Target, args: object): unknown;
 }

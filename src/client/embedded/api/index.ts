@@ -1,4 +1,4 @@
-/** All that a native app can call, by class (docs/spec/embedded.md). */
+/** All methods that a native app can call, by class (docs/spec/embedded.md). */
 import { fail, toId } from '#protocol/base';
 import type { CallOptions } from '../../account/vault/results.ts';
 import type { Vault } from '../../account/vault/vault.ts';
@@ -36,7 +36,7 @@ import { historyMethods } from './history.ts';
 import { about, vaultMethods } from './vault.ts';
 import { fleetError, loginRequest, policyMembers } from './vault-types.ts';
 
-/** The objects that the handles of a call name, and how it makes new ones. */
+/** The objects that a call's handles refer to, and the functions that create new objects. */
 export interface Target {
   readonly hosted: HostedAccount;
   readonly backups: Backups;
