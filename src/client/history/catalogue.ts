@@ -1,6 +1,6 @@
 /**
- * Reads the catalogue: which snapshots a storage has, which of them to trust, and which it hides. Every call
- * of a history begins with this.
+ * Reads the catalogue: the snapshots in a storage, which of them are trusted, and which ones the storage has lost
+ * or hides. Every call of a history starts by reading it.
  */
 import { fail, idToBytes, Secret } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
@@ -25,7 +25,7 @@ export interface Catalogue {
   readonly mayBeReplaced: boolean;
   /** True if the vault was unavailable, which may be the only reason for `mayBeReplaced`. */
   readonly isVaultUnavailable: boolean;
-  /** True if a device has noted that the current key was deleted from the fleet. */
+  /** True if a device has written the marker which says that the current key was deleted from the fleet. */
   readonly mayBeTurnedOff: boolean;
   /** The snapshots, newest first. */
   readonly entries: readonly Entry[];
@@ -38,15 +38,15 @@ export interface Catalogue {
   readonly pins: readonly Pin[];
   readonly inventory: Inventory;
   /**
-   * Follows only the records under the current key. (Attack: with an earlier key, a thief extends the owner's
-   * snapshot, so that it is no longer offered, and expires.)
+   * The snapshots' ancestry according to the records under the current key only. (Attack: with an earlier key, a
+   * thief adds a descendant to the owner's snapshot, so that it is no longer offered, and expires.)
    */
   readonly ancestry: Ancestry;
-  /** Follows the records under earlier keys too. Use it to group snapshots, and never to hide one. */
+  /** The ancestry by all records, also those under earlier keys. Use it to group snapshots, never to hide one. */
   readonly claimedAncestry: Ancestry;
   /** The devices' backups, in the order of `deviceBackupsIn`. */
   readonly backups: readonly Entry[];
-  /** The heads that must be present even if they are below the floor. */
+  /** The heads (snapshots without descendants) that must be present even if they are older than the prune floor. */
   readonly expectedRivals: readonly string[];
   /** The highest sequence number of any snapshot under the current key, including deleted ones. */
   readonly sequence: number;
@@ -175,8 +175,8 @@ function ancestryOf(trusted: readonly Entry[], isBelieved: (id: string) => boole
 }
 
 /**
- * Reads the records under the current key. Those above the floor come first, because they name the
- * heads below it.
+ * Reads the records under the current key. Those newer than the prune floor are read first, because they name the
+ * older snapshots that are still heads.
  */
 async function readOwnEntries(
   session: Session,
@@ -199,7 +199,8 @@ async function readOwnEntries(
 }
 
 /**
- * Returns the heads that the newest record names, unless another snapshot descends from them.
+ * Returns the heads (snapshots without descendants) that the newest record names, except those that have gained a
+ * descendant.
  * @param own the entries under the current key
  */
 function rivalsOfNewest(own: readonly Entry[]): string[] {
@@ -254,7 +255,10 @@ function markUntrusted(entries: readonly Entry[]): Entry[] {
   );
 }
 
-/** Returns the backup that a restore may take unasked: the only one, if it has the current key and no corrupt database. */
+/**
+ * Returns the backup that a restore may use without asking: the only backup, if it has the current key and no
+ * corrupt database.
+ */
 function onlyBackupIn({ backups, keys, mayBeReplaced }: Catalogue): Entry | undefined {
   const [only, ...others] = backups;
   const isSound = only !== undefined && !only.record?.content.lineage?.isCorrupt;
@@ -296,7 +300,8 @@ export function describeEntry(catalogue: Catalogue, entry: Entry): SnapshotInfo 
   const [parent] = lineage?.continues ?? [];
   return {
     ...{ ...info, timeMs, items, bytes, isDefault },
-    // No prune removes a snapshot of release 0.5 until the app replaces it, so the app must see it.
+    // Report a snapshot of release 0.5 as a rival too: no prune removes it until the app replaces it, so the app
+    // must see it.
     isRival: !isDefault && (backups.includes(entry) || (!lineage && ancestry.heads.includes(id))),
     changedAtMs: changeTimeOf(record.content),
     ...(mayBeReplaced && { mayBeReplaced }),
@@ -309,7 +314,7 @@ export function describeEntry(catalogue: Catalogue, entry: Entry): SnapshotInfo 
   };
 }
 
-/** Describes those backups that pass the test, as the rivals of another snapshot. */
+/** Describes the backups that `isChosen` accepts as rivals: they may have data that another snapshot lacks. */
 export const rivalsIn = (catalogue: Catalogue, isChosen: (id: string) => boolean): SnapshotInfo[] =>
   catalogue.entries
     .map((entry) => describeEntry(catalogue, entry))

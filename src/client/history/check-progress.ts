@@ -1,6 +1,6 @@
 /**
- * Stores how far the checks under the current key have come. The progress is in the storage, so that any
- * device can continue.
+ * Stores the progress of the checks under the current key. It is kept in the storage, so that any device can
+ * continue.
  */
 import { decodeText } from '#protocol/api';
 import { fromUtf8, utf8 } from '#protocol/base';

@@ -31,7 +31,7 @@ class Verifier {
   readonly #isChosen: (id: string) => boolean;
   readonly #reader: ManifestReader;
 
-  /** @param isChosen says which packs and manifests to verify */
+  /** @param isChosen selects the packs and manifests to verify */
   constructor(session: Session, catalogue: Catalogue, isChosen: (id: string) => boolean) {
     this.#isChosen = isChosen;
     this.#reader = new ManifestReader(session, catalogue, (id) => !isChosen(id));

@@ -22,17 +22,15 @@ export interface Remembered {
   readonly foreign: readonly string[];
 }
 
-/**
- * What the device's own backups and restores have left to note. It is stored as a separate string.
- */
+/** State from the device's own backups and restores. It is stored separately from `Remembered`. */
 export interface Activity {
   /** The device's random name, or an empty string before its first backup. */
   readonly device: string;
-  /** The snapshot without marks that the device has read from since its last backup. */
+  /** The snapshot without lineage markers that the device has read from since its last backup. */
   readonly unmarkedSource?: string | undefined;
-  /** What releases 0.6 to 0.8 have noted instead. A snapshot with `ranges` was read from. */
+  /** The form in which releases 0.6 to 0.8 stored `unmarkedSource`. A snapshot with `ranges` was read from. */
   readonly sources?: readonly { readonly id: string; readonly ranges?: readonly number[] }[] | undefined;
-  /** The parents of backups that found items gone, and were interrupted before they could report it. */
+  /** The parent snapshots of backups that found items missing, but were interrupted before they could report it. */
   readonly unreported?: readonly string[];
   /** Packs of unfinished backups that the device's last, failed backup did not need. */
   readonly abandoned: readonly string[];

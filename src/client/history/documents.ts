@@ -25,8 +25,8 @@ export const MANIFEST = {
   cachedFromBytes: 32 << 10,
 } as const;
 /**
- * The manifest of a snapshot with marks that has a descendant. It is cached from a smaller size on, because
- * each scheduled backup would otherwise download `keep` of them.
+ * The manifest of a snapshot that has lineage markers and a descendant. Its size threshold for caching is lower,
+ * because each scheduled backup would otherwise download `keep` such manifests.
  */
 export const CONTINUED_MANIFEST = { ...MANIFEST, cachedFromBytes: 8 << 10 } as const;
 export const CHECKPOINT = {
@@ -45,8 +45,8 @@ export const alwaysCached = <T>(kind: Kind<T>): Kind<T> => ({ ...kind, cachedFro
 export interface Opened<T> {
   readonly content: T;
   /**
-   * The keyed hash of the stored bytes. Unlike their tag, it also detects a change by somebody who has the
-   * key.
+   * The keyed hash of the stored bytes. Unlike their authentication tag, it also detects a change by somebody who
+   * has the key.
    */
   readonly digest: Id;
 }

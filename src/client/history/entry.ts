@@ -25,7 +25,7 @@ export const heldBy = (snapshots: Entries, ids: readonly string[]): string[] =>
 
 export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];
 
-/** Tells whether one device has made both snapshots. Clones count as one here. */
+/** Tells whether the same device made both snapshots. A cloned device counts as the same. */
 export const isSameDevice = (first: Lineage | undefined, second: Lineage | undefined): boolean =>
   first?.device === second?.device &&
   (!first?.installation || !second?.installation || first.installation === second.installation);

@@ -40,9 +40,10 @@ export interface History {
   /**
    * Makes a snapshot, and uploads only what the storage lacks. It resumes an interrupted backup, and waits
    * for one that this process is running.
-   * @param items all that the snapshot is to hold, also what has not changed
-   * @param options the marks, what to skip and to replace; a signal, and progress
-   * @returns the snapshot's id, and what the person should be warned of
+   * @param items everything that the snapshot should contain, including unchanged items
+   * @param options the lineage markers, the items to skip, the snapshots to replace, a signal, and a progress
+   *   callback
+   * @returns the snapshot's id, and any warnings for the person
    * @throws `superseded` if the key was replaced; `not-found` if the vault has none; `malformed` or `too-large`
    *   for the items or marks; errors of their `data`; `disk-full` for a quota; `not-allowed` if the last mark is not new
    * @example
@@ -61,7 +62,7 @@ export interface History {
 
   /**
    * Opens a snapshot to restore from it. It never chooses among several backups, and never falls back to an older one.
-   * @param options which one, unless there is only one backup; a signal, and progress
+   * @param options the snapshot's id, unless there is only one backup; a signal, and a progress callback
    * @returns the snapshot, of which only the manifest was downloaded
    * @throws `missing` if there is none; `storage-unfaithful` if it is damaged or hidden; `superseded` if there
    *   may be newer ones under a later key; `not-allowed` without an id, if there are several backups or the only one has an earlier key
@@ -71,9 +72,10 @@ export interface History {
   open(options?: OpenOptions): Promise<Snapshot>;
 
   /**
-   * Downloads and verifies snapshots. The next backup, on any device, replaces what it finds damaged.
-   * @param options which one, by default all but the untrusted; a budget, a signal, and progress
-   * @returns what restores, and what does not
+   * Downloads and verifies snapshots. The next backup, on any device, replaces the data that was found damaged.
+   * @param options a snapshot's id (default: all but the untrusted ones), a budget, a signal, and a progress
+   *   callback
+   * @returns the intact snapshots, and the damage
    * @throws `missing` for an unknown id; `superseded` as `open`
    * @example
    * const { damage } = await history.check();
@@ -83,8 +85,8 @@ export interface History {
   /**
    * Removes each snapshot that a later one descends from, if there are `keep` undamaged ones after it under
    * the current key, and `keepDays` does not keep it.
-   * @param options how many to keep; a signal, and progress
-   * @returns what it removed
+   * @param options how many snapshots to keep, a signal, and a progress callback
+   * @returns the removed snapshots, and the freed space
    * @throws `superseded` and `not-found` as `backup`; `malformed` unless `keep` is at least 1
    * @example
    * await history.prune({ keep: 7, keepDays: 30 });
@@ -94,7 +96,7 @@ export interface History {
   /**
    * Measures how much storage is used.
    * @returns the space that is used, and the histories of other keys
-   * @throws only as every call
+   * @throws only the errors common to all calls
    * @example
    * const { bytes: used, others } = await history.usage();
    */
@@ -102,8 +104,8 @@ export interface History {
 
   /**
    * Deletes one snapshot, even the only one. A fleet must confirm the key.
-   * @param options which one; a signal, and progress
-   * @returns what it removed
+   * @param options the snapshot's id, a signal, and a progress callback
+   * @returns the removed snapshots, and the freed space
    * @throws `missing` for an unknown id; `configuration` without a vault; `superseded` and `not-found` as `backup`;
    *   `not-allowed` if untrusted snapshots would become trusted
    * @example
@@ -113,8 +115,8 @@ export interface History {
 
   /**
    * Deletes this history, or those of other keys. Ask the person first: another key may be a later one.
-   * @param options which one, as `usage` names it; a signal, and progress
-   * @returns what it removed
+   * @param options the history's `keyId` from `usage`, a signal, and a progress callback
+   * @returns the removed snapshots, and the freed space
    * @throws as `delete`; `not-allowed` for an earlier key of this history, or if the snapshots of a further
    *   unknown key may need the data
    * @example

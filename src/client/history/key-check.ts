@@ -1,4 +1,4 @@
-/** Asks the vault about keys, and keeps a device from writing under one that was replaced. */
+/** Checks backup keys with the vault, and keeps a device from writing under a key that was replaced. */
 import { fail, HoldfastError, isoSeconds } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import type { KeyAccess } from '../account/reading/health.ts';
@@ -13,8 +13,8 @@ import type { Session, Setup } from './session.ts';
 import type { BackedUp } from './types.ts';
 
 /**
- * How long a prune reuses the vault's confirmation of the key. That costs no safety, because a prune also
- * runs without any answer.
+ * How long a prune reuses the vault's confirmation of the key. This is no less safe, because a prune also runs if
+ * the vault does not answer at all.
  */
 const CONFIRMATION_LIFETIME_MS = 5 * 60_000;
 
@@ -41,8 +41,8 @@ const isKnownAsReplaced = async ({ setup }: Session): Promise<boolean> =>
   (await setup.state.read()).replaced.includes(setup.keys.current.keyId);
 
 /**
- * Asks the vault whether the key is current, and remembers the answer. A late "current" does not undo what
- * another call has learnt meanwhile.
+ * Asks the vault whether the key is current, and remembers the answer. A late answer "current" does not override a
+ * replacement that another call has found meanwhile.
  */
 async function askState(session: Session, options: CheckKeyOptions = {}) {
   const askedMs = Date.now();
@@ -96,9 +96,9 @@ export async function checkKeyForBackup(
 }
 
 /**
- * Asks the vault although the caller has checked the key, if the storage suggests that another device has turned
- * backups off: it has that device's marker, or no snapshot at all.
- * @throws as `requireCurrentKey`; `unreachable` if there is a marker, and no answer
+ * Checks the key with the vault, even though the caller already has, if the storage suggests that another device
+ * has turned backups off: it has the marker for that, or no snapshot at all.
+ * @throws as `requireCurrentKey`; `unreachable` if the marker exists and no fleet answers
  */
 export async function checkKeyIfTurnedOff(
   session: Session,
@@ -123,8 +123,8 @@ export async function checkKeyForPrune(session: Session): Promise<void> {
 }
 
 /**
- * Throws `cooling-off` if this is the new key of a reset that still waits. That person has forgotten the
- * passcode, so advice to recover the key would be useless.
+ * Throws `cooling-off` if this is the new key of a reset that is still in its waiting time. That person has
+ * forgotten the passcode, so advice to recover the key would be useless.
  */
 async function refuseWaitingKey(session: Session): Promise<void> {
   const access = await askAccess(session);
@@ -170,12 +170,12 @@ export async function refuseReplacedKey(session: Session): Promise<void> {
 }
 
 /**
- * Identifies the unknown keys in the storage. Call it after the listing: only a key that was there before the
- * vault said "current" cannot be a later one.
+ * Identifies the unknown keys in the storage. Call it after the listing: an unknown key is certain not to be a
+ * later one only if it was listed before the vault answered "current".
  * @param keyIds the ids of keys that this device lacks
  * @param hasWritten whether there are snapshots under the device's own key. Their records would list all
  *   earlier keys.
- * @returns the earlier epochs, and whether one of the others may be a later one
+ * @returns the earlier epochs, and whether one of the other unknown keys may be a later one
  */
 export async function identifyKeys(
   session: Session,

@@ -196,7 +196,7 @@ export class ManifestReader {
 
   /**
    * Downloads a pack into the cache.
-   * @returns whether the cache now has what the storage has
+   * @returns whether the cache now has the storage's copy of the pack
    */
   async #refresh(pack: string): Promise<boolean> {
     const length = Math.min(this.#catalogue.inventory.packs.get(pack) || PACK_BYTES, PACK_BYTES);

@@ -4,8 +4,8 @@
 const WORTH_FREEING_BYTES = 2048;
 
 /**
- * Frees a buffer at once. The caller must hold the only reference to it. A garbage collector would first let
- * a hundred megabytes pile up.
+ * Frees a buffer at once. The caller must hold the only reference to it. Waiting for the garbage collector would
+ * let a hundred megabytes accumulate.
  */
 export function free(bytes: Uint8Array): void {
   if (bytes.length < WORTH_FREEING_BYTES || bytes.length !== bytes.buffer.byteLength) return;

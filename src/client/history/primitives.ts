@@ -1,4 +1,4 @@
-/** The cryptography and compression that all data of a history passes through, and their web versions. */
+/** Defines the cryptography and compression for all data of a history, and implements them with web APIs. */
 import { equalBytes, fail, readAtMost, toHex } from '#protocol/base';
 
 /** Bytes, returned directly or as a promise. */

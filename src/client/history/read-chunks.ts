@@ -9,7 +9,7 @@ import { unlessRefused } from './primitives.ts';
 import type { Session } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
-/** Ranges begin and end at multiples of this. (Attack: the range of one photo tells its exact size.) */
+/** Downloaded ranges begin and end at multiples of this. (Attack: an exact range reveals a photo's size.) */
 const ALIGNMENT = 16 << 10;
 /** How many bytes are downloaded together, while the previous window is processed. */
 export const WINDOW_BYTES = 2 << 20;
@@ -65,7 +65,7 @@ export async function* readChunks(
       return read;
     };
     for (const group of groupsOf(window.chunks)) {
-      // Begin this group before the last one is handed out, so that other threads have work meanwhile.
+      // Start decrypting this group before yielding the previous one, so that other threads have work meanwhile.
       const earlier = opening;
       opening = group.map((chunk) => inBackground(openAndRelease(chunk)));
       for (const read of earlier) yield read;

@@ -25,7 +25,7 @@ export type Folder = (typeof FOLDERS)[number];
 /** The sizes of a folder's objects, by their names in it. */
 export type Listing = ReadonlyMap<string, number>;
 
-/** What all calls of a history share. */
+/** The options and state that all calls of a history share. */
 export interface Setup {
   readonly storage: HistoryStorage;
   readonly vault: HistoryOptions['vault'];
@@ -146,7 +146,7 @@ export class Session {
     return bytes;
   }
 
-  /** Frees what `get` returned. */
+  /** Frees a buffer that `get` returned. */
   release(bytes: Uint8Array | undefined): void {
     if (bytes !== undefined && this.setup.storage.copies) free(bytes);
   }

@@ -13,11 +13,11 @@ import type { ByteSource, HistoryCallOptions, ItemInfo, Restored, SnapshotInfo }
 export interface RestoreOptions extends HistoryCallOptions {
   /** Chooses the items. By default all are restored. */
   readonly only?: (item: ItemInfo) => boolean;
-  /** Says how many bytes of an item the app has already. Its pieces begin there. */
+  /** Returns how many bytes of an item the app already has. The item's pieces begin at that offset. */
   readonly offset?: (item: ItemInfo) => number;
   /**
-   * Replaces `offset` for an app that needs time to look at what it has. It gets the chosen items, and
-   * returns those to download, each with its offset.
+   * Replaces `offset` for an app that needs asynchronous work to find out what it has. It gets the chosen items,
+   * and returns those to download, each with its offset.
    */
   readonly plan?: (chosen: readonly ItemInfo[]) => Promise<ReadonlyMap<string, number>>;
 }
@@ -28,8 +28,7 @@ export interface Snapshot {
   /** The backups that do not descend from this snapshot. They may have data that it lacks. */
   readonly rivals: readonly SnapshotInfo[];
   /**
-   * The items, in the order in which they were backed up. An item keeps its place from the
-   * snapshot before.
+   * The items, in the order in which they were backed up. An item keeps its position from the previous snapshot.
    */
   readonly items: readonly ItemInfo[];
 
@@ -46,7 +45,7 @@ export interface Snapshot {
   /**
    * Downloads one item piece by piece.
    * @param name the item's name
-   * @param options the first byte to give, a signal, and progress
+   * @param options the offset of the first byte, a signal, and a progress callback
    * @returns pieces that the app may keep
    * @throws as `read`
    * @example
@@ -60,7 +59,7 @@ export interface Snapshot {
   /**
    * Downloads many items with few requests.
    * @param write called for each item, and for up to four at once
-   * @param options which items, from where on, a signal, and progress
+   * @param options the items, their offsets, a signal, and a progress callback
    * @returns the items that are damaged
    * @throws errors of `write`; `unreachable`
    * @example
@@ -69,10 +68,10 @@ export interface Snapshot {
   restore(write: ItemWriter, options?: RestoreOptions): Promise<Restored>;
 
   /**
-   * Compares what an interrupted restore left with an item. It downloads nothing.
+   * Compares an item with the partial content that an interrupted restore left. It downloads nothing.
    * @param name the item's name
-   * @param local what the device has of it
-   * @returns how many bytes at its start are known to be right: the offset from which to go on
+   * @param local the device's partial content
+   * @returns how many leading bytes are known to be correct, which is the offset to resume from
    * @throws `missing` if there is no such item
    * @example
    * const offset = await snapshot.compare('messages.db', await readFile('messages.db.part'));

@@ -25,7 +25,7 @@ export interface HistoryOptions {
   readonly earlierKeys?: readonly Key[];
   /** Where this device remembers what it has seen, backed up and restored. By default only in memory. */
   readonly state?: TextStorage;
-  /** Tells apart several histories in one `state`: letters and digits. */
+  /** Distinguishes several histories in one `state`. Use only letters and digits. */
   readonly stateName?: string;
   /** Names this device in its snapshots, in up to 100 characters. By default it has a random name. */
   readonly device?: string | undefined;
@@ -76,8 +76,8 @@ export interface Item {
   /** `false` switches compression off, so that sizes say less about the content. */
   readonly compress?: boolean;
   /**
-   * @internal The item cannot be read, and may be a folder. So it stands for the items that were below its
-   * name.
+   * @internal The item cannot be read, and may be a folder. So it also stands for the items that earlier snapshots
+   * had in that folder.
    */
   readonly mayBeFolder?: boolean;
   /**
@@ -96,7 +96,7 @@ export interface ItemInfo {
   readonly bytes: number;
 }
 
-/** How far a call has come. */
+/** The progress of a call. */
 export interface HistoryProgress {
   /** Items that are finished. A check counts snapshots, and a prune packs. */
   readonly done: number;
@@ -128,13 +128,13 @@ export interface SnapshotOptions extends HistoryCallOptions {
 /** Options of `History.backup`. */
 export interface BackupOptions extends HistoryCallOptions {
   /**
-   * All marks (lineage markers) in the data, the oldest first. Before each backup, the app adds a random one
-   * of 16 to 64 characters. They tell which snapshots the data has grown from.
+   * All marks (lineage markers) in the data, the oldest first. Before each backup, the app adds a random one of 16
+   * to 64 characters. They show which snapshots the data descends from.
    */
   readonly marks: readonly string[];
   /**
-   * Set it from before a restore begins until it has brought all items. Those that the device lacks
-   * then keep their copies, and do not count as deleted.
+   * Set it from before a restore begins until all items are restored. Items that the device lacks then keep their
+   * earlier copies, and do not count as deleted.
    */
   readonly restoring?: boolean;
   /** Uploads everything anew, so that the snapshot shares no pack with deleted data. Such a backup does not resume. */
@@ -156,7 +156,7 @@ export interface OpenOptions extends SnapshotOptions {
 
 /** Options of `History.check`. */
 export interface CheckOptions extends SnapshotOptions {
-  /** Verifies about this much, and at least one object. The next call with a budget goes on from there. */
+  /** Verifies about this many bytes, and at least one object. The next call with a budget continues from there. */
   readonly budgetBytes?: number | undefined;
 }
 
@@ -194,9 +194,12 @@ export interface SnapshotInfo {
   readonly changedAtMs?: number;
   /** True if it is the only backup, and has the current key. Only then does a restore take it without an id. */
   readonly isDefault?: boolean;
-  /** True for any other backup of a device: a snapshot without a descendant, which may have data that no other has. */
+  /**
+   * True for a device's backup that is not the default: a snapshot without descendants, which may have data that no
+   * other has.
+   */
   readonly isRival?: boolean;
-  /** Set for data that a restore has replaced. It is no device's backup, and expires after 30 days. */
+  /** Set for data that a restore replaced. It does not count as a device's backup, and expires after 30 days. */
   readonly isReplaced?: boolean;
   /** True if the database had damaged pages when it was backed up. */
   readonly isCorrupt?: boolean;
@@ -259,7 +262,7 @@ export interface FailedItem {
 
 /** An item that a backup could not read. */
 export interface SkippedItem extends FailedItem {
-  /** Whether the snapshot has its last copy. */
+  /** Whether the snapshot keeps the item's previous copy. */
   readonly kept: boolean;
 }
 
@@ -271,7 +274,7 @@ export interface Restored {
   readonly rivals?: readonly SnapshotInfo[];
 }
 
-/** What a check found wrong. */
+/** A fault that a check found. */
 export interface Damage {
   readonly snapshot: string;
   /** The damaged item. Absent if the whole snapshot is affected. */
@@ -298,7 +301,7 @@ export interface Pruned {
   readonly blockedBy: readonly string[];
 }
 
-/** What a storage holds. */
+/** The space that is used in a storage. */
 export interface Usage {
   /** The id of the current key, which names this history. */
   readonly keyId: string;

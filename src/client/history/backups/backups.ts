@@ -36,8 +36,8 @@ import type { AnswerId, BackupResult, BackupsState, BackupsUsage } from './state
 type Action = (call: Call, permission: Permission) => Promise<ActionResult>;
 
 /**
- * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is
- * safe to interrupt and to repeat. Expected failures are results. What needs the person waits in
+ * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is safe to
+ * interrupt and to repeat. Expected failures are results. Anything that needs the person's attention stays in
  * `state.alerts`, also across restarts.
  * @example
  * const { urgentAlerts } = await backups.backUp();
@@ -91,17 +91,17 @@ export class Backups {
   }
 
   /**
-   * Backs up now, removes expired snapshots, checks some contents once a week, and goes on with an unfinished restore
-   * of files. It asks nobody, so call it in the background, daily or more often.
+   * Backs up now, removes expired snapshots, checks some contents once a week, and continues an unfinished restore
+   * of files. It never needs user input, so call it in the background, daily or more often.
    * @param options a signal, and progress
-   * @returns what became of it, and what the person must see. After an abort, the `kind` is `failed`.
+   * @returns the outcome, and the alerts that the person must see. After an abort, the `kind` is `failed`.
    * @throws only `configuration`, for a wrong option
    * @example
    * for (const alert of (await backups.backUp()).urgentAlerts) console.log(alert.message);
    */
   async backUp(options: BackupsCallOptions = {}): Promise<BackupResult> {
     checkCallOptions(options, 'onProgress');
-    // A backup that cannot even begin must still bring the alerts of the account, and those in the record.
+    // A backup that cannot even start must still return the account's alerts, and those in the record.
     const withAlerts = async (result: RunResult): Promise<RunResult> => {
       await this.#setup.options.account.refreshIfDue({ signal: options.signal }).catch(() => undefined);
       await this.#calls.load().catch(() => undefined);
@@ -114,9 +114,9 @@ export class Backups {
   }
 
   /**
-   * Restores a backup, or goes on with an unfinished restore. The database comes first, through `whileClosed`, and the
+   * Restores a backup, or continues an unfinished restore. The database comes first, through `whileClosed`, and the
    * app can use it while the files arrive. Files that the snapshot lacks stay on the device.
-   * @param options which snapshot; what the person has accepted; a signal, and progress
+   * @param options the snapshot, the losses that the person has accepted, a signal, and a progress callback
    * @returns `confirm` if there are several backups, if the backup has an earlier key, or if the device has data;
    *   `refused` before any change, with the reason `no-backup`, `no-key`, `damaged`, `no-database`,
    *   `no-room` or `other-account`; `unavailable`; `done`, also if an alert names damaged files
@@ -140,8 +140,8 @@ export class Backups {
   }
 
   /**
-   * Ends an unfinished restore for good. What has arrived stays on the device, and that backup stays on offer. It
-   * waits for a running restore, so abort that first.
+   * Cancels an unfinished restore permanently. Files that have arrived stay on the device, and the backup can still
+   * be restored later. It waits for a running restore, so abort that first.
    * @returns `done`
    * @example
    * await backups.cancelRestore();
@@ -154,7 +154,7 @@ export class Backups {
   /**
    * Lists each device's backup, so that the person can choose one to restore or to delete. Under an earlier key all
    * snapshots are listed, because a thief may have made the last ones.
-   * @returns those of the current key, the newest data first, and then the others
+   * @returns the current key's backups, newest data first, and then those of earlier keys
    * @throws `unreachable`; `superseded` if there may be newer ones under a later key
    * @example
    * for (const { device, changedAtMs, bytes } of await backups.devices()) console.log(device, changedAtMs, bytes);
@@ -165,7 +165,7 @@ export class Backups {
 
   /**
    * Lists the snapshots that this device's keys open, so that the person can choose a day.
-   * @returns those of the current key, the newest first, and then those from before a reset
+   * @returns the current key's snapshots, newest first, and then those from before a reset
    * @throws `unreachable`
    * @example
    * const days = (await backups.list()).filter(({ status }) => status === 'ok');
@@ -192,7 +192,7 @@ export class Backups {
   }
 
   /**
-   * Measures the space in use, and what takes it.
+   * Measures the storage in use, and what occupies it.
    * @returns the total, and the part of each device and each open alert
    * @throws `unreachable`; `not-found` if this device has no key
    * @example
@@ -205,10 +205,10 @@ export class Backups {
   }
 
   /**
-   * Carries out an answer to an alert. One that gives up or deletes data calls the account's `verifyPerson`.
+   * Carries out an answer to an alert. An answer that discards or deletes data calls the account's `verifyPerson`.
    * @param alertId the id of one of `state.alerts`
    * @param answerId the id of one of its `answers`
-   * @param options what the person has accepted; a signal, and progress
+   * @param options the losses that the person has accepted, a signal, and a progress callback
    * @returns `confirm` first if it would lose anything; `state-changed` if the alert has changed; or as `restore`
    * @example
    * for (const { id, answers } of backups.state.alerts) if (answers[0]) await backups.answer(id, answers[0].id);
@@ -228,9 +228,9 @@ export class Backups {
   }
 
   /**
-   * Deletes one device's backup, with its earlier days. It calls the account's `verifyPerson`.
+   * Deletes one device's backup, with its older snapshots. It calls the account's `verifyPerson`.
    * @param id from `devices`
-   * @param options what the person has accepted, and a signal
+   * @param options the losses that the person has accepted, and a signal
    * @returns `confirm` first; `state-changed` if that is no longer a device's backup; `refused` with the reason
    *   `open-alerts` while a restore needs it; `unavailable`; `done`
    * @example
@@ -244,9 +244,9 @@ export class Backups {
   }
 
   /**
-   * Turns backups off on all devices, and deletes everything in the storage, also what earlier keys left. The data
-   * on the devices stays. It calls the account's `verifyPerson`. If it is interrupted, call it again.
-   * @param options what the person has accepted, and a signal
+   * Turns backups off on all devices, and deletes everything in the storage, including the backups of earlier keys.
+   * The data on the devices stays. It calls the account's `verifyPerson`. If it is interrupted, call it again.
+   * @param options the losses that the person has accepted, and a signal
    * @returns `confirm` first; `refused` with the reason `no-key` or `other-device`; `unavailable`; `done`
    * @example
    * await backups.deleteAll({ accept: ['backups', 'backed-up-data'] });
@@ -260,7 +260,7 @@ export class Backups {
    * Removes all deleted data from this device's backups now. It runs `VACUUM`, uploads everything anew, verifies
    * that, and deletes the earlier snapshots. It calls the account's `verifyPerson`. If it is interrupted, the next call
    * starts over.
-   * @param options what the person has accepted; a signal, and progress
+   * @param options the losses that the person has accepted, a signal, and a progress callback
    * @returns `confirm` before any upload; `refused` with the reason `open-alerts`, `storage-full`, `no-data`, `damaged`
    *   or `other-device`; `unavailable`; `done`, whose message lists the other devices' backups, which stay
    * @example
@@ -272,8 +272,9 @@ export class Backups {
   }
 
   /**
-   * Records that the app deletes these files on purpose, so that no alert asks about them and no restore
-   * still brings them. Name the database when the person deletes most of it. It waits for no backup.
+   * Records that the app deletes these files on purpose, so that they raise no alert and no running restore
+   * delivers them. Pass the database's path when the person deletes most of its content. It does not wait for a
+   * running backup.
    * @param paths files or folders: relative to the app's folder, or absolute
    * @example
    * await backups.noteDeleted(['media/17.jpg']);
@@ -285,7 +286,7 @@ export class Backups {
     await new Call(this.#setup, {}).noteDeleted(names).catch(explainFileError);
   }
 
-  /** Makes a call that only reads the storage, and so waits for no other. */
+  /** Creates a `Call` that only reads the storage, and so does not wait for other calls. */
   #readingCall(options: CallOptions): Call {
     checkCallOptions(options);
     return new Call(this.#setup, options);

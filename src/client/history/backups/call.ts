@@ -20,7 +20,7 @@ import { Remote } from './remote/remote.ts';
 import { hasCode } from './state/problems.ts';
 import { type BackupRecord, type Change, EMPTY_RECORD, isForeign, matcherOf } from './state/record.ts';
 
-/** What a platform adds to the app's options. */
+/** The functions and defaults that a platform adds to the app's options. */
 export interface BackupsPlatform {
   /** Makes a path absolute, with `/` between its parts and none at its end. */
   locate(path: string, base?: string): string;
@@ -34,13 +34,13 @@ export interface BackupsPlatform {
   withLock?<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
 }
 
-/** What all calls of one object share. */
+/** The state that all calls of one `Backups` object share. */
 export interface Setup {
   readonly options: BackupsOptions;
   readonly platform: BackupsPlatform;
   readonly layout: Layout;
   readonly store: RecordStore;
-  /** A hash that names the account in the folder's record. */
+  /** A hash that identifies the account in the folder's record. */
   readonly owner: string;
 }
 
@@ -103,7 +103,7 @@ export class Call implements Setup {
     );
   }
 
-  /** Nothing is written after a sign-out, because the app may be deleting the folder. */
+  /** Returns the record store, and throws after a sign-out, because the app may be deleting the folder. */
   get #writableStore(): RecordStore {
     return this.account.state.screen === 'signed-out'
       ? fail('aborted', 'the person has signed out')
@@ -125,7 +125,7 @@ export class Call implements Setup {
 
   /**
    * Opens the history of the current key.
-   * @param refreshes when to ask the fleet first. If it does not answer, the device's last reading counts.
+   * @param refreshes when to ask the fleet first. If it is unreachable, the device's last known state is used.
    * @throws `not-found` unless backups may be made
    */
   async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<Remote> {

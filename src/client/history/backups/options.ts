@@ -14,14 +14,16 @@ export interface AppDatabase {
   /** The database's file: a name in the folder, or an absolute path. */
   readonly path: string;
   /**
-   * Lends the app's connection: call `use`, and run nothing else on that connection until it has ended. In Node, a
-   * synchronous `query` needs no lock, because `use` then does all its work before it returns. `use` never throws.
+   * Gives the SDK the app's connection: call `use`, and run nothing else on that connection until it has ended. In
+   * Node, a synchronous `query` needs no lock, because `use` then does all its work before it returns. `use` never
+   * throws.
    */
   withConnection(use: (query: Query) => Promise<void>): unknown;
   /**
-   * Opens a read-only connection with the app's own SQLite library, awaits `use`, and closes it. In Node and in WAL mode,
-   * a large database is then backed up while the app goes on. `query` must be synchronous if that of `withConnection` is.
-   * The integrity check takes seconds, and runs on `slowQuery`, which should use a connection on another thread.
+   * Opens a read-only connection with the app's own SQLite library, awaits `use`, and closes it. In Node and in WAL
+   * mode, a large database is then backed up while the app keeps running. `query` must be synchronous if that of
+   * `withConnection` is. The integrity check takes seconds, and runs on `slowQuery`, which should use a connection
+   * on another thread.
    */
   withReader?(use: (query: Query, slowQuery?: Query) => Promise<void>): unknown;
   /** For a restore: close every connection, await `replace`, and only then open the database again. `replace` never throws. */
@@ -73,7 +75,7 @@ export interface BackupsCallOptions extends CallOptions {
   readonly onProgress?: (progress: BackupsProgress) => void;
 }
 
-/** Options of the calls of `Backups` that can lose something. */
+/** Options of the calls of `Backups` that can lose data, and so ask for confirmation. */
 export interface BackupsActionOptions extends ConfirmOptions, BackupsCallOptions {}
 
 /** Options of `Backups.restore`. */

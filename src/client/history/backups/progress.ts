@@ -1,4 +1,4 @@
-/** Joins the progress of a call's steps into one that only rises. Pure. */
+/** Combines the progress of a call's steps into one figure that never decreases. Pure. */
 import type { HistoryProgress } from '../types.ts';
 import type { BackupsProgress } from './state/types.ts';
 
@@ -21,18 +21,19 @@ export class Progress {
     this.#onProgress = onProgress;
   }
 
-  /** Gives a phase its part of the total. Once any bytes are reported, the total is fixed, and this does nothing. */
+  /** Adds a phase's size to the total. Once any bytes are reported, the total is fixed, and this does nothing. */
   expect(phase: Phase, totalBytes: number): void {
     if (totalBytes > 0 && this.#sum(phase).bytes === 0) this.#phases.set(phase, { ...NOTHING, totalBytes });
   }
 
-  /** Takes a report of a history's call. A phase may make several such calls, each of which counts from zero. */
+  /** Applies a `History` call's progress report. A phase may make several calls, each counting from zero. */
   report(phase: Phase, step: HistoryProgress): void {
     if (!this.#phases.has(phase)) this.expect(phase, step.totalBytes);
     const before = this.#phases.get(phase);
     if (before === undefined) return;
     const { totalBytes } = before;
-    // Count what is left, so that bytes that need no transfer count as done. A check counts only snapshots.
+    // Compute from the remaining bytes, so that bytes that need no transfer count as done. A check counts only
+    // snapshots.
     const leftBytes =
       step.totalBytes > 0
         ? step.totalBytes - step.bytes

@@ -24,7 +24,8 @@ function stateOf(
   return {
     alerts: alertsOf(situation),
     ...(record.last && { lastBackupAtMs: record.last.timeMs }),
-    // Hide the problem while busy: a running backup has noted in advance that it was interrupted.
+    // Hide the problem while busy: a running backup saves the problem "interrupted" in advance, in case it is
+    // killed.
     ...(record.problem && !isBusy && { problem: record.problem }),
     ...(restoring && { restoring }),
     ...(progress && { progress }),
@@ -33,7 +34,7 @@ function stateOf(
 }
 
 export class BackupsPublisher {
-  /** The state of a restore that a sample of release 0.7 began, until a call has taken it over. */
+  /** The state of a restore that a sample app of release 0.7 began, until a call has migrated it. */
   oldRestore: Restoring;
   readonly #setup: Setup;
   readonly #clock: () => number;
@@ -91,7 +92,7 @@ export class BackupsPublisher {
     store.listeners.add(onChange);
     const unsubscribe = options.account.subscribe(onChange);
     let timer: ReturnType<typeof setTimeout>;
-    // The engines of Kotlin and Swift have no `setInterval`.
+    // Chain timeouts, because the JavaScript engines in the Kotlin and Swift packages have no `setInterval`.
     const checkLater = (): void => {
       timer = setTimeout(() => {
         onChange();

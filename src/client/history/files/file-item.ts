@@ -1,4 +1,4 @@
-/** Makes an item of a file, on any platform. */
+/** Turns a file into a backup item, on any platform. */
 import { toBase64url } from '#protocol/base';
 import { sleep } from '../../transport/abort.ts';
 import type { Item } from '../types.ts';
@@ -34,7 +34,7 @@ async function* read(
 const fingerprintOf = (files: FileSystem, { kind, stamp }: FileInfo): string =>
   kind === 'file' ? toBase64url(files.sha256(stamp).subarray(0, 9)).slice(0, 11) : '';
 
-/** What the files below one folder share. */
+/** The settings that all files below one folder share. */
 export interface Origin {
   readonly files: FileSystem;
   readonly inPlace: boolean;
@@ -48,7 +48,7 @@ export class ListedFile implements Item {
   readonly size: number;
   readonly onlyIfStored: boolean;
   readonly #origin: Origin;
-  /** The listing's fingerprint, until it is used. That saves a system call. */
+  /** The fingerprint from the listing, kept until its first use to save a system call. */
   #listed: string | undefined;
   /** The time of change in the latest fingerprint. */
   #changedMs: number;

@@ -17,7 +17,7 @@ export interface FileInfo {
 }
 
 export interface DiskSpace {
-  /** What the app may still write. */
+  /** The bytes that the app may still write. */
   readonly freeBytes: number;
   /** The size of the disk, or 0 if that is unknown. */
   readonly totalBytes: number;
@@ -48,7 +48,10 @@ export interface FileSystem {
    * free the pieces.
    */
   write(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Adds bytes at the end of a file, or creates it. They overwrite nothing, even if another process has just replaced it. */
+  /**
+   * Appends bytes to a file, or creates it. It never overwrites data, even if another process has just replaced the
+   * file.
+   */
   append(path: string, bytes: Uint8Array): Promise<void>;
   /**
    * Copies the file of an open database to a new path. If it returns no promise, no other code of the app has
@@ -56,8 +59,8 @@ export interface FileSystem {
    */
   copy(from: string, to: string): void | Promise<void>;
   /**
-   * Reads a part of an open database's file, without releasing SQLite's locks. Only a platform that can do so
-   * synchronously has it.
+   * Reads a part of an open database's file, without releasing SQLite's locks. Only platforms that can do this
+   * synchronously provide it.
    * @returns fewer bytes only at the end of the file
    */
   readDatabase?(path: string, offset: number, buffer: Uint8Array): Uint8Array;
@@ -66,7 +69,7 @@ export interface FileSystem {
   rename(from: string, to: string): void;
   /** Removes a file or an empty folder. A missing one is no error. */
   remove(path: string): void;
-  /** Removes a file as `remove` does. For a large one, the app does not wait while the system frees its space. */
+  /** Removes a file like `remove`, but does not block the app while the system frees a large file's space. */
   removeLarge(path: string): Promise<void>;
   syncFile(path: string): Promise<void>;
   /**

@@ -22,7 +22,7 @@ const isOwnFolder = (path: string): boolean =>
 interface ListOptions extends Pick<BackupOptions, 'signal' | 'skipUnreadable'> {
   /** Tells by its path whether to exclude an entry of a folder from the backup. */
   readonly isLeftOut?: (path: string) => boolean;
-  /** The item names of the links in folders that are followed. */
+  /** The item names of the links that are followed when a folder is listed. */
   readonly followed?: readonly string[];
   /** Tells whether a file may be uploaded. The others get `onlyIfStored`. */
   readonly mayUpload?: ((name: string) => boolean) | undefined;
@@ -81,7 +81,7 @@ export class FileList {
 
   /**
    * @param stack the names that are still to be listed, the next one last
-   * @param given the name that the app has passed. It may be a link, as may the followed ones.
+   * @param given the name that the app passed. Like the names in `followed`, it may be a link.
    */
   async *#walk(origin: Origin, stack: string[], given?: string): AsyncGenerator<Item> {
     const { signal, skipUnreadable, followed = [] } = this.#options;
@@ -102,7 +102,7 @@ export class FileList {
     }
   }
 
-  /** Returns the item names of a folder's entries, the first one last. */
+  /** Returns the item names of a folder's entries, in reverse order for the stack. */
   #namesIn(folder: string, path: string): string[] {
     const { skipUnreadable, isLeftOut } = this.#options;
     const skipsMisnamed = skipUnreadable && (folder === '' || isName(folder));

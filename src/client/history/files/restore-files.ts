@@ -15,9 +15,9 @@ import { bytesOnDisk, NoRoom, roomIn } from './room.ts';
 export const STAGING = '.holdfast-partial';
 /** How many files are synced at once. */
 const SYNCS_AT_ONCE = 32;
-/** From this many files on, flushing their disk first saves time. */
+/** With at least this many files, flushing the whole disk before syncing them saves time. */
 const FLUSH_FROM_FILES = 100;
-/** A large file is synced after each such amount, so that the disk works during the download. */
+/** A large file is synced each time this many bytes are written, so that disk writes overlap with the download. */
 const UNSYNCED_BYTES_MAX = 32 << 20;
 /** How much is written before the disk is measured again, because other apps write too. */
 const UNMEASURED_BYTES_MAX = 32 << 20;
@@ -54,7 +54,7 @@ export interface Placement {
 
 interface FolderRestoreOptions extends RestoreOptions {
   readonly placement?: Placement;
-  /** As for `roomIn`. */
+  /** Bytes that must stay free on the disk beyond the reserve. If undefined, the restore may fill the disk. */
   readonly spareBytes?: number;
   /** The folder below the root that has all chosen items. It may be a link, and on another disk. */
   readonly within?: string;
@@ -99,7 +99,7 @@ class FolderRestore {
   /** The items to download, each with its start offset. */
   readonly #offsets = new Map<string, number>();
   readonly #refused: FailedItem[] = [];
-  /** The items that are written, and wait for their sync and their name. */
+  /** The items that are written, and still have to be synced and renamed to their final names. */
   readonly #written = new Batches<Written>((batch) => this.#placeAll(batch));
   /** The room on the disk beyond the planned items. */
   #roomBytes = 0;
@@ -145,7 +145,7 @@ class FolderRestore {
     return this.#offsets;
   }
 
-  /** Downloads and places the items. Even after an error, the names of the placed ones are on the disk. */
+  /** Downloads the items and gives them their final names. Their folders are synced even after an error. */
   async #download(): Promise<Restored> {
     try {
       return await this.#snapshot.restore(

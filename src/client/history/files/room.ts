@@ -3,7 +3,7 @@ import { HoldfastError } from '#protocol/base';
 import type { FileSystem } from './file-system.ts';
 
 const BLOCK_BYTES = 4096;
-/** What a restore leaves to the system and to other apps. On a small disk it is a tenth of the disk. */
+/** The space that a restore leaves free for the system and other apps. On a small disk it is a tenth of it. */
 const RESERVE_BYTES = 200e6;
 
 /** The error of a restore that does not fit on the disk. */
@@ -22,7 +22,7 @@ export const bytesOnDisk = (bytes: number): number => Math.ceil(bytes / BLOCK_BY
 
 /**
  * Returns how much a restore may write into a folder. It is negative if the disk is too full already.
- * @param spareBytes what must stay free beyond the reserve. If undefined, the restore may use all of the disk.
+ * @param spareBytes the bytes that must stay free beyond the reserve. If undefined, the restore may fill the disk.
  */
 export function roomIn(files: FileSystem, folder: string, spareBytes: number | undefined): number {
   const { freeBytes, totalBytes } = files.space(folder);

@@ -138,7 +138,7 @@ export class ChunkTable {
     return this.#pages[Math.floor(row / PAGE_ROWS)] as DataView;
   }
 
-  /** @returns its number */
+  /** @returns the pack's index in `packs` */
   #addPack(pack: string): number {
     this.#packNumbers.set(pack, this.packs.length);
     this.#firstRows.push(this.length);

@@ -14,7 +14,10 @@ import {
   withinLimit,
 } from './manifest.ts';
 
-/** The prefix of a manifest in format 2. A manifest in format 1 never begins so: it would have too many rows. */
+/**
+ * The prefix of a manifest in format 2. A manifest in format 1 never begins with these bytes, which would mean too
+ * many rows.
+ */
 const MARK = Uint8Array.of(0xff, 0xff, 0xff, 0xff);
 const PART_ITEMS = { min: 64, moreOnAverage: 128, max: 1024 };
 /** An item with more rows than this is split into segments of this many rows, each in a part of its own. */

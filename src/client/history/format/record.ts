@@ -15,7 +15,7 @@ export const RECORD_BYTES_MAX = 1 << 20;
 /** The most digests in `accepted` that fit into a record. */
 export const ACCEPTED_MAX = 10_000;
 const PADDING_STEP = 1024;
-/** The last time that a `Date` can show. */
+/** The latest time that a `Date` can represent. */
 const LAST_DATE_MS = 8.64e15;
 
 const WORD_BYTES = 32;
@@ -27,14 +27,14 @@ export const DATABASE_KEY_LENGTH_MAX = 1024;
  */
 export const MARK_LENGTH = { min: 16, max: 64 };
 
-/** Returns the number of a time's day, in UTC so that all devices agree. */
+/** Returns the day number of a time, in UTC so that all devices agree. */
 export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);
 
-/** Brings a time into the range of a record, so that a wrong clock never stops a backup. */
+/** Clamps a time to the range that a record allows, so that a wrong clock never stops a backup. */
 export const clampTime = (timeMs: number): number =>
   Math.min(Math.max(Math.floor(timeMs) || 0, 0), LAST_DATE_MS);
 
-/** The backup that first saw a state of the data. */
+/** The time and mark (lineage marker) of the first backup that had the data's current content. */
 export interface DataChange {
   readonly timeMs: number;
   readonly mark: string;
@@ -48,13 +48,13 @@ export interface SizedItem {
 /** How a snapshot relates to the snapshots that existed when it was made. */
 export interface Lineage {
   readonly device: string;
-  /** The device's random name, if the app has given it another. Two devices may have been given the same. */
+  /** The device's random name, set if the app supplied its own `device`, which two devices may share. */
   readonly installation?: string;
   /** The snapshot's parent, and further snapshots that it descends from, directly or not. */
   readonly continues: readonly string[];
   /** The other snapshots that had no descendant. A device expects to find them in the storage. */
   readonly rivals: readonly string[];
-  /** The last few marks in the snapshot's data. The last one identifies this snapshot. */
+  /** The last few marks (lineage markers) in the snapshot's data. The last one identifies this snapshot. */
   readonly marks?: readonly string[];
   /**
    * Ancestors that are protected from pruning, and left out of `continues`, until the app confirms a loss.
@@ -62,15 +62,15 @@ export interface Lineage {
   readonly held?: readonly string[];
   /** The snapshots in `held` that `Backups` protects only because whole files are gone. */
   readonly heldForFiles?: readonly string[];
-  /** The snapshots in `held` that stay a device's backup, as after a cancelled restore. Nobody is asked about them. */
+  /** The `held` snapshots that stay listed as a device's backup, as after a cancelled restore, with no alert. */
   readonly onOffer?: readonly string[];
   readonly change?: DataChange;
-  /** The marks of the other heads' last changes, if this data has them. */
+  /** The marks of the last changes in other heads (snapshots without descendants), if this data includes them. */
   readonly includes?: readonly string[];
   readonly appVersion?: string;
   /**
-   * Set if a restore has replaced this data with the snapshot that has `mark`. `ids` are the device's own
-   * backups from before.
+   * Set if a restore has replaced this data with the snapshot that has `mark`. `ids` are the device's own backups
+   * from before that restore.
    */
   readonly replaced?: { readonly ids: readonly string[]; readonly mark?: string };
   /** The item that is a SQLite database, with the size of its pages in use. */
@@ -79,7 +79,7 @@ export interface Lineage {
   readonly databaseKey?: string;
   /** Set if that database has damaged pages. */
   readonly isCorrupt?: boolean;
-  /** The number of SQLite's findings about those pages. */
+  /** The number of SQLite's findings about damaged pages. */
   readonly damage?: number;
   /** How many files and folders of the device a partial backup has skipped. */
   readonly skippedFiles?: number;
@@ -98,7 +98,7 @@ export interface SnapshotRecord {
   readonly manifest: Id;
   /** The secrets of earlier epochs, the newest first. */
   readonly earlier: readonly Id[];
-  /** The digests of the records under earlier keys that were there before the first one under this key. */
+  /** The digests of the records under earlier keys that existed before the first record under this key. */
   readonly accepted: readonly Id[];
   /** Absent in records of release 0.5. */
   readonly lineage?: Lineage;

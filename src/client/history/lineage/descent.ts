@@ -1,4 +1,4 @@
-/** Defines what a backup exchanges with the rules of lineage. */
+/** Defines the types that a backup and the lineage rules (rules.ts) pass to each other. */
 import type { Catalogue } from '../catalogue.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
@@ -20,7 +20,7 @@ export interface Base {
  */
 export type ReadBase = (id: string) => Promise<Base | undefined>;
 
-/** A snapshot whose chunks are stored. */
+/** The contents of a new snapshot whose chunks are uploaded. */
 export interface Contents {
   readonly manifest: Manifest;
   readonly skipped: readonly SkippedItem[];

@@ -1,5 +1,5 @@
 /**
- * Lists the devices' backups: the snapshots among which a restore chooses (docs/spec/history.md, "The devices'
+ * Lists the devices' backups: the snapshots that a restore can choose from (docs/spec/history.md, "The devices'
  * backups"). Pure.
  */
 import { type Entries, type Entry, heldBy, lineageOf, lineagesOf } from '../entry.ts';
@@ -13,7 +13,7 @@ interface Snapshots extends Entries {
   readonly expectedRivals: readonly string[];
 }
 
-/** Returns when a snapshot's data last changed. A record that does not say so gives its own time. */
+/** Returns when a snapshot's data last changed, or the snapshot's own time if its record does not say. */
 export const changeTimeOf = ({ lineage, timeMs }: SnapshotRecord): number =>
   lineage?.change?.timeMs ?? timeMs;
 

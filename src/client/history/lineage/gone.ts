@@ -1,4 +1,4 @@
-/** Measures what a snapshot has lost compared with its parent. Only names and sizes count. */
+/** Measures the data that a snapshot has lost compared with its parent, using only names and sizes. */
 
 import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
@@ -35,7 +35,7 @@ interface MeasuredLoss extends Loss {
   readonly isLarge: boolean;
 }
 
-/** Compares two snapshots without the items that the app has deleted. A database counts by its pages in use. */
+/** Compares two snapshots, ignoring items that the app deleted. A database's size is that of its pages in use. */
 export function measureLoss(
   parent: Measured,
   next: Measured,
@@ -47,7 +47,7 @@ export function measureLoss(
   if (parent.database && next.database?.name === parent.database.name && before.has(parent.database.name)) {
     before.set(parent.database.name, parent.database);
     after.set(next.database.name, next.database);
-    // Judge the database separately: next to many photos, even all of it is less than half of the bytes.
+    // Judge the database separately: next to many photos, even the whole database is less than half of the bytes.
     isDatabaseHalved = 2 * next.database.bytes < parent.database.bytes;
   }
   const gone = goneFrom({ items: before }, { items: after });

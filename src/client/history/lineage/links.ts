@@ -1,4 +1,4 @@
-/** Chooses the snapshots that a new record names. Every call reads the records, so they must stay small. */
+/** Chooses the snapshots that a new record refers to. Every call reads all records, so records must stay small. */
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { dayOf, type Lineage } from '../format/record.ts';
@@ -15,8 +15,8 @@ export const nameAncestors = ({ ancestry, records }: Catalogue, parents: readonl
     .slice(0, Math.min(parents.length, LIMITS.parents) + LIMITS.ancestors);
 
 /**
- * Chooses the other heads that a record names, the devices' backups first.
- * @returns the rivals that a device must expect to find
+ * Chooses the other heads (snapshots without descendants) that a record names, the devices' backups first.
+ * @returns the ids of these rival snapshots, which devices then expect to find in the storage
  */
 export function nameRivals(catalogue: Catalogue, continued: ReadonlySet<string>): string[] {
   const { entries, claimedAncestry, backups, expectedRivals } = catalogue;
@@ -29,8 +29,8 @@ export function nameRivals(catalogue: Catalogue, continued: ReadonlySet<string>)
 }
 
 /**
- * Extends the ancestors by those that this device's earlier snapshots of today name. A prune may remove all
- * of those snapshots at once, and an ancestor that only they name would then look like a device's backup.
+ * Adds the ancestors that this device's earlier snapshots of today name. A prune may remove all of those snapshots
+ * at once, and an ancestor that only they name would then look like a device's backup.
  */
 export function withEarlierDays(
   { entries, ancestry, records }: Catalogue,

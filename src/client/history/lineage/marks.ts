@@ -1,6 +1,6 @@
 /**
- * Uses the marks in a snapshot's data to decide which snapshots it descends from (docs/spec/history.md,
- * "Lineage").
+ * Uses the marks (lineage markers) in a snapshot's data to decide which snapshots it descends from
+ * (docs/spec/history.md, "Lineage").
  */
 import { fail } from '#protocol/base';
 import type { Catalogue } from '../catalogue.ts';
@@ -9,7 +9,7 @@ import { type Lineage, MARK_LENGTH } from '../format/record.ts';
 import { nameAncestors, nameRivals } from './links.ts';
 
 /**
- * How many marks a record keeps. The last one names the snapshot. The others show that a later call has an
+ * How many marks a record keeps. The last one identifies the snapshot. The others reveal when a later backup has an
  * older copy of the data.
  */
 const RECORDED_MARKS = 4;
@@ -35,7 +35,7 @@ interface Candidate {
   readonly isExact: boolean;
   /** The ancestors to protect, because the snapshot has lost too much of their data. */
   readonly holds: readonly string[];
-  /** The snapshot that the data was restored from. If it is from before a reset, no mark leads to it. */
+  /** The snapshot that the data was restored from. If it is from before a reset, it cannot be found by its mark. */
   readonly restoredFrom?: string | undefined;
 }
 
@@ -79,10 +79,11 @@ export function refuseUsedMark({ entries }: Catalogue, marks: readonly string[],
 /**
  * Returns the snapshots whose own mark is among these marks, the parent first.
  *
- * Limit: if a backup skipped the database, its snapshot holds the previous copy, which lacks the snapshot's
- * mark. Data that is restored from that snapshot does not lead back to it, so the snapshot stays a
- * backup of its own.
- * @param isKnown decides among snapshots with the same mark. (Attack: a thief makes a twin of the parent.)
+ * Limit: if a backup skipped the database, its snapshot holds the previous copy, which lacks the snapshot's mark.
+ * Data that is restored from that snapshot does not lead back to it, so the snapshot stays listed as a separate
+ * backup.
+ * @param isKnown decides among snapshots with the same mark. (Attack: a thief makes a snapshot with the parent's
+ *   mark.)
  */
 export function ancestorsOf(
   { entries }: Catalogue,
@@ -104,11 +105,13 @@ export function ancestorsOf(
 
 /** Lists the protected snapshots that a new one inherits from its parent. */
 function heldByParents(catalogue: Catalogue, ancestors: readonly Entry[], isKnown: IsKnown): string[] {
-  // Unless one is known, inherit from each snapshot with the parent's mark. (Attack: a thief's twin protects nothing.)
+  // If no snapshot with the parent's mark is known to be genuine, inherit from all of them. (Attack: a thief adds a
+  // snapshot with the same mark that protects nothing.)
   const twins = ancestors.filter((ancestor) => markOf(ancestor) === markOf(ancestors[0]));
   const parents = twins.some(isKnown) ? twins.filter(isKnown) : twins;
-  // Under an earlier key, inherit only what the marks confirm. Any other is a head, and so needs no protection.
-  // (Attack: a thief names another device's backup, which is then hidden, and later released.)
+  // From a parent under an earlier key, inherit only protected snapshots that the marks confirm as ancestors. Any
+  // other is a head, and so needs no protection. (Attack: a thief lists another device's backup as protected, which
+  // hides it, and later lets it expire.)
   return parents.flatMap(({ id }) =>
     heldBy(catalogue, [id]).filter(
       (held) => catalogue.keys.isCurrent(id) || ancestors.some((ancestor) => ancestor.id === held),

@@ -12,8 +12,8 @@ import { PIN_DAYS } from '../prune/pins.ts';
 import { nameRivals } from './links.ts';
 
 /**
- * Finds the backup of another device that only this data has grown from. The person may have tried a lost tablet's
- * backup, and then gone back to their own data.
+ * Finds another device's backup from which only this data descends. For example, the person may have restored a
+ * lost tablet's backup, and then gone back to their own data.
  */
 function originOf({ entries, ancestry }: Catalogue, replaced: Lineage): string[] {
   const own = ancestry.withAncestors(replaced.continues);
@@ -29,9 +29,9 @@ function originOf({ entries, ancestry }: Catalogue, replaced: Lineage): string[]
 
 /**
  * Turns an ordinary lineage into that of replaced data.
- * @param mark the mark of the snapshot that has taken the data's place
- * @param restoredFrom set if the data had itself been restored, and never backed up. That snapshot may be
- *   another device's last backup, which must stay on offer.
+ * @param mark the mark (lineage marker) of the snapshot that has replaced the data
+ * @param restoredFrom set if the data had itself been restored, and never backed up. That snapshot may be another
+ *   device's last backup, which must stay available for a restore.
  */
 export function asReplaced(
   catalogue: Catalogue,
@@ -43,7 +43,8 @@ export function asReplaced(
   const ended = lineage.continues.filter((id) => catalogue.ancestry.heads.includes(id) && !foreign.has(id));
   const kept = ended.length > 0 ? originOf(catalogue, lineage) : [];
   const ids = ended.filter((id) => !kept.includes(id));
-  // A backup that was only restored needs no protection, which would hide it until the person gives up its files.
+  // Do not protect a device's backup that was merely restored. Protection would hide it until the person gives up
+  // its files.
   const needsProtection = (id: string): boolean =>
     id !== restoredFrom || !catalogue.backups.some((backup) => backup.id === id);
   return {
@@ -56,7 +57,10 @@ export function asReplaced(
   };
 }
 
-/** Lists the replaced snapshots that a new backup descends from, with the backups that they have ended. */
+/**
+ * Lists the snapshots of replaced data that a new backup descends from, with the device's earlier backups that they
+ * supersede.
+ */
 export function replacedBefore(
   { entries, ancestry, keys }: Catalogue,
   next: { readonly marks: readonly string[]; readonly device: string },
@@ -64,12 +68,13 @@ export function replacedBefore(
 ): string[] {
   return entries.flatMap((entry) => {
     const { replaced, device, held = [], continues } = lineageOf(entry) ?? {};
-    // Release 0.8 would follow the links of a forged one.
+    // Skip a snapshot of replaced data that names ancestors: it is forged, and release 0.8 would follow those
+    // links.
     if (replaced === undefined || continues?.length || !ancestry.heads.includes(entry.id)) return [];
     const isOwn = device === next.device && (!replaced.mark || next.marks.includes(replaced.mark));
     // Follow the links only under the current key. (Attack: a thief names another device's backup there.)
     if (isOwn && keys.isCurrent(entry.id)) return [entry.id, ...replaced.ids];
-    // Its device may never back up again, so the backup of any other device lets it expire.
+    // The snapshot's device may never back up again, so after `PIN_DAYS` any other device's backup lets it expire.
     const isOld = nowMs - (entry.record?.content.timeMs ?? nowMs) > PIN_DAYS * DAY_MS;
     return isOld && held.length === 0 ? [entry.id] : [];
   });

@@ -22,7 +22,10 @@ import { ancestorsOf, type IsKnown, lineageByMarks, refuseUsedMark } from './mar
 import { findPredecessor } from './unmarked.ts';
 import { lineageWithPolicy } from './with-policy.ts';
 
-/** The most protected snapshots that a backup reads, and the most pinned ones. Each takes time and memory. */
+/**
+ * The maximum number of protected snapshots that a backup reads, and likewise of pinned ones. Each costs time and
+ * memory.
+ */
 const KEPT_BASES_MAX = 3;
 /**
  * Once `Backups` protects this many snapshots, further vanished files stay in the new snapshot instead. Every
@@ -133,7 +136,7 @@ export class LineageRules {
     );
     const damage = (await policy?.damage) ?? 0;
     const damageBefore = before?.lineage?.damage ?? 0;
-    // Ask about further damage only once the earlier question is answered. Until then no such snapshot expires.
+    // Report further corruption only after the earlier alert is answered. Until then, no corrupt snapshot expires.
     const isAsked = damageBefore > 0 && policy?.heldForRollback.some((id) => id !== parent?.id);
     const isCorruption = before !== undefined && damage > damageBefore && !isAsked;
     const loss = { ...measured, ...(isCorruption && { isCorruption, needsRollback: true }) };

@@ -1,7 +1,7 @@
 /**
- * Relates a device's first backup with marks to the snapshots of releases 0.5 and 0.6, which have none.
- * Nothing proves that the data has grown from such a snapshot. So the backup never descends from it, and it
- * stays until the app names it in `replaces`.
+ * Relates a device's first backup with marks (lineage markers) to the snapshots of releases 0.5 and 0.6, which have
+ * none. Nothing proves that the data descends from such a snapshot. So the backup never counts as its descendant,
+ * and the snapshot stays until the app names it in `replaces`.
  */
 
 import type { Catalogue } from '../catalogue.ts';
@@ -10,7 +10,7 @@ import type { Setup } from '../session.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
 import type { Base, ReadBase } from './descent.ts';
 
-/** Notes that the device reads from this snapshot, if that has no marks to show it later. */
+/** Records that the device reads from this snapshot, if the snapshot has no marks that would show this later. */
 export async function noteReading({ activity }: Setup, entry: Entry): Promise<void> {
   if (markOf(entry) === undefined) await activity.update(() => ({ unmarkedSource: entry.id }));
 }

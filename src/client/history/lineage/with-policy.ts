@@ -17,7 +17,7 @@ interface Draft extends Contents {
   readonly isKnown: IsKnown;
   readonly replaces: readonly string[];
   readonly parent: Base | undefined;
-  /** The snapshots to protect because of what this backup has found gone. */
+  /** The snapshots to protect because this backup found data missing. */
   readonly holds: readonly string[];
   readonly needsRollback: boolean;
   readonly damage: number;
@@ -32,7 +32,7 @@ function lastChangeOf({ change, database, mainName }: BackupPolicy, draft: Draft
   return change && isSame() ? change : { timeMs: clampTime(nowMs), mark: marks[marks.length - 1] as string };
 }
 
-/** Notes why each snapshot is protected, unless it is for a rollback. */
+/** Records why each snapshot is protected. Those that are protected for a rollback are in neither list. */
 function reasonsFor(
   held: readonly string[],
   inherited: readonly Lineage[],
@@ -52,8 +52,8 @@ function reasonsFor(
 }
 
 /**
- * Lists the ancestors that the parent keeps on offer although their own device has continued them. That device's
- * later backup is on offer, and has their files.
+ * Lists the ancestors that the parent keeps listed as a device's backup, although their own device has since made a
+ * descendant. That later backup is listed instead, and has their files.
  */
 function continuedElsewhere(catalogue: Catalogue, { parent, marks }: Draft): string[] {
   const { entries, ancestry, keys } = catalogue;

@@ -13,9 +13,8 @@ import { nodePrimitives } from './primitives.ts';
 /** Options of `openBackups` in Node. */
 export interface NodeBackupsOptions extends BackupsOptions {
   /**
-   * The folder for this device's name and an encrypted cache, for one person and one folder. It must reach no
-   * other device. By default it is below `holdfast-client` in the user's folder for the state of
-   * applications.
+   * The folder for this device's name and an encrypted cache, for one person and one folder. It must never be
+   * copied to another device. By default it is below `holdfast-client` in the user's application state folder.
    */
   readonly stateFolder?: string;
 }

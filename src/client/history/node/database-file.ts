@@ -4,9 +4,9 @@ import { closeSync, fstatSync, openSync, readSync, statSync, writeFileSync } fro
 const PIECE_BYTES = 1 << 20;
 
 /**
- * The open descriptors of databases, by path. A process that closes any descriptor of a file loses all its
- * POSIX locks on it. Another process could then delete the write-ahead log under the app. So a descriptor
- * stays open until its path names another file.
+ * The open descriptors of databases, by path. A process that closes any descriptor of a file loses all its POSIX
+ * locks on it. Another process could then delete the write-ahead log under the app. So a descriptor stays open
+ * until its path points to another file.
  */
 const descriptors = new Map<string, number>();
 

@@ -102,7 +102,7 @@ async function readFromPipe(fd: number, buffer: Uint8Array): Promise<number> {
   return (await readAsync(fd, buffer, 0, buffer.length, null)).bytesRead;
 }
 
-/** The buffer of the last read. Allocating one takes as long as reading a small file. */
+/** The buffer of the last read, kept for reuse. Allocating one takes as long as reading a small file. */
 const spareBuffers: Uint8Array[] = [];
 
 async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
@@ -181,7 +181,7 @@ export const nodeFileSystem: FileSystem = {
   append,
   copy: copyDatabaseFile,
   readDatabase: readDatabaseFile,
-  // Open it for writing, or SQLite would leave a write-ahead log beside it.
+  // Open the copy for writing. Otherwise SQLite would leave a write-ahead log next to it.
   queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
   rename: (from, to) => whenUnlockedSync(() => renameSync(from, to)),
   remove: (path) => whenUnlockedSync(() => remove(path)),

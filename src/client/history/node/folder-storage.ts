@@ -9,8 +9,8 @@ import { type ByteRange, type HistoryStorage, isObjectName, type StoredObject } 
 
 const TEMPORARY = '.holdfast-upload-';
 /**
- * The age at which a temporary file is removed. If a wrong clock removes that of a running put, the put
- * fails, and nothing is lost.
+ * The age at which a temporary file is removed. If a wrong clock causes the file of a running put to be removed,
+ * the put fails, and nothing is lost.
  */
 const ABANDONED_MS = 3_600_000;
 const CODES: Readonly<Record<string, Code>> = {
@@ -28,8 +28,8 @@ const CODES: Readonly<Record<string, Code>> = {
 };
 
 /**
- * Keeps a history in a folder. Devices may share it only if each sees the others' files at once, which is not so
- * where a cloud drive synchronises it.
+ * Keeps a history in a folder. Devices may share it only if each sees the others' files at once, which is not the
+ * case in a folder that a cloud drive synchronises.
  * @param folder created if it is missing
  * @returns a storage for `openHistory`
  * @throws nothing; its calls throw `path`, `disk-full` or `unreachable`

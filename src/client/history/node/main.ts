@@ -1,3 +1,5 @@
-/** `@holdfast/client/history` as Node imports it: `openHistory` has the primitives of this platform. */
+/**
+ * The Node entry point of `@holdfast/client/history`. Its `openHistory` uses Node's cryptography and compression.
+ */
 export * from '../index.ts';
 export { openHistory } from './primitives.ts';

@@ -23,7 +23,8 @@ export function hasUnfinishedRestore(folder: string): boolean {
  * @param snapshot from `History.open`
  * @param folder created if it is missing
  * @param options which items, a signal, and progress
- * @returns the items that are damaged, or whose place has another file or a database's log, or lies behind a link
+ * @returns the items that could not be restored: they are damaged, another file or a database's log is in the way,
+ *   or their path leads through a link
  * @throws `unreachable`, `aborted`; errors of the file system
  * @example
  * const { failed } = await restoreToFolder(await history.open(), 'data');

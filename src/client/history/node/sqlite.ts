@@ -1,4 +1,4 @@
-/** Lends a connection of node:sqlite or better-sqlite3 to `Backups`. */
+/** Makes a node:sqlite or better-sqlite3 connection available to `Backups`. */
 import { fileURLToPath } from 'node:url';
 import { fail } from '#protocol/base';
 import type { AppDatabase } from '../backups/options.ts';
@@ -8,7 +8,7 @@ import { queryInThread } from './query-in-thread.ts';
 export interface SqliteConnection {
   /** Compiles one statement. */
   prepare(sql: string): {
-    /** Only better-sqlite3 has it, and refuses `all` if it is false. */
+    /** Whether the statement returns rows. Only better-sqlite3 has it, and refuses `all` if it is false. */
     readonly reader?: boolean;
     /** Runs the statement, and returns its rows. */
     all(): unknown[];
@@ -29,7 +29,7 @@ export interface SqliteOptions {
   readonly library?: string | undefined;
 }
 
-/** Each library spells the option in its own way. */
+/** The option for a read-only connection, which each library spells differently. */
 const READ_ONLY = { node: { readOnly: true }, better: { readonly: true, timeout: 0 } };
 
 type Use = Parameters<NonNullable<AppDatabase['withReader']>>[0];
@@ -83,11 +83,12 @@ function query(connection: SqliteConnection, sql: string): object[] {
 }
 
 /**
- * Makes the option `database` of `openBackups`. A restore closes the connection for a moment, so the app must have no other.
+ * Makes the option `database` of `openBackups`. A restore closes the connection for a moment, so the app must have
+ * no other connection.
  * @param connection the app's open connection
  * @param reopen opens the database after a restore, and returns the connection that the app uses from then on
- * @param options what better-sqlite3 needs
- * @returns the database, as `Backups` borrows it
+ * @param options the module path that better-sqlite3 needs
+ * @returns the value for the option `database`
  * @throws `configuration` if the database is in memory, or `library` is not that of the connection
  * @example
  * import { DatabaseSync } from 'node:sqlite';

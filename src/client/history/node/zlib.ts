@@ -7,15 +7,15 @@ import { promisify } from 'node:util';
 import { constants, createDeflateRaw, type DeflateRaw, inflateRaw, inflateRawSync } from 'node:zlib';
 
 /**
- * The most streams at once. These keep the threads busy, and more would push each other's tables out of the
- * CPU's cache.
+ * The maximum number of concurrent streams. This keeps the threads busy, and more streams would evict each other's
+ * tables from the CPU cache.
  */
 const STREAMS_MAX = 8;
 /** A full flush ends each write at a byte boundary, and keeps later writes from referring to it. */
 const STREAM_OPTIONS = { level: 1, flush: constants.Z_FULL_FLUSH, chunkSize: 128 << 10 };
 /** An empty last block (RFC 1951, section 3.2.3), which makes a flushed write a complete DEFLATE stream. */
 const LAST_BLOCK = Buffer.of(0x03, 0x00);
-/** How a result of `deflate` ends. Without their last blocks, such results can be joined into one stream. */
+/** The last bytes of each `deflate` result. Without their last blocks, such results can be joined into a stream. */
 const JOINABLE_END = Buffer.of(0x00, 0x00, 0xff, 0xff, ...LAST_BLOCK);
 /** The header of an uncompressed block of eight bytes (section 3.2.4). */
 const SEPARATOR_HEADER = Buffer.of(0x00, 0x08, 0x00, 0xf7, 0xff);
@@ -36,7 +36,7 @@ function deflateWith(stream: DeflateRaw, data: Uint8Array): Promise<Uint8Array> 
     const collect = (piece: Buffer): number => pieces.push(piece);
     stream.on('data', collect).on('error', reject);
     stream.write(data, (error) => {
-      // The error event follows.
+      // Leave the error to the stream's `error` event, which follows and rejects the promise.
       if (error) return;
       stream.off('data', collect).off('error', reject);
       resolve(Buffer.concat([...pieces, LAST_BLOCK]));
@@ -67,7 +67,7 @@ interface Compressed {
 /**
  * Inflates joinable chunks in one call. A random separator follows each, so that a chunk of the wrong size
  * cannot change the result of the next one.
- * @returns nothing unless each chunk has exactly its `bytesMax`
+ * @returns an empty list unless each chunk inflates to exactly its `bytesMax`
  */
 async function inflateJoined(chunks: readonly Compressed[]): Promise<Uint8Array[]> {
   const bytes = chunks.reduce((sum, { bytesMax }) => sum + bytesMax + SEPARATOR_BYTES, 0);
@@ -88,7 +88,7 @@ async function inflateJoined(chunks: readonly Compressed[]): Promise<Uint8Array[
   return results;
 }
 
-/** The chunks that are being gathered, until the caller has passed all that it has. */
+/** The batch being collected. It runs on the next tick, when the caller has passed all chunks that it has. */
 let batch:
   | { readonly chunks: Compressed[]; bytes: number; readonly results: Promise<Uint8Array[]> }
   | undefined;

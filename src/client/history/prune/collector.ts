@@ -14,7 +14,7 @@ import { activePins, PIN_DAYS, type Pin } from './pins.ts';
 import { foreignManifests, sharedPacks } from './shared-packs.ts';
 
 export interface Removal {
-  /** The oldest of the snapshots that are kept because they are new. */
+  /** The new floor: the oldest of the snapshots that `keep` retains. Older snapshots may be pruned. */
   readonly floor?: string | undefined;
   /** The snapshots that expire. The floor marker tells devices that they were pruned, and not lost. */
   readonly expired: readonly string[];
@@ -102,8 +102,8 @@ export class Collector {
   }
 
   /**
-   * Writes the floor and the tombstones, and notes what to remove. The markers come first, so that no device
-   * thinks that the storage hides these snapshots.
+   * Writes the floor and tombstone markers, and records which snapshots to remove. The markers come first, so that
+   * no device concludes that the storage is hiding these snapshots.
    */
   async #announce({ floor, expired, deleted }: Removal): Promise<void> {
     const { keys, floors, tombstones, entries, records, manifests } = this.#catalogue;

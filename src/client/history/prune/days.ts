@@ -28,7 +28,10 @@ interface Run {
   readonly continued: Set<string>;
 }
 
-/** A head and its ancestors: what the person sees as one device. Names do not tell, because clones share them. */
+/**
+ * A head (a snapshot without descendants) and its ancestors, which the person sees as one device. Device names
+ * cannot be used for this, because cloned devices share them.
+ */
 interface Line {
   readonly days: Set<string>;
   /** Each device's runs so far, the most recently added first. */

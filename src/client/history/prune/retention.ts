@@ -27,8 +27,8 @@ function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Hea
   return {
     opens: async (entry) => (await read.extentsOf(entry)) !== undefined,
     isIntact,
-    // A snapshot below the floor is not good: its record may have arrived so late that another prune is
-    // deleting its manifest.
+    // A snapshot older than the prune floor does not count as good: its record may have arrived so late that
+    // another prune is deleting its manifest.
     isGood: async (entry) =>
       (!catalogue.isBelowFloor(entry.id) || expectedRivals.includes(entry.id)) && isIntact(entry),
   };
@@ -60,8 +60,8 @@ export async function chooseRemoval(
   /** The good snapshots so far, and all their ancestors. */
   const continued = new Set<string>();
   /**
-   * Tells whether a snapshot can expire because it is untrusted or broken. But one that an earlier prune has
-   * kept is a device's backup, even if its record does not open just now.
+   * Tells whether a snapshot can expire because it is untrusted or broken. A snapshot that an earlier prune has
+   * kept must stay: it is a device's backup, even if its record cannot be read now.
    */
   const isWorthless = ({ id, status }: Entry): boolean =>
     status === 'untrusted' ||

@@ -16,8 +16,8 @@ const recordedFor = ({ entries }: Catalogue, manifests: string): Lineage['shared
     .find((shared) => shared?.manifests === manifests);
 
 /**
- * Returns what a new record notes about manifests under unknown keys: the last pack at the time when they
- * were first seen. No manifest names a pack that was made after it.
+ * Returns the data that a new record stores about manifests under unknown keys: the newest pack at the time when
+ * they were first seen. A manifest cannot name a pack that was made after it.
  */
 export function describeSharing(catalogue: Catalogue): Pick<Lineage, 'shared'> {
   const { keys, inventory } = catalogue;

@@ -23,19 +23,22 @@ export interface BucketOptions extends TransportOptions {
   readonly sessionToken?: string | undefined;
   /**
    * Whether the bucket keeps old versions. By default the server asks the bucket, and refuses uploads and deletions
-   * unless it does. `false` accepts that a stolen login can destroy a history. Pass `true` only if the access
-   * key may not ask.
+   * unless it does. `false` accepts that a stolen login can destroy a history. Pass `true` only if the access key
+   * lacks permission to ask.
    */
   readonly isVersioned?: boolean | undefined;
 }
 
-/** A bucket whose versioning is `suspended` has old versions, but keeps no new ones, or not under all prefixes. */
+/**
+ * The bucket's versioning state. `suspended` means that it has old versions, but keeps no new ones, or not under
+ * all prefixes.
+ */
 export type Versioning = 'on' | 'suspended' | 'off' | 'unknown';
 
 type How = Pick<Sending, 'expected' | 'signal'>;
 type Query = Readonly<Record<string, string | undefined>>;
 const NOT_IMPLEMENTED = 501;
-/** Amazon S3 refuses a signature whose time is off by more than this. Garage takes one from the future. */
+/** The allowed clock skew. Amazon S3 refuses a signature whose time is off by more. Garage accepts future times. */
 const CLOCK_SKEW_MAX_MS = 900_000;
 
 /**
@@ -54,7 +57,7 @@ export const listQuery = (prefix: string, continuationToken: string | undefined)
   'continuation-token': continuationToken,
 });
 
-/** Asks for a page of all versions, which begins where the given page has ended. */
+/** Builds the query for the page of object versions that follows `lastPage`. */
 const versionsQuery = (prefix: string, lastPage = ''): Query => ({
   versions: '',
   prefix,
@@ -118,8 +121,8 @@ export class Bucket {
 
   /**
    * Asks the bucket whether it keeps old versions.
-   * @returns `unknown` if the key may list this prefix, but may not ask about the bucket
-   * @throws `configuration` if it may do neither
+   * @returns `unknown` if the access key may list this prefix, but may not read the bucket's versioning
+   * @throws `configuration` if the access key may do neither
    */
   async versioning(prefix: string, signal?: AbortSignal): Promise<Versioning> {
     try {
@@ -188,8 +191,8 @@ export class Bucket {
   }
 
   /**
-   * Chooses the listing that shows all that a prefix holds. If the bucket has versions, `isVersioned: false` does
-   * not count, because an app may have kept it after it turned versioning on.
+   * Chooses the kind of listing that shows everything under a prefix. If the bucket has versions,
+   * `isVersioned: false` is ignored, because an app may have left that option set after turning versioning on.
    * @returns a function that gives the query for the page after a given one
    */
   async #queryForAll(prefix: string): Promise<(lastPage: string) => Query> {

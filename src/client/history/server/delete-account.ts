@@ -27,19 +27,19 @@ export interface DeletionRequest {
   readonly outcome?: DeletionOutcome;
   /** The time from which a call can delete, in milliseconds since 1970. It can move to a later time. */
   readonly dueAtMs?: number;
-  /** How often the request has been saved. Absent means 0. */
+  /** How many times the request has been saved. Absent means 0. */
   readonly revision?: number;
   /** The secret id of the announcement at the nodes. */
   readonly id?: string;
   /** The secret handle of that announcement. Absent if no fleet had a key. */
   readonly handle?: string;
-  /** Set once no fleet had a key. From then on the request deletes no key. */
+  /** Set once a call has found that no fleet has a key. From then on, the request never deletes a key. */
   readonly hasNoKey?: true;
   /** When the user's newest object was written, as the first call found it. */
   readonly lastUploadMs?: number;
 }
 
-/** What `deleteAccount` needs of the app's backend. */
+/** The functions that `deleteAccount` needs from the app's backend. */
 export interface DeletionBackend {
   /** Gives the profile, and a `login` that signs a token for this user. */
   optionsFor(user: string): ConnectOptions;
@@ -50,8 +50,8 @@ export interface DeletionBackend {
    */
   notify(user: string, dueAtMs: number): Promise<void>;
   /**
-   * Replaces the stored request in one atomic step, but only if that exists and has the revision `replaces`.
-   * @returns whether it has replaced it
+   * Atomically replaces the stored request, but only if it exists and has the revision `replaces`.
+   * @returns whether the request was replaced
    */
   save(request: DeletionRequest, replaces: number): Promise<boolean>;
 }
@@ -62,7 +62,7 @@ const count = v.exactOptional(v.int(0));
 const text = v.exactOptional(v.nonEmptyText());
 const requestSchema: v.Schema<Omit<DeletionRequest, 'outcome'>> = v.looseObject({
   user: v.nonEmptyText(),
-  // The sample of release 0.8 has stored other outcomes.
+  // Accept any string, because the sample backend of release 0.8 stored other outcomes.
   outcome: text,
   dueAtMs: v.exactOptional(v.int(1)),
   revision: count,
@@ -73,7 +73,7 @@ const requestSchema: v.Schema<Omit<DeletionRequest, 'outcome'>> = v.looseObject(
 });
 
 /**
- * Takes a request to delete an account one step further. Call it when the person asks, and then daily, until the
+ * Advances a request to delete an account by one step. Call it when the person asks, and then daily, until the
  * request has an outcome. If it throws, call it again later with the stored request.
  * @param request as it is stored now
  * @param backend the login, the backups, the message to the person, and the database
@@ -137,7 +137,8 @@ class Deletion {
     if (hasNoKey) return this.#continueWithoutKey(account);
     const announced = await account.announceDeletion(id);
     if (announced.kind === 'nothing') {
-      // Save this before the person is promised 30 days. A key that comes back must not be deleted after a week.
+      // Save this before the person is promised 30 days. Otherwise a key that reappears could be deleted after only
+      // a week.
       await this.#save({ hasNoKey: true });
       return this.#continueWithoutKey(account);
     }
@@ -152,14 +153,14 @@ class Deletion {
     return this.#save({ dueAtMs: this.#nowMs() + Math.ceil(1000 * state.secondsLeft) });
   }
 
-  /** Checks that there is still no key and no new object. It then notifies the person, or deletes what is due. */
+  /** Checks that there is still no key and no new object. Then notifies the person, or deletes backups if due. */
   async #continueWithoutKey(account: AccountManager): Promise<DeletionRequest> {
     const { user, dueAtMs, lastUploadMs = 0 } = this.#request;
-    // Only read: an announcement would begin to delete a key that the request has never covered. The reading
-    // throws if a fleet that may have a key does not answer.
+    // Only read the account: an announcement would start deleting a key that the request never covered. The read
+    // throws if a fleet that may have a key is unreachable.
     const { isEmpty } = await account.read({ isThorough: true });
     if (!isEmpty) return this.#save({ outcome: 'changed' });
-    // Both upload times are those of the bucket's clock. The listing also checks this machine's clock.
+    // Both upload times come from the bucket's clock. The listing also checks this machine's clock against it.
     if ((await this.#lastUploadMs()) > lastUploadMs) return this.#save({ outcome: 'in-use' });
     if (dueAtMs !== undefined)
       return this.#nowMs() < dueAtMs ? this.#request : this.#deleteBackups(lastUploadMs);

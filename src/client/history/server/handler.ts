@@ -16,7 +16,7 @@ export interface HistoryHandlerOptions {
   readonly bucket: BucketOptions;
   /** How much a user may store. `Infinity` sets no limit. */
   readonly quotaBytes: number | ((user: string) => number | Promise<number>);
-  /** Gives a user's folder in the bucket, if you have a layout already. No user's folder may lie in another's. */
+  /** Returns a user's folder in the bucket, if you already have a layout. It must not be inside another's. */
   readonly folderOf?: (user: string) => string;
 }
 
@@ -25,7 +25,8 @@ export interface HistoryHandler {
   /**
    * Answers a request of `serverStorage`.
    * @param request the POST that `serverStorage` sent, with its body unread
-   * @param user who your login says has sent it: any id that never changes. Without one the answer is 401.
+   * @param user the id of the user that your login has authenticated. It must never change. Without one, the answer
+   *   is 401.
    * @returns the response to send. Uploads and deletions get 503 unless the bucket keeps old versions.
    * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is not a string, or
    *   too long
@@ -50,8 +51,9 @@ export interface HistoryHandler {
   lastUploadMs(user: string): Promise<number>;
 
   /**
-   * Deletes all that a user has stored, with earlier versions, at once. Nothing undoes it, so never call it for a
-   * login alone. The function `deleteAccount` calls it when that is safe.
+   * Immediately deletes everything that a user has stored, including earlier versions. This cannot be undone, so
+   * never call it on the strength of a login alone. The top-level function `deleteAccount` calls it when it is
+   * safe.
    * @param user the user's id
    * @param options with `lastUploadMs`, it stops when it finds a newer object, and throws `superseded`
    * @throws as `usedBytes`. It may then be called again.
@@ -63,7 +65,8 @@ const BODY_BYTES_MAX = 100_000;
 /** The longest name, because MinIO stores each part of a key as a file name. */
 const NAME_LENGTH_MAX = 255;
 /**
- * How far a backup that drops items may exceed the quota. It must be written before a prune can delete them.
+ * The factor by which a backup that drops items may exceed the quota. Such a backup must be written before a prune
+ * can delete those items.
  */
 const RESERVE_FACTOR = 1.1;
 
@@ -138,7 +141,8 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
   async function answer(user: string, requests: readonly SigningRequest[]): Promise<Response> {
     const prefix = prefixOf(user);
     const writes = requests.filter(({ operation }) => operation === 'put' || operation === 'delete');
-    // A device appends requests that it may need later, and those include deletions. They must not fail a download.
+    // Devices append requests that they may need later, including deletions. Those must not make a download fail,
+    // so a deletion counts as a write only if it is the first request.
     const isWrite = writes.some((write) => write.operation === 'put' || write === requests[0]);
     const { keepsDeleted, refusal } = await versioning.policy(prefix, isWrite);
     // Without URLs in the answer, the device retries.

@@ -1,5 +1,5 @@
 /**
- * What the app's server needs for histories: `@holdfast/client/history/server`.
+ * The server side of histories, for the app's backend: `@holdfast/client/history/server`.
  * @module client-history-server
  */
 export type { BucketOptions } from './bucket.ts';

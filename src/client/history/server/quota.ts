@@ -1,4 +1,7 @@
-/** Counts what a user has stored, and what was signed and may still arrive. The bucket is the only database. */
+/**
+ * Tracks each user's quota: the stored objects, plus signed uploads that may still arrive. It needs no database
+ * besides the bucket.
+ */
 import { URL_LIFETIME_MS } from '../storage/signing-api.ts';
 import type { StoredObject } from '../storage/storage.ts';
 import type { Bucket } from './bucket.ts';
@@ -8,7 +11,7 @@ import type { Bucket } from './bucket.ts';
  * object that it deletes, even with a full quota, so only their number is limited.
  */
 const SPARE_MARKERS = 10_000;
-/** The least size that an object is charged with. No history has a smaller object that is not empty. */
+/** The minimum size charged for an object. No history has a smaller non-empty object. */
 const OBJECT_BYTES_MIN = 1024;
 /** How long a count is reused. For that long, uploads that another process has signed stay unnoticed. */
 const RECOUNT_MS = 60_000;

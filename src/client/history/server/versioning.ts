@@ -7,7 +7,10 @@ import { URL_LIFETIME_MS } from '../storage/signing-api.ts';
 import type { Bucket, Versioning } from './bucket.ts';
 
 export interface WritePolicy {
-  /** Whether deleted objects may stay. It is true in doubt, so that no device says that deleted data is gone. */
+  /**
+   * Whether deleted objects may remain as old versions. If unknown it is true, so that no device wrongly claims
+   * that deleted data is gone.
+   */
   readonly keepsDeleted: boolean;
   /** Why uploads and deletions are refused, in words for the developer. */
   readonly refusal?: string;
@@ -15,7 +18,7 @@ export interface WritePolicy {
 
 export const BUCKET_SILENT = 'the bucket does not answer';
 
-/** How long a download waits for the bucket's answer, which it does not need. */
+/** How long a download waits for the bucket's versioning status, which downloads do not need. */
 const DOWNLOAD_PATIENCE_MS = 3000;
 
 const refusalFor = (cause: string, remedy: string): string =>
@@ -48,7 +51,7 @@ export class VersioningCheck {
   readonly #isVersioned: boolean | undefined;
   #last: { readonly policy: WritePolicy; readonly atMs: number } | undefined;
 
-  /** @param isVersioned what the developer has said, which replaces the question to the bucket */
+  /** @param isVersioned the developer's setting. If it is given, the bucket is not asked. */
   constructor(bucket: Bucket, isVersioned: boolean | undefined) {
     this.#bucket = bucket;
     this.#isVersioned = isVersioned;

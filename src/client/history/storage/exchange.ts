@@ -12,7 +12,10 @@ export interface TransportOptions {
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** How long one request may take: five minutes by default. */
   readonly timeoutMs?: number;
-  /** How long a request may be silent: 20 seconds by default. Pass `Infinity` if your `fetch` returns only whole downloads. */
+  /**
+   * How long a request may go without receiving data: 20 seconds by default. Pass `Infinity` if your `fetch`
+   * returns only complete downloads.
+   */
   readonly idleMs?: number;
 }
 
@@ -43,8 +46,8 @@ const BROKEN_TRANSFER = /RequestTimeout|IncompleteBody|(Bad|Invalid)Digest|Check
 const NO_ROOM = /QuotaExceeded|quota is reached|StorageFull/;
 
 /**
- * Sends a request, and throws unless it succeeds. Errors never quote the URL, which is a credential. Their
- * evidence `mayArrive` says that the outcome is unknown.
+ * Sends a request, and throws unless it succeeds. Errors never quote the URL, which is a credential. The evidence
+ * `mayArrive` means that the request may still take effect.
  */
 export async function exchange(options: TransportOptions, url: string, sending: Sending): Promise<Answer> {
   const { failure, expected = [], signal } = sending;

@@ -48,8 +48,8 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
   }
 
   /**
-   * Checks a doubtful answer against the store's listing. Any web server could have sent a whole object, or a
-   * 404 without S3's code.
+   * Checks a suspicious response against the store's listing. A whole object, or a 404 without S3's error code,
+   * could have come from any web server.
    */
   async function isFromStore({ operation, name }: StorageRequest, answer: Answer, call: Call) {
     const { status, body } = answer;

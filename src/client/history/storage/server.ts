@@ -18,8 +18,8 @@ export interface ServerStorageOptions extends TransportOptions {
 }
 
 /**
- * How many objects of each listing get their URLs signed ahead. A scheduled backup reads or deletes only the
- * newest few, and the oldest day.
+ * How many objects of each listing get their URLs signed in advance. A scheduled backup reads or deletes only the
+ * newest few, and those of the oldest day.
  */
 const SIGNED_AHEAD = { newest: 16, oldest: 2 };
 
@@ -65,7 +65,7 @@ export function serverStorage(options: ServerStorageOptions): HistoryStorage {
     const request = { ...given, freesSpace, sha256: digest && toBase64(digest) } as SigningRequest;
     if (isRetry) batcher.forget(request);
     const url = await batcher.urlOf(request, signal);
-    // Set `tries`, because a retry would get the same answer.
+    // Set the evidence `tries`, which stops retries, because a retry would get the same answer.
     if (!url && refusal !== undefined)
       fail('unreachable', `the app's server answers: ${refusal}`, { status: UNAVAILABLE, tries: 1 });
     if (!url) fail('disk-full', `the quota has no room for ${given.name}: prune, or back up less`);

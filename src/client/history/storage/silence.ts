@@ -15,8 +15,8 @@ export class Traffic {
   /** False once a response had no body stream. A download then shows no progress until it has ended. */
   showsProgress = true;
   /**
-   * True if the last upload was overdue. The link may be slower than assumed, so the next one is not aborted
-   * for that.
+   * True if the last upload exceeded its time limit. The link may be slower than assumed, so the next upload is not
+   * aborted for being late.
    */
   isUploadOverdue = false;
 }

@@ -16,7 +16,7 @@ export interface ByteRange {
 
 /** Options of every call of a storage. */
 export interface StorageCallOptions extends CallOptions {
-  /** The pauses that the history makes before its retries, for a storage that repeats requests by itself. */
+  /** The history's retry delays, for a storage that retries requests itself. */
   readonly retryDelaysMs?: readonly number[];
 }
 

@@ -1,4 +1,4 @@
-/** Gets signed URLs with few calls: it joins concurrent requests, asks ahead, and uses a URL more than once. */
+/** Gets signed URLs with few calls: it batches concurrent requests, prefetches likely URLs, and reuses URLs. */
 import { sleep } from '../../transport/abort.ts';
 import { BATCH_MAX, type SigningRequest, URL_LIFETIME_MS } from './signing-api.ts';
 

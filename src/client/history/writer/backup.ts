@@ -25,7 +25,7 @@ import { Upload, type Uploaded } from './upload.ts';
 
 const TRIES = 4;
 
-/** `policy` is what `Backups` knows about the data. */
+/** `policy` carries the extra information that `Backups` has about the data. */
 type Options = Partial<BackupOptions> & { readonly policy?: BackupPolicy };
 type Items = Iterable<Item> | AsyncIterable<Item>;
 
@@ -51,8 +51,8 @@ export async function backUp(session: Session, given: Items, options: Options = 
     device: setup.device ?? device,
     installation: device,
   });
-  // Name the queue after the device name in the saved state, if there is one. An app may open a new `History`
-  // for each call, and nothing else shows that two of them are the same.
+  // Name the queue after the device name in the saved state, if there is one. An app may open a new `History` for
+  // each call, and nothing else shows that two of those objects are the same history.
   return inTurn(
     `backup ${setup.hasState ? device : keyId}`,
     () => run(session, given, rules, options),

@@ -1,6 +1,6 @@
 /**
- * Finds chunks in the storage, passes those that it lacks to the packer, and adds their rows to the manifest.
- * The backup reads on while chunks are compressed, so that a platform can use several cores.
+ * Finds chunks in the storage, passes those that it lacks to the packer, and adds their rows to the manifest. The
+ * backup keeps reading while chunks are compressed, so that a platform can use several cores.
  */
 import { inBackground } from '../concurrency.ts';
 import { type Block, type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
@@ -25,7 +25,7 @@ interface NewChunk {
   readonly inPlace: boolean;
   /** The size of its content. */
   readonly bytes: number;
-  /** What goes into the pack. It is a promise until the compression has ended. */
+  /** The bytes to store in the pack. It is a promise until compression has finished. */
   stored: Uint8Array | Promise<Uint8Array>;
   /** Whether `stored` may be freed. If not, it is the caller's buffer. */
   readonly isCopy: boolean;
@@ -52,7 +52,7 @@ export class ChunkWriter {
     this.#packer = packer;
   }
 
-  /** The number of rows, including those that wait. */
+  /** The number of rows, including those that are still queued. */
   get rowCount(): number {
     return this.rows.length + this.#waiting.length;
   }
@@ -134,7 +134,7 @@ export class ChunkWriter {
 
   async #pack({ hash, inPlace, stored, isCopy }: NewChunk): Promise<Chunk> {
     const bytes = await stored;
-    // Look again, because a chunk that waited before this one may be the same.
+    // Look up the hash again, because an identical chunk may have been queued before this one.
     let chunk = this.#added.find(hash);
     if (chunk === undefined) {
       chunk = await this.#packer.add(hash, bytes, inPlace ? 'pages' : 'files');

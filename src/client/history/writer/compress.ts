@@ -16,7 +16,7 @@ const counts = new Uint16Array(256);
 /** Recognises photos, videos and encrypted data by a sample, in a small fraction of the time of DEFLATE. */
 export function looksRandom(content: Uint8Array): boolean {
   const runs = Math.min(RUNS, Math.floor(content.length / RUN_BYTES));
-  // So few bytes are not worth compressing.
+  // Treat a very short chunk as random, because it is not worth compressing.
   if (runs < 2) return true;
   const expected = (runs * RUN_BYTES * (runs * RUN_BYTES - 1)) / 2 / counts.length;
   const equalPairsMax = expected + DEVIATIONS_MAX * Math.sqrt(expected);

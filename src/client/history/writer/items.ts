@@ -17,7 +17,7 @@ import { claim, claimed, isSingleUse } from './single-use.ts';
 
 /**
  * Collects the items by name, and validates all of them before the first is uploaded.
- * @param isLimited if false, the caller leaves out the items that are too many
+ * @param isLimited if false, the item limit is not checked, because the caller skips the excess items
  */
 export async function collect(
   given: Iterable<Item> | AsyncIterable<Item>,

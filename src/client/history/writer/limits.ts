@@ -9,10 +9,10 @@ import { inOrderOf } from './items.ts';
 /** Why an item is skipped if the snapshot has no room for it. */
 export const BEYOND_LIMITS = 'a snapshot cannot hold more items or bytes';
 
-/** The most that a file's version and fingerprint take in a manifest, with their part's header. */
+/** The maximum size of a file's version and fingerprint in a manifest, including the header of their part. */
 const LABEL_BYTES = 16;
 
-/** Counts what is left of the limits of one snapshot. */
+/** Tracks the remaining capacity of one snapshot. */
 class Room {
   #items = LIMITS.items;
   #rows = LIMITS.chunks;
@@ -38,16 +38,16 @@ class Room {
 /** An item that does not fit. */
 export interface Beyond {
   readonly name: string;
-  /** True if its last copy fits. */
+  /** True if the item's previous copy fits. */
   readonly keepsCopy: boolean;
 }
 
 /**
- * Finds the items that do not fit. The last copies get their room first, so that none of them gives way to a new item,
- * or to one that has grown.
- * @param last the manifest with the last copies
+ * Finds the items that do not fit. Space goes to the previous copies first, so that none of them is displaced by a
+ * new item, or by one that has grown.
+ * @param last the manifest with the previous copies
  * @param main the item that must fit
- * @throws `too-large` if it does not
+ * @throws `too-large` if `main` does not fit
  */
 export function beyondLimits(
   items: ReadonlyMap<string, Item>,

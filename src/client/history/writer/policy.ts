@@ -45,14 +45,14 @@ export interface BackupPolicy {
   readonly held: readonly string[];
   /** The snapshots in `held` whose alert is about the database. */
   readonly heldForRollback: readonly string[];
-  /** The snapshots to keep on offer, because they were restored only in part. */
+  /** The snapshots that stay listed as a device's backup, because they were only partly restored. */
   readonly onOffer: readonly string[];
-  /** The name of the item that has the marks. */
+  /** The name of the item that has the marks (lineage markers). */
   readonly mainName: string;
   readonly database: SizedItem | undefined;
   readonly vacuumed?: Vacuumed | undefined;
   readonly databaseKey: string | undefined;
-  /** The number of findings about damaged pages. The check of the database may run beside the upload. */
+  /** The number of findings about damaged pages. The database check may still be running during the upload. */
   readonly damage: Promise<number>;
   /** The data's last known change, unless the app has written to the database since. */
   readonly change: DataChange | undefined;

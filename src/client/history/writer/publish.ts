@@ -109,7 +109,7 @@ async function isSafe(session: Session, id: string): Promise<boolean> {
   );
 }
 
-/** Tells whether a new snapshot has the newest data. Data that was never backed up or restored does not count. */
+/** Tells whether a new snapshot has the newest data. Data that descends from no earlier snapshot does not count. */
 function hasNewestData(
   { backups: [first] }: Catalogue,
   { continues, held = [], change, replaced, isCorrupt }: Lineage,

@@ -52,7 +52,7 @@ const tablesOf = ({ chunks, parts }: FullManifest): ChunkTable[] => (parts ? [ch
 
 /**
  * Reads earlier manifests and pack indexes, and indexes the chunks that this backup can reuse.
- * @param unfinished what earlier tries have stored under the current key
+ * @param unfinished the items that earlier attempts have stored under the current key
  */
 export async function findReusable(
   session: Session,

@@ -49,8 +49,8 @@ export function claimed<T>(
 }
 
 /**
- * Exempts an iterator that the SDK has just made from the check. It may rightly yield nothing, as for an
- * empty folder.
+ * Exempts an iterator that the SDK has just made from the check. It may legitimately be empty, as for an empty
+ * folder.
  */
 export function knownAsNew<T extends object>(iterator: T): T {
   madeHere.add(iterator);

@@ -40,7 +40,10 @@ export class Upload {
     this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);
   }
 
-  /** @param mainName if given, the other items are skipped as far as they exceed the limits of a snapshot */
+  /**
+   * @param mainName the item that must fit. If it is given, other items that exceed a snapshot's limits are
+   *   skipped.
+   */
   async run(
     items: ReadonlyMap<string, Item>,
     checkpoints: Checkpoints,
@@ -74,7 +77,10 @@ export class Upload {
     }
   }
 
-  /** Skips the items that do not fit, and drops their sizes. Like an unreadable item, one may keep its last copy. */
+  /**
+   * Skips the items that do not fit, and drops their sizes. Like an unreadable item, a skipped item may keep its
+   * previous copy.
+   */
   #withinLimits(
     items: ReadonlyMap<string, Item>,
     sizes: Map<string, number>,

@@ -1,6 +1,6 @@
 /**
- * Uploads packs while the backup goes on. It starts slowly, so that an interrupted call keeps most of what it
- * sent.
+ * Uploads packs while the backup continues. It starts with small packs, so that an interrupted call keeps most of
+ * what it sent.
  */
 import { inBackground } from '../concurrency.ts';
 import { PACK_BYTES, PackBuilder } from '../format/pack.ts';
@@ -13,9 +13,8 @@ const UPLOADS_AT_ONCE = 3;
  */
 export const FIRST_PACK_BYTES = 576 << 10;
 /**
- * The time in which the bytes in flight should arrive, at the rate of the last upload. `fetch` shows no
- * progress of an upload, so one that takes much longer looks like a dead connection, and each retry of it
- * too.
+ * The time within which the bytes in flight should arrive, at the rate of the last upload. `fetch` reports no
+ * upload progress, so a much longer upload would look like a dead connection, and so would each retry.
  */
 const WINDOW_MS = 15_000;
 
@@ -32,8 +31,8 @@ export class Uploader {
   #refusal: unknown;
 
   /**
-   * @param isWorthReadingOn while this returns true, a storage that refuses every pack makes only `finish`
-   *   throw
+   * @param isWorthReadingOn tells whether the backup should keep reading items although the storage refuses every
+   *   pack. While it returns true, only `finish` throws the refusal.
    */
   constructor(session: Session, sequence: number, isWorthReadingOn: () => boolean) {
     this.#session = session;

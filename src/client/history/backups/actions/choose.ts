@@ -6,13 +6,13 @@ import { findSource, listBackups, type Source } from '../remote/sources.ts';
 import { listOf, nameOf, skippedIn } from '../state/messages.ts';
 import { ask, refuse } from '../state/problems.ts';
 
-/** What the person has asked for. */
+/** The person's request for a restore. */
 export interface Wish {
   readonly id?: string | undefined;
   readonly accept?: readonly Loss[] | undefined;
-  /** They have answered the alert `other-backup`, so they do not mean this device's own backup. */
+  /** Set if the person answered the alert `other-backup`, and so does not want this device's own backup. */
   readonly wantsOther?: boolean;
-  /** They have answered the alert `corrupt-database`. */
+  /** Set if the person answered the alert `corrupt-database`, and so wants an intact backup. */
   readonly wantsIntact?: boolean;
 }
 
@@ -37,23 +37,25 @@ async function chooseBackup(call: Call, { accept, wantsOther, wantsIntact }: Wis
   const wanted = all.find(({ entry, info }) =>
     wantsOther ? entry.id === otherBackup?.backup.id : wantsIntact && !info.isCorrupt,
   );
-  // A backup that ran before the first restore has the newest data, and is not the one that the person means.
+  // Prefer another device's backup. If this device backed up before its first restore, its own backup is the
+  // newest, but not the one that the person wants.
   const first = wanted ?? (otherBackup && others[0]) ?? all[0];
   if (first === undefined) return refuse('no-backup', 'There is no backup that your key opens.');
   const isOnly = (wantsOther ? others : all).length === 1 && !first.info.earlierKey && !first.info.isCorrupt;
-  // The answer covers only the snapshot that the question has named. Another device may have backed up since.
+  // The person's confirmation covers only the snapshot that the question named. Another device may have backed up
+  // since.
   if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
   await call.update(() => ({ proposed: first.entry.id }), true);
   return ask('several-backups', questionAbout(first, all), accept);
 }
 
-/** Returns the snapshot with the id, or that of an unfinished restore, or else a device's backup. */
+/** Returns the requested snapshot, or that of an unfinished restore, or else one of the devices' backups. */
 export async function choose(call: Call, wish: Wish): Promise<Source> {
   const id = wish.id ?? call.record.chosen;
   const source = id === undefined ? undefined : await findSource(call, id);
   if (source === undefined && wish.id !== undefined)
     refuse('no-backup', 'That backup is gone, or your key does not open it.');
-  // If the key was replaced after this restore began, the person has not yet been warned of a thief.
+  // If the key was replaced after this restore began, warn the person that a thief may have made the snapshot.
   const needsWarning = wish.id === undefined && source?.info.earlierKey && !call.record.source?.earlierKey;
   return source && !needsWarning ? source : chooseBackup(call, wish);
 }

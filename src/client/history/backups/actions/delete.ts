@@ -22,7 +22,7 @@ const ROUNDS_MAX = 3;
 
 type Target = Pick<KnownBackup, 'id' | 'changeMark' | 'device'>;
 
-/** Finds a backup, or the one that its device has since made of the same data. */
+/** Finds a backup, or a later backup of the same data by the same device. */
 function findBackup(catalogue: Catalogue, target: Target, ownId: string | undefined) {
   const [same, ...more] = lastBackupsIn(catalogue).filter(
     (entry) => entry.id !== ownId && identityOf(knownBackupOf(catalogue, entry)) === identityOf(target),
@@ -30,7 +30,7 @@ function findBackup(catalogue: Catalogue, target: Target, ownId: string | undefi
   return catalogue.backups.find((entry) => entry.id === target.id) ?? (more.length === 0 ? same : undefined);
 }
 
-/** Lists what deleting a backup deletes, and words the question that names it. */
+/** Lists the snapshots that are deleted together with a backup, and builds the confirmation question. */
 function planDeletion(call: Call, catalogue: Catalogue, target: Target) {
   const entry = findBackup(catalogue, target, call.record.last?.id);
   if (entry === undefined) throw new Outcome(STATE_CHANGED);
@@ -63,7 +63,7 @@ export async function deleteBackup(
     return { kind: 'done', message: 'The backups of your old key are deleted.' };
   }
   const { name, question, ids } = planDeletion(call, catalogue, target);
-  // An alert may name another backup by the time of the answer, so an answer without an id covers only this one.
+  // An alert may name another backup by the time it is answered, so record which backup the confirmation is for.
   const subject = `delete ${identityOf(target)}`;
   if (!accept?.includes('backed-up-data') || (isFromAlert && call.record.proposed !== subject)) {
     await call.update(() => ({ proposed: subject }), true);
@@ -82,13 +82,13 @@ export async function deleteBackup(
   return { kind: 'done', message: `Deleted ${name}.` };
 }
 
-/** Asks the fleet now. @returns the screen */
+/** Refreshes the account from the fleet. @returns the account's screen */
 async function screenNow({ account, control }: Call): Promise<string> {
   const { screen, problem } = await account.refresh(control);
   return problem ? fail('unreachable', problem.detail) : screen;
 }
 
-/** Deletes every object, whatever its key. */
+/** Deletes every object in the storage, whichever key it was made with. */
 async function emptyStorage(call: Call): Promise<void> {
   // Listing and deleting need no key, and the device may have none.
   const session = await (await call.remoteOf(toHex(systemRandom(32)), false)).session();
@@ -97,7 +97,8 @@ async function emptyStorage(call: Call): Promise<void> {
     if ([...listings.values()].every(({ size }) => size === 0)) return;
     if (rounds === ROUNDS_MAX)
       refuse('other-device', 'Backups are off, but another device is still uploading. Try again.');
-    // Ask after the listing: only what was there while the account had no key cannot belong to a new one.
+    // Check that backups are still off after the listing. Only then are the listed objects certain not to belong to
+    // a new key.
     if ((await screenNow(call)) !== 'off') throw new Outcome(STATE_CHANGED);
     for (const [folder, listing] of listings) await deleteAll(session, folder, [...listing.keys()]);
   }

@@ -1,4 +1,4 @@
-/** Fetches the files that a restore has yet to bring. */
+/** Downloads the awaited files: those that a restore has not delivered yet. */
 import { type Placement, restoreFiles } from '../../files/restore-files.ts';
 import { bytesOf } from '../../lineage/gone.ts';
 import type { Snapshot } from '../../snapshot.ts';
@@ -26,12 +26,12 @@ const asEnded = (call: Call, group: Awaited): Awaited => ({
   hasEnded: true,
 });
 
-/** Gives the files that a restore has yet to bring their part of the call's progress. */
+/** Adds the size of the awaited files to the call's progress total. */
 export function expectAwaited({ progress, record }: Call): void {
   progress.expect('files', bytesOf(record.awaited.flatMap(({ files, hasEnded }) => (hasEnded ? [] : files))));
 }
 
-/** Lists the files of a snapshot that belong into the folder. */
+/** Lists a snapshot's ordinary files, which are restored into the folder as they are. */
 export function plainFilesOf({ layout }: Call, { items }: Snapshot): AwaitedFile[] {
   return items
     .filter(({ name }) => name !== layout.main.name && layout.isPlainFile(layout.pathOf(name)))
@@ -68,8 +68,8 @@ async function deliverFrom(call: Call, snapshot: Snapshot, groups: readonly Awai
 }
 
 /**
- * Fetches the awaited files, until each has arrived or has proved to be damaged. An outage or a full disk
- * leaves the rest awaited.
+ * Downloads the awaited files, until each has arrived or turns out to be damaged. After an outage or on a full
+ * disk, the remaining files stay awaited.
  */
 export async function deliverAwaited(call: Call): Promise<void> {
   const ids = new Set(

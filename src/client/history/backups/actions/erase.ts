@@ -1,4 +1,4 @@
-/** Removes deleted data from the storage: it uploads everything anew, verifies that, and deletes all else. */
+/** Removes deleted data from the storage: re-uploads everything, verifies it, and deletes the old snapshots. */
 import type { ActionResult, Loss } from '../../../account/results.ts';
 import { type Catalogue, describeEntry } from '../../catalogue.ts';
 import { heldBy } from '../../entry.ts';
@@ -50,8 +50,8 @@ export async function requireOtherKeysGivenUp(
 }
 
 /**
- * Lists the earlier snapshots of this device's data, and those that are worthless. The other devices' backups stay,
- * with what they protect, and with the earlier days that only they have.
+ * Lists the earlier snapshots of this device's data, and the damaged, missing or untrusted ones. It excludes other
+ * devices' backups, the snapshots that those protect, and the older snapshots that only those descend from.
  */
 function erasableBefore(catalogue: Catalogue, kept: string): string[] {
   const { entries, ancestry, backups } = catalogue;

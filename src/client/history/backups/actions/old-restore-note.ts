@@ -1,4 +1,4 @@
-/** Takes over a restore that the samples of release 0.7 began. They noted it in a file beside the data. */
+/** Migrates a restore that the sample apps of release 0.7 began. They recorded it in a file next to the data. */
 import { union } from '../../device-state.ts';
 import { ID_LENGTH, isObjectId } from '../../format/epoch.ts';
 import type { Snapshot } from '../../snapshot.ts';
@@ -14,7 +14,7 @@ const NOTE = 'restoring';
 const HAS_DATABASE = ' database';
 
 /**
- * Reads the note of a restore that a sample of 0.7 began.
+ * Reads the file in which a sample app of release 0.7 recorded its restore.
  * @returns undefined if there is none, or if the app has a file of its own with this name
  */
 export async function readOldNote({ files, layout }: Call) {
@@ -37,8 +37,8 @@ async function isDatabaseOf({ files, layout, control }: Call, snapshot: Snapshot
 }
 
 /**
- * Moves the old note into the record, and deletes it. If its snapshot is gone, the next backup asks about the
- * files that the device lacks.
+ * Moves release 0.7's restore note into the `BackupRecord`, and deletes the file. If its snapshot is gone, the next
+ * backup asks about the files that the device lacks.
  */
 export async function adoptOldNote(call: Call): Promise<void> {
   const note = await readOldNote(call);

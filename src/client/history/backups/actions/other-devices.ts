@@ -1,4 +1,4 @@
-/** Notes what the person should know of the other devices' backups. Devices that are in use raise no alert. */
+/** Records the alerts about other devices' backups. Devices that are in use raise no alert. */
 
 import { describeEntry } from '../../catalogue.ts';
 import type { Published } from '../../lineage/descent.ts';
@@ -8,14 +8,18 @@ import { idleAmong, othersIn } from '../remote/devices.ts';
 import type { Remote } from '../remote/remote.ts';
 import type { BackupRecord, Change } from '../state/record.ts';
 
-/** Looks for a backup that new data lacks. Call it before the first upload, which may never finish. */
+/**
+ * Looks for an existing backup that this device's new data does not descend from. Call it before the first upload,
+ * which may never finish.
+ */
 export async function noteOtherBackup(call: Call, remote: Remote, marks: readonly string[]): Promise<void> {
   if (!call.record.isNew) return;
   const catalogue = await remote.catalogue();
   const own = ancestorsOf(catalogue, marks).map(({ id }) => id);
   const others = othersIn(catalogue, own);
-  // Name the device's own last backup first: its data was then made anew, or rolled back. Other data with a past has
-  // come from another device, and lacks nothing.
+  // Prefer the device's own last backup: if the data does not descend from it, the data was recreated or rolled
+  // back. Otherwise report a backup only if the data has no ancestors. Data with ancestors came from another
+  // device, and lacks nothing.
   const found =
     others.find(({ id }) => id === call.record.last?.id) ?? (own.length === 0 ? others[0] : undefined);
   const otherBackup = found && { backup: describeEntry(catalogue, found), noticedAtMs: call.clock() };

@@ -1,4 +1,4 @@
-/** Backs up as much as the quota takes: the database first, and then the new files that fit. */
+/** Backs up as much as fits into the quota: the database first, and then new files. */
 import { fail } from '#protocol/base';
 import { keyIdOf } from '../../format/epoch.ts';
 import type { SizedItem } from '../../format/record.ts';
@@ -19,19 +19,19 @@ import { noteOtherBackup } from './other-devices.ts';
 import { noteLoss, type Saved, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
 
 /**
- * A try that the quota refuses wastes all that it has uploaded. If more than this could be wasted, it is
- * tried only once a week.
+ * An attempt that exceeds the quota wastes everything it has uploaded. If more than this could be wasted, it is
+ * made only once a week.
  */
 const WASTED_BYTES_MAX = 16e6;
 /** The room that a snapshot needs for its manifest, its record, and the padding of packs. */
 const OVERHEAD_BYTES = 150e3;
-/** The room that new files leave for the coming days' messages. */
+/** The space that is kept free for the coming days' messages when new files are added. */
 const RESERVE = { bytes: 1e6, partOfDatabase: 1 / 4 };
 
 const WITHOUT_NEW_FILES: SnapshotOptions = { mayUpload: () => false };
 const NOTHING_NEEDED = { leftOut: [], neededBytes: 0, otherKeyBytes: 0 };
 
-/** Makes a snapshot. If the quota refuses it, that is noted, and its uploads are deleted. */
+/** Makes a snapshot. If it exceeds the quota, records the failure, deletes its uploads, and returns undefined. */
 export async function trySnapshot(
   call: Call,
   remote: Remote,
@@ -67,7 +67,7 @@ function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
 
 /**
  * Adds as many of the omitted files to a partial snapshot as the quota allows.
- * @param mayProbe whether to find out if the quota has grown
+ * @param mayProbe whether to try a complete backup, to find out if the quota has grown
  */
 async function addFiles(
   call: Call,
@@ -149,15 +149,15 @@ async function noteShortage(
   }));
 }
 
-/** Prepares this device's first snapshot under a key. Only a reset leaves anything to do. */
+/** Prepares this device's first snapshot under a key. There is work to do only after a reset. */
 async function beginUnderKey(call: Call, remote: Remote, data: PreparedData): Promise<void> {
   const catalogue = await remote.catalogue();
   const previous = call.record.last?.id ?? call.record.restoredFrom;
   const loss =
     previous && !catalogue.keys.epochOf(previous) && (await lossSinceReset(call, previous, data.usedBytes));
   if (loss) await noteLoss(call, loss);
-  // Write a small first snapshot if only another key has any. No prune could otherwise delete a refused
-  // upload: it spares packs older than this key's first record.
+  // If all snapshots belong to another key, write a small first snapshot. Otherwise no prune could delete an upload
+  // that exceeded the quota: prunes keep packs that are older than this key's first record.
   if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
     await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
 }

@@ -1,4 +1,4 @@
-/** Uploads the data that a restore has moved aside, as a snapshot that is no device's backup. */
+/** Uploads the data that a restore has replaced, as a snapshot that is not listed as a device's backup. */
 import { fail } from '#protocol/base';
 import { union } from '../../device-state.ts';
 import { itemOfFile } from '../../files/file-item.ts';
@@ -32,7 +32,7 @@ async function movedItemsOf(call: Call, { id }: Aside): Promise<Item[]> {
   return items;
 }
 
-/** @returns whether the device's own earlier backup waits to be ended by a backup of the restored data */
+/** @returns whether the device's earlier backup stays listed until the restored data is backed up */
 async function upload(call: Call, remote: Remote, aside: Aside): Promise<boolean> {
   const moved = await movedItemsOf(call, aside);
   const waiting = filesToReplace(call.record, aside.id);
@@ -72,7 +72,7 @@ async function upload(call: Call, remote: Remote, aside: Aside): Promise<boolean
   return endsBackup;
 }
 
-/** Gives the replaced data its part of the call's progress. */
+/** Adds the size of the replaced data to the call's progress total. */
 export function expectReplaced(call: Call): void {
   const sizes = call.record.aside.map(({ id }) => call.files.find(asideMainOf(call, id))?.bytes ?? 1);
   call.progress.expect(
@@ -82,8 +82,8 @@ export function expectReplaced(call: Call): void {
 }
 
 /**
- * Uploads all replaced data, and deletes it from the device. If the quota has no room, it stays there.
- * @returns whether the device's own earlier backup waits to be ended by a backup of the restored data
+ * Uploads all replaced data, and deletes it from the device. If the quota is full, the data stays on the device.
+ * @returns whether the device's earlier backup stays listed until the restored data is backed up
  */
 export async function saveReplaced(call: Call): Promise<boolean> {
   if (call.record.aside.length === 0) return false;
@@ -92,7 +92,7 @@ export async function saveReplaced(call: Call): Promise<boolean> {
   try {
     for (const aside of call.record.aside) endsBackup = (await upload(call, remote, aside)) || endsBackup;
   } catch (error) {
-    // What the quota has let through must not take the room of new messages.
+    // Delete the partial upload, so that it does not take the space needed for new messages.
     if (hasCode(error, 'disk-full')) await prune(call, remote, { dropUnfinished: true });
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
- * Restores a snapshot: downloads the database to a staging folder, puts it in place, uploads what that has
- * replaced, and then fetches the files.
+ * Restores a snapshot: downloads the database to a staging folder, puts it in place, uploads the replaced data, and
+ * then downloads the files.
  */
 import { type ActionResult, type Loss, Outcome } from '../../../account/results.ts';
 import { union } from '../../device-state.ts';
@@ -27,12 +27,12 @@ import { adoptOldNote } from './old-restore-note.ts';
 import { asideOf, replaceData, requireOwnDatabase, requireReplacement } from './replace.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
 
-/** How often a restore chooses a snapshot. One may be pruned while its database is downloaded. */
+/** How many times a restore may choose a snapshot. It may be pruned while its database is downloaded. */
 const CHOICES_MAX = 3;
 
 /**
- * Tells whether the snapshot has the main file. Without a database, a snapshot from before there were marks
- * is usable too.
+ * Tells whether the snapshot has the main file (the database, or the file of lineage markers). For an app without a
+ * database, a snapshot from before lineage markers existed is usable too.
  */
 function hasMainFile({ layout, database }: Call, { items, info }: Snapshot): boolean {
   const has = (name: string): boolean => items.some((item) => item.name === name);
@@ -72,11 +72,13 @@ async function stage(call: Call, source: Source, accept: readonly Loss[] | undef
     ...{ chosen: entry.id, source: info },
     unpinned: union(unpinned, [entry.id]),
   }));
-  // A storage that can only be read must still restore. The pin is then written before this device prunes.
+  // Ignore a failure to write the pin (which protects the snapshot from pruning), so that a read-only storage can
+  // still restore. The pin is then written before this device prunes.
   await writePins(call, remote).catch(unlessFailed);
   const snapshot = early ?? (await openSource(call, source));
   if (snapshot === undefined) return undefined;
-  // Replaced data was not copied on a connection, so its latest writes may be only in its log.
+  // A snapshot of replaced data was not copied through a database connection, so its latest writes may be only in
+  // the database's log.
   const isMain = ({ name }: { readonly name: string }): boolean =>
     name === layout.main.name || (info.isReplaced === true && layout.isLog(name));
   progress.expect('database', bytesOf(snapshot.items.filter(isMain)));
@@ -106,10 +108,13 @@ async function abandon(call: Call): Promise<void> {
   removeLeftovers(call);
 }
 
-/** Puts a snapshot's database in place, and makes its files awaited. A refusal leaves the app's data as it was. */
+/**
+ * Puts a snapshot's database in place, and marks its files as awaited. A refusal changes none of the app's data.
+ */
 export async function beginRestore(call: Call, wish: Wish): Promise<void> {
   const { accept } = wish;
-  // Take the stamps before any request, so that no file is replaced that the app writes from now on.
+  // Record the files' stamps (size, times and inode) before any request, so that no file that the app writes from
+  // now on is replaced.
   const stamps = accept?.includes('device-data') ? await stampsOfFiles(call) : new Map<string, string>();
   for (let choices = 1; ; choices += 1) {
     const source = await choose(call, wish);
@@ -127,7 +132,7 @@ export async function beginRestore(call: Call, wish: Wish): Promise<void> {
   }
 }
 
-/** Lets the files that a restore could not bring replace those that are in their place. */
+/** Allows a restore to overwrite the local files that occupy the paths of its undelivered files. */
 export async function replaceBlockingFiles(call: Call, accept: readonly Loss[] | undefined): Promise<void> {
   const blocked = call.record.awaited.flatMap(({ files }) => files.filter(({ isBlocked }) => isBlocked));
   const message = `${filesOf(blocked.map(({ name }) => name))} on this device will be replaced from ${nameOf(call.record.source)}. What is replaced stays in your backups for 30 days, and is then lost.`;
@@ -154,7 +159,7 @@ export async function replaceBlockingFiles(call: Call, accept: readonly Loss[] |
 export async function finishRestore(call: Call): Promise<ActionResult> {
   expectReplaced(call);
   expectAwaited(call);
-  // If this fails, the data stays aside, and an alert says so.
+  // If the upload fails, the replaced data stays on the device, and an alert reports it.
   const endsBackup = await saveReplaced(call).catch(explainFileError).catch(unlessFailed);
   call.progress.finish('replaced-data');
   try {

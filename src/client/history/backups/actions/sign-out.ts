@@ -7,7 +7,7 @@ import { filesOf } from '../state/messages.ts';
 import { ask } from '../state/problems.ts';
 import { backUp } from './back-up.ts';
 
-/** How many backups a sign-out makes, if the app writes during each. */
+/** The maximum number of backups that a sign-out makes, if the app writes during each one. */
 const TRIES = 3;
 
 export function askToLoseUnsaved(cause: string, accept: readonly Loss[] | undefined): never {
@@ -22,8 +22,8 @@ export function askToLoseUnsaved(cause: string, accept: readonly Loss[] | undefi
 const filesNow = async (call: Call): Promise<string> => JSON.stringify([...(await stampsOfFiles(call))]);
 
 /**
- * Asks about the awaited files that no new snapshot includes: damaged ones, and those whose name is taken. Only this
- * device's pins keep them in the storage.
+ * Asks for confirmation if there are unrestored files that no new snapshot includes: damaged ones, and those whose
+ * path another file occupies. Only this device's pins keep them from being pruned.
  */
 function requireNoneUnrestored(call: Call, accept: readonly Loss[] | undefined): undefined {
   const names = call.record.awaited.flatMap(({ files, hasEnded }) =>
@@ -33,7 +33,7 @@ function requireNoneUnrestored(call: Call, accept: readonly Loss[] | undefined):
     askToLoseUnsaved(`${filesOf(names)} could not be restored, and will leave your backups.`, accept);
 }
 
-/** @throws the result `confirm` if anything stays unsaved */
+/** @throws the result `confirm` if any data is left without a backup */
 export async function saveBeforeSignOut(call: Call, accept: readonly Loss[] | undefined): Promise<undefined> {
   if (!(await hasAnything(call))) return;
   for (let tries = 0; tries < TRIES; tries += 1) {

@@ -1,4 +1,4 @@
-/** Makes one snapshot of the app's data, and notes what the person must be asked about it. */
+/** Makes one snapshot of the app's data, and records any findings that need the person's decision. */
 import { assert, fail } from '#protocol/base';
 import { inBackground } from '../../concurrency.ts';
 import { union } from '../../device-state.ts';
@@ -33,9 +33,9 @@ export interface SnapshotOptions {
 
 export interface Saved extends Skipped {
   readonly id: string;
-  /** What the check of the database has found. */
+  /** The findings of the database's integrity check. */
   readonly findings: readonly string[];
-  /** True if the listing lacked a pack of the previous snapshot. */
+  /** True if a pack of the previous snapshot was missing from the storage's listing. */
   readonly hasMetDamage: boolean;
 }
 
@@ -43,7 +43,7 @@ export function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
   return call.update(({ losses, unpinned, replaced }) => {
     const files = loss.files.filter(({ name }) => !call.isDeleted(name));
     if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
-    // Keep the question of an interrupted backup open, although the database may have grown again since.
+    // Keep the data loss alert from an interrupted backup, even if the database has grown again since.
     const open = losses.find(({ snapshot, needsRollback }) => needsRollback && snapshot === loss.snapshot);
     const noted = { ...loss, files, ...(open && { needsRollback: true, held: union(open.held, loss.held) }) };
     return {
@@ -73,8 +73,9 @@ interface KnownDatabase {
 }
 
 /**
- * Returns the part of a policy that replaced data shares with the device's own. It notes nothing in the record.
- * @param data what is known of the database
+ * Returns the backup policy that is common to replaced data and the device's current data. It changes nothing in
+ * the record.
+ * @param data the known facts about the database
  */
 export function policyOf(call: Call, remote: Remote, data: KnownDatabase): BackupPolicy {
   const { usedBytes, key: databaseKey, damage = 0 } = data;
@@ -101,7 +102,7 @@ export function policyOf(call: Call, remote: Remote, data: KnownDatabase): Backu
   };
 }
 
-/** What a backup tells its policy. */
+/** The results that a backup reports through its policy's callbacks. */
 interface Reports {
   hasMetDamage: boolean;
   published?: Published & { readonly manifest: Manifest };
@@ -132,7 +133,8 @@ export async function saveSnapshot(
 ): Promise<Saved> {
   const { name: mainName } = call.layout.main;
   const { replaced } = call.record;
-  // Keep the app's deletions until a backup counts, because the next one compares with the same earlier snapshot.
+  // Keep the app's reported deletions after a preliminary backup, because the next backup compares with the same
+  // earlier snapshot.
   const deleted = isPreliminary ? [] : call.record.deleted;
   const replaces = replaced.filter(({ mark }) => data.marks.includes(mark)).map(({ id }) => id);
   const { items, misnamed } = await itemsOfFolder(call, mayUpload);
@@ -178,7 +180,10 @@ interface Made extends Published, Skipped {
   readonly deleted: readonly string[];
 }
 
-/** Describes the vanished files that the new snapshot still has, because too many others are protected. */
+/**
+ * Describes the vanished files that were carried over into the new snapshot, because too many other snapshots are
+ * already protected from pruning.
+ */
 function carriedIn(call: Call, { id, manifest, items, unreadable }: Made): ReportedLoss {
   const expected = new Set([...items.map(({ name }) => name), ...awaitedNames(call.record)]);
   const folders = unreadable.filter((name) => name.endsWith('/'));
@@ -208,13 +213,13 @@ async function noteResult(call: Call, remote: Remote, result: BackedUp, made: Ma
     call.layout.isExcluded(name) || (saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name))));
   const neededBytes = bytesOf(sizesOfFiles(call, made.leftOut));
   await call.update((record) => {
-    // The new snapshot carries, or protects, all that its parent carried.
+    // The new snapshot contains or protects all vanished files that its parent contained.
     const earlier = record.losses.filter((loss) => loss.held.length > 0 || loss.snapshot !== record.last?.id);
     return {
       deleted: record.deleted.slice(made.deleted.length),
       ...withoutLostFiles({ ...record, losses: [...earlier, ...found] }, isSettled),
       ...withUnreadable(record, made),
-      // Note what is left out at once, because the rest of this backup may fail each time.
+      // Record the omitted files immediately, because the rest of this backup may fail every time.
       ...(record.full && neededBytes > 0 && { full: { ...record.full, leftOut: made.leftOut, neededBytes } }),
       damaged: union(record.damaged, missing),
       isCheckDue: checkDue,

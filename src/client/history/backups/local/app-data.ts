@@ -1,4 +1,4 @@
-/** Inspects the app's data on this device, and prepares a marked copy of its database. */
+/** Inspects the app's data on this device, and copies its database after adding a mark (a lineage marker). */
 import { fail, systemRandom, toHex } from '#protocol/base';
 import { FileList, hasLog } from '../../files/list-files.ts';
 import { parentOf } from '../../files/restore-files.ts';
@@ -12,7 +12,7 @@ import { readJsonLines, writeJsonLines } from './text-files.ts';
 
 /** One state of the app's data, ready to be backed up. */
 export interface PreparedData extends CopiedData {
-  /** The path of a file with the main file's content, or with its `changes`. */
+  /** The path of a file with the main file's content, or with only its changed chunks if `changes` is set. */
   readonly file: string;
   /** The key of an encrypted database. */
   readonly key?: string | undefined;
@@ -31,8 +31,8 @@ export const listFiles = (
   });
 
 /**
- * Tells whether the device has any data. If the app has a database, only that counts. It is never opened,
- * because that would create it.
+ * Tells whether the device has any data. If the app has a database, only the database counts. It is never opened,
+ * because opening would create it.
  */
 export async function hasData(call: Call): Promise<boolean> {
   const { files, layout, database } = call;
@@ -49,7 +49,7 @@ async function hasFiles(call: Call): Promise<boolean> {
   return !(await list.itemsIn(folder, {}).next()).done || list.irregular.length > 0;
 }
 
-/** Tells whether deleting the app's data would delete anything: also files without their database, or replaced data. */
+/** Tells whether the device has anything to lose, including files without their database, and replaced data. */
 export async function hasAnything(call: Call): Promise<boolean> {
   return call.record.aside.length > 0 || (await hasData(call)) || hasFiles(call);
 }
@@ -69,7 +69,7 @@ export function sizeOfFile({ files, layout }: Call, name: string): number | unde
 export const sizesOfFiles = (call: Call, names: readonly string[]): SizedItem[] =>
   names.map((name) => ({ name, bytes: sizeOfFile(call, name) ?? 0 }));
 
-/** Returns the stamp of a file in the app's folder, unless it is absent, empty or out of reach. */
+/** Returns a file's stamp (a string that changes with its content), unless it is absent, empty or inaccessible. */
 export function stampOfFile({ files, layout }: Call, name: string): string | undefined {
   try {
     const found = files.find(layout.pathOf(name));
@@ -114,7 +114,7 @@ async function copyDatabase(call: Call, database: Database): Promise<PreparedDat
 }
 
 /**
- * Adds a mark to the data, and copies the database for the time of the work.
+ * Adds a mark (a lineage marker) to the data, and keeps a copy of the database while `work` runs.
  * @throws `missing` if there is no data; as `Database.markAndCopy`
  */
 export async function withPreparedData<T>(call: Call, work: (data: PreparedData) => Promise<T>): Promise<T> {

@@ -1,14 +1,14 @@
-/** Moves what a restore replaces into the SDK's folder, where it stays until it is uploaded or given up. */
+/** Moves the data that a restore replaces into the SDK's folder, until it is uploaded or discarded. */
 import { LOG_SUFFIXES, parentOf, unlessFailing } from '../../files/restore-files.ts';
 import type { Call } from '../call.ts';
 import { type Commit, filesToReplace } from '../state/record.ts';
 import { SIDECAR_SUFFIXES } from './layout.ts';
 import { removeTree } from './text-files.ts';
 
-/** Returns the path that the main file has once it is aside. */
+/** Returns the path to which a restore moves the replaced main file. */
 export const asideMainOf = ({ layout }: Call, id: string): string => `${layout.mainAsideFor(id)}/main`;
 
-/** Tells whether a link that the app has named leads nowhere, as while its disk is unplugged. */
+/** Tells whether a link in `followLinks` is dangling, for example while its disk is unplugged. */
 export function hasBrokenLink({ files, layout }: Call): boolean {
   return layout.volumes.slice(1).some((volume) => {
     const path = layout.pathOf(volume);
@@ -34,7 +34,7 @@ export async function swapMainFile(
   for (const changed of folders.flatMap((folder) => files.makeFolders(folder)))
     await files.syncFolder(changed);
   const stagedLogs = logs.filter((suffix) => files.find(staged + suffix));
-  // Once a downloaded log is in place, nothing of the old database is left there.
+  // Skip this step if a downloaded log is already in place: the old database has then been moved away completely.
   if (stagedLogs.length === logs.length) {
     // Move the database before its logs, because it is not complete without them.
     for (const suffix of aside ? ['', ...LOG_SUFFIXES] : [])
@@ -46,7 +46,7 @@ export async function swapMainFile(
   for (const folder of folders) await files.syncFolder(folder);
 }
 
-/** Moves a file aside, unless what its restore replaces is already uploaded or given up. */
+/** Moves a file aside before it is overwritten, unless the replaced data was already uploaded or discarded. */
 export function moveFileAside({ files, layout, record }: Call, name: string, id: string | undefined): void {
   if (id === undefined || !record.aside.some((aside) => aside.id === id)) return;
   const path = `${layout.filesAsideFor(id, layout.volumeOf(name))}/${name}`;
@@ -60,7 +60,7 @@ export async function removeAside(call: Call, id: string): Promise<void> {
   await call.update(({ aside }) => ({ aside: aside.filter((other) => other.id !== id) }));
 }
 
-/** Forgets the restores that have replaced nothing, and will not. */
+/** Removes the `aside` entries of restores that have replaced nothing, and have nothing left to replace. */
 export async function removeEmptyAside(call: Call): Promise<void> {
   const { files, record } = call;
   for (const { id } of record.aside) {

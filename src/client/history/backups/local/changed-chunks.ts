@@ -20,7 +20,7 @@ const DIGEST_BYTES = 32;
 /** A row of the list is a digest, and then a hash. */
 const ROW_BYTES = 2 * DIGEST_BYTES;
 
-/** The storage lacks a chunk that was not copied, and the app has changed it since. A whole copy is needed. */
+/** Thrown if the storage lacks an uncopied chunk that the app has changed since. A full copy is then needed. */
 export class ChunkIsGone extends HoldfastError {
   constructor() {
     super('store-unavailable', 'the database has changed during its backup');
@@ -78,7 +78,7 @@ export class ChangedChunks {
     for await (const { chunks } of this.#blocks(() => undefined)) yield* chunks as Uint8Array[];
   }
 
-  /** Saves the list for the next backup. @param manifest that of a snapshot which has read this copy */
+  /** Saves the list for the next backup. @param manifest the manifest of a snapshot that was made from this copy */
   async noteStored(manifest: Manifest): Promise<void> {
     const { main, chunkList } = this.#layout;
     const item = manifest.items.get(main.name);
@@ -92,7 +92,7 @@ export class ChangedChunks {
       this.#files.remove(chunkList);
       await this.#files.write(chunkList, 0, streamOf([list]));
     } catch {
-      // The next backup copies more.
+      // Without the list, the next backup just copies more chunks.
     }
   }
 
@@ -110,7 +110,10 @@ export class ChangedChunks {
     }
   }
 
-  /** @returns whether the chunk must be copied. The first always is, because its header tells of encryption. */
+  /**
+   * @returns whether the chunk must be copied. The first always is, because its header shows if the file is
+   *   encrypted.
+   */
   #noteChange(row: number, chunk: Uint8Array): boolean {
     const digest = this.#files.sha256(chunk);
     if (row > 0 && equalBytes(digest, digestIn(this.#list, row))) return false;

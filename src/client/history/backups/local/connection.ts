@@ -2,7 +2,7 @@
 import { fail, HoldfastError } from '#protocol/base';
 import type { Query } from '../options.ts';
 
-/** SQLite's own words for SQLITE_CORRUPT. A wrong key of SQLCipher gives others. */
+/** SQLite's error messages for SQLITE_CORRUPT. A wrong SQLCipher key gives different messages. */
 const CORRUPTION = /database disk image is malformed|malformed database schema/i;
 
 /** A generator that yields values or promises, and is resumed with their results. */
@@ -61,7 +61,7 @@ export class Connection {
    * app made on the lent connection.
    */
   *transaction<T>(work: Steps<T>): Steps<T> {
-    // If this fails, the open transaction may be the app's, and must be left alone.
+    // Keep this outside the `try`: if it fails, the open transaction may be the app's, and must not be committed.
     yield* this.rows('BEGIN IMMEDIATE');
     try {
       return yield* work;

@@ -69,7 +69,7 @@ export async function requireWayToKey(
   fail('store-unavailable', 'the database is encrypted, and "databaseKey.get" has returned no key');
 }
 
-/** Each restore has a new id, so each cipher encrypts only one text. */
+/** Returns the cipher for a restore's database key. Each restore has a new id, so a cipher encrypts only once. */
 const cipherOf = ({ platform }: Call, backupKey: string, id: string): ObjectCipher =>
   new ObjectCipher(platform.primitives, Epoch.of(secretOf(backupKey)), `database keys/${id}`);
 

@@ -1,4 +1,4 @@
-/** Marks the app's database and copies its file, on the connections that the app lends. */
+/** Adds a mark (a lineage marker) to the app's database and copies its file, using the app's connections. */
 import { fail } from '#protocol/base';
 import { throwIfAborted } from '../../../transport/abort.ts';
 import { allEnded } from '../../../transport/all-settled.ts';
@@ -16,8 +16,8 @@ import { lend } from './lend.ts';
 import { addMark, claim, describe, type Marks, type TakesOver } from './marks.ts';
 
 /**
- * How often to try a WAL checkpoint on one loan. Another connection may write between the checkpoint and the
- * lock.
+ * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
+ * checkpoint and the lock.
  */
 const CHECKPOINTS_PER_LOAN = 10;
 
@@ -26,11 +26,11 @@ const LARGE_BYTES = 8 << 20;
 const PIECE_BYTES = 1 << 20;
 
 export interface MarkedData extends Marks, Integrity {
-  /** True if SQLCipher has a key for it. Other encryption shows only in the file's header. */
+  /** True if the database is encrypted with SQLCipher. Other encryption shows only in the file's header. */
   readonly hasCipher: boolean;
 }
 
-/** The database's stamps show whether the app has written to it between two backups. */
+/** A copy of the database. Its stamps (file size and times) show whether the app wrote to it between backups. */
 export interface CopiedData extends Omit<MarkedData, keyof Integrity> {
   /** The result of the check, which may still be running. */
   readonly integrity: Promise<Integrity>;
@@ -202,7 +202,8 @@ export class Database {
     const beforeMark = await this.#whenFree((connection) => this.#mark(connection));
     const read = () => this.#borrowReader((reader) => this.#copyChanges(reader, changes));
     const { integrity, ...copied } = await withRetries(read, this.#pausesMs, this.#signal);
-    // The reader lacks the app's own functions, collations and tokenizers, which the check may need.
+    // Fall back to the app's connection: the reader lacks the app's functions, collations and tokenizers, which the
+    // check may need.
     const found = integrity ?? (await this.#whenFree(checkIntegrity));
     return { ...beforeMark, ...copied, integrity: Promise.resolve(found), changes };
   }
@@ -250,8 +251,9 @@ export class Database {
   }
 
   /**
-   * Checks the copy, which the app's later repairs do not reach. The app's connection is asked only if that gives no
-   * result, because the other SQLite lacks its key, functions and extensions.
+   * Checks the copy, because the app's later repairs to the database do not affect it. Falls back to the app's
+   * connection only if this gives no result, because the platform's SQLite lacks the app's key, functions and
+   * extensions.
    */
   async #checkCopy(copy: Connection): Promise<Integrity> {
     const found = await runSteps(checkWhole(copy)).catch(unlessUnavailable);
@@ -259,7 +261,7 @@ export class Database {
   }
 
   /**
-   * Copies the file while the app goes on. Without a reader, nothing keeps the file from changing.
+   * Copies the file while the app keeps running. Without a read transaction, nothing keeps the file from changing.
    * @returns undefined if the app has written meanwhile
    */
   async #copyUnlessWritten(read: ReadDatabase): Promise<Copy | undefined> {
@@ -294,7 +296,10 @@ export class Database {
     yield this.#files.copy(this.#path, this.#layout.copy);
   }
 
-  /** Runs the work while the write lock is held, and the file alone has the whole database. */
+  /**
+   * Runs the work while the write lock is held and the write-ahead log is empty, so that the file has the whole
+   * database.
+   */
   *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<Copy & { result: T }> {
     for (let tries = 0; tries < CHECKPOINTS_PER_LOAN; tries += 1) {
       const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;

@@ -1,4 +1,4 @@
-/** Checks the app's database, and tells damage of the file from findings that only concern its developer. */
+/** Checks the app's database, and separates file corruption from findings that only concern its developer. */
 import { hasCode } from '../state/problems.ts';
 import type { Connection, Steps } from './connection.ts';
 
@@ -18,7 +18,7 @@ const HARMLESS = [
 export interface Integrity {
   /** The number of findings about damaged pages. */
   readonly damage: number;
-  /** The first findings of SQLite, those of damage first. */
+  /** SQLite's first findings, with those about damaged pages first. */
   readonly findings: readonly string[];
 }
 
@@ -32,7 +32,7 @@ function* findingsOf(connection: Connection, argument: string | number): Steps<s
   }
 }
 
-/** Reads only the check's first row, which names the damaged pages. The check then fails on those pages. */
+/** Reads only the check's first row, which names the damaged pages. Reading further would fail on those pages. */
 function* damagedPagesOf(connection: Connection, table: string): Steps<string[]> {
   try {
     return yield* connection.column(`SELECT * FROM pragma_quick_check(${table}, 'main') LIMIT 1`);

@@ -1,4 +1,4 @@
-/** Where the app's data and the SDK's own files are on the device. Pure. */
+/** Computes the paths of the app's data and of the SDK's own files on the device. Pure. */
 import { fail } from '#protocol/base';
 import { LOG_SUFFIXES, parentOf } from '../../files/restore-files.ts';
 import type { BackupsOptions } from '../options.ts';
@@ -9,12 +9,12 @@ import type { BackupsOptions } from '../options.ts';
  */
 const OWN_FOLDER = '.holdfast-backups';
 
-/** The file that holds the marks of an app without a database. */
+/** The file that holds the marks (lineage markers) of an app without a database. */
 export const MARKS_FILE = '.holdfast-marks';
 
 export const SIDECAR_SUFFIXES = ['-wal', '-journal', '-shm'];
 
-/** The file that has the marks: the database, or `MARKS_FILE`. A restore fetches it first. */
+/** The file that holds the lineage markers: the database, or `MARKS_FILE`. A restore downloads it first. */
 export interface MainFile {
   /** The file's name in a snapshot. */
   readonly name: string;
@@ -33,7 +33,7 @@ function regExpOf(pattern: string): RegExp {
 export class Layout {
   readonly folder: string;
   readonly main: MainFile;
-  /** True if the database is not in the app's folder, so that it can outlive that. */
+  /** True if the database is outside the app's folder, and so may survive the folder's deletion. */
   readonly isMainOutside: boolean;
   /** The folder that has the SDK's record. */
   readonly own: string;
@@ -47,11 +47,11 @@ export class Layout {
   /** The path of the file that lists the chunks of the database's last backup. */
   readonly chunkList: string;
   /**
-   * The names of the folders that may each be on a disk of their own: `''` for the app's folder, and then the links that
-   * the app has named. A file is never renamed from one into another.
+   * The names of the folders that may each be on a separate disk: `''` for the app's folder, and then the links in
+   * `followLinks`. A file is never renamed from one volume into another.
    */
   readonly volumes: readonly string[];
-  /** The volume of the main file, if that is in the app's folder. */
+  /** The volume of the main file, if the main file is in the app's folder. */
   readonly mainVolume: string;
   /** The SDK's folder beside the main file. */
   readonly #besideMain: string;

@@ -1,10 +1,10 @@
-/** Runs work inside one of the app's callbacks, which lend the database. */
+/** Runs work inside one of the app's callbacks that give the SDK temporary access to the database. */
 import { fail, HoldfastError } from '#protocol/base';
 import { inBackground } from '../../concurrency.ts';
 
 /**
- * Runs the work when the app's callback lends the database. The work's error bypasses the app, so that the
- * app always ends the loan.
+ * Runs the work once the app's callback provides the database. An error of the work is not passed through the app's
+ * code, so that the callback always completes normally and takes the database back.
  * @param name the callback's name, for error messages
  * @throws what the work throws; `store-unavailable` if the callback does
  */

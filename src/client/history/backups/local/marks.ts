@@ -4,8 +4,8 @@ import type { Connection, Steps } from './connection.ts';
 
 const OWN_TABLE = 'holdfast_marks';
 /**
- * The table in which the samples of release 0.7 kept their marks. Devices with that release look nowhere
- * else.
+ * The table in which the sample apps of release 0.7 kept their marks. Devices with that release read only this
+ * table.
  */
 const OLD_TABLE = 'marks';
 const OWNER_TABLE = 'holdfast_owner';
@@ -43,7 +43,7 @@ function* ownerIn(connection: Connection): Steps<string | undefined> {
 export type TakesOver = (marks: readonly string[]) => boolean;
 
 /**
- * Notes the database's owner, unless it names another.
+ * Records the database's owner, unless another owner is already recorded.
  * @param owner in hex
  * @returns whether it names this owner afterwards
  */

@@ -1,4 +1,4 @@
-/** Keeps the record of one folder on the disk, and in memory for all objects that use that folder. */
+/** Stores a folder's `BackupRecord` on disk, and shares it in memory among all objects that use that folder. */
 import { fail, propertiesOf } from '#protocol/base';
 import { inTurn } from '../../../account/vault/call-queue.ts';
 import type { FileSystem } from '../../files/file-system.ts';
@@ -26,7 +26,7 @@ export class RecordStore {
   #unsaved: Change | undefined;
   /** The stamp of the file after this process has last written to it. */
   #stamp: string | undefined;
-  /** The record in the file with that stamp, unless a line was appended. */
+  /** The record that was written with `#stamp`. Undefined once a line has been appended to the file. */
   #written: BackupRecord | undefined;
 
   private constructor(path: string) {
@@ -48,7 +48,7 @@ export class RecordStore {
     return this.#busyCount > 0;
   }
 
-  /** How far the running call has come. */
+  /** The progress of the running call. */
   get progress(): BackupsProgress | undefined {
     return this.#progress;
   }
@@ -80,9 +80,9 @@ export class RecordStore {
   }
 
   /**
-   * Notes that the app has deleted these files. While files are awaited, the record can be large. So this appends a
-   * line to its file, and only the next `update` takes the files off that list.
-   * @param applies tells whether the record is the app's to change
+   * Records that the app has deleted these files. During a restore the record can be large, because it lists the
+   * awaited files. So this only appends a line, and the next `update` removes the files from that list.
+   * @param applies tells whether the record belongs to this account, and so may be changed
    */
   noteDeleted(
     files: FileSystem,

@@ -1,4 +1,4 @@
-/** Finishes or undoes what an interrupted call has left on the device. Every call begins with this. */
+/** Finishes or undoes the work that an interrupted call has left on the device. Every call runs this first. */
 import { STAGING } from '../../files/restore-files.ts';
 import type { Call } from '../call.ts';
 import { afterCommit } from '../state/record.ts';
@@ -9,7 +9,7 @@ import { settleDelivered } from './delivered.ts';
 import { lend } from './lend.ts';
 import { removeTree } from './text-files.ts';
 
-/** Gives the app its database's key again, if an interrupted restore has handed it another one. */
+/** Gives the app its old database key back, if an interrupted restore has already set another one. */
 async function handKeyBack(call: Call, asideId: string): Promise<void> {
   const aside = call.record.aside.find(({ id }) => id === asideId);
   const key = aside && (await unsealKey(call, aside));
@@ -52,7 +52,8 @@ export function removePartialFiles({ files, layout, record }: Call): void {
 }
 
 export async function settle(call: Call): Promise<void> {
-  // Settle the commit before removing leftovers: the staged file is what tells whether it happened.
+  // Settle the database replacement before removing leftovers: the staged file shows whether the replacement
+  // happened.
   await settleCommit(call);
   removeLeftovers(call);
   await settleDelivered(call);

@@ -1,4 +1,4 @@
-/** Sorts the files that a backup has skipped by what the person is told about them. */
+/** Groups the files that a backup has skipped by the reason that is shown to the person. */
 
 import { unlessFailing } from '../../files/restore-files.ts';
 import { foldersOf } from '../../format/manifest.ts';
@@ -15,7 +15,7 @@ export interface Skipped {
   readonly unreadable: readonly string[];
   /** The files that were written while they were read. */
   readonly changing: readonly string[];
-  /** True if some of the unreadable files are only beyond the limits of a snapshot. */
+  /** True if some files in `unreadable` were skipped only because they exceed a snapshot's limits. */
   readonly isTooLarge: boolean;
 }
 
@@ -32,14 +32,14 @@ export const itemOfLink = (name: string): Item => ({
   data: () => Promise.reject(new Error('it is a link, or no regular file')),
 });
 
-/** @param misnamed the files that are no items, because no snapshot can hold their names */
+/** @param misnamed the files that were left out because their names are not valid in a snapshot */
 export function sortSkipped(
   call: Call,
   items: readonly Item[],
   skipped: readonly SkippedItem[],
   misnamed: readonly string[],
 ): Skipped {
-  // Ignore what does not exist: it is awaited, or was deleted during the backup.
+  // Ignore files that do not exist: a restore has yet to deliver them, or they were deleted during the backup.
   const exists = ({ name }: { readonly name: string }): boolean => sizeOfFile(call, name) !== undefined;
   const unopened = new Set(items.filter((item) => item.mayBeFolder && exists(item)).map(({ name }) => name));
   const isFolder = (name: string): boolean =>

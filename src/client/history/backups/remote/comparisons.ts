@@ -1,4 +1,4 @@
-/** Compares the device's data with snapshots, for cases in which no backup has reported the result. */
+/** Compares the device's data with snapshots, to detect a data loss that no backup has reported. */
 
 import type { CallOptions } from '../../../account/vault/results.ts';
 import { lineageOf } from '../../entry.ts';
@@ -43,7 +43,7 @@ export async function databaseIn(
   return { name, bytes: item.bytes };
 }
 
-/** An unreadable file matches nothing. An abort must not count as that, or it would raise an alert. */
+/** Treats an unreadable file as matching no bytes. An abort is rethrown, or it would raise a false alert. */
 function unlessAborted(error: unknown): number {
   if (hasCode(error, 'aborted')) throw error;
   return 0;
@@ -110,7 +110,7 @@ export async function lossSinceReset(
   return { snapshot: id, timeMs: source.info.timeMs, held: [id], files, needsRollback };
 }
 
-/** Describes why a snapshot is held, for a device that did not see the loss happen. */
+/** Describes the data loss for which a snapshot is protected, for a device that did not see the loss happen. */
 export async function lossSince(remote: Remote, held: string, latest: string): Promise<ReportedLoss> {
   const catalogue = await remote.catalogue();
   const collector = new Collector(await remote.session(), catalogue);
@@ -122,7 +122,8 @@ export async function lossSince(remote: Remote, held: string, latest: string): P
   const renamed = before && next && renamedSince(before, next);
   const sizesIn = (manifest: typeof before) => ({ items: manifest?.items ?? new Map(), database: undefined });
   const { files } = measureLoss(sizesIn(before), sizesIn(next), (name) => renamed?.has(name) === true);
-  // Take this from the record. Sizes do not tell, because an emptied database may have grown again.
+  // Read `needsRollback` from the snapshot's record. Sizes cannot show it: an emptied database may have grown
+  // again.
   const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
   const damageIn = (id: string): number => recordOf(id)?.lineage?.damage ?? 0;
   const isCorruption = needsRollback && damageIn(latest) > damageIn(held);

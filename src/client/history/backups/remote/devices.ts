@@ -12,7 +12,7 @@ export const knownBackupOf = (catalogue: Catalogue, entry: Entry): KnownBackup =
   changeMark: lineageOf(entry)?.change?.mark,
 });
 
-/** Lists one backup for each device. Under an earlier key a restore also offers its earlier days, and this does not. */
+/** Lists each device's last backup. Unlike a restore's list, it omits the older snapshots under earlier keys. */
 export const lastBackupsIn = ({ backups, claimedAncestry, keys }: Catalogue): Entry[] =>
   backups.filter(({ id, record }) => record && (keys.isCurrent(id) || claimedAncestry.heads.includes(id)));
 
@@ -26,7 +26,7 @@ export function othersIn(catalogue: Catalogue, own: readonly string[]): Entry[] 
 }
 
 /**
- * Lists those of the other devices' backups whose data has not changed for long.
+ * Lists the other devices' backups whose data has not changed for `IDLE_DAYS`.
  * @param own the lineage of this device's new snapshot
  */
 export function idleAmong(
@@ -38,7 +38,8 @@ export function idleAmong(
   return others.flatMap((entry) => {
     const backup = knownBackupOf(catalogue, entry);
     if (nowMs - (backup.changedAtMs ?? nowMs) < IDLE_DAYS * DAY_MS) return [];
-    // Believe only the current key. (Attack: a thief claims to have restored the data, so that it is deleted.)
+    // Trust only snapshots under the current key. (Attack: a thief claims to have restored the data, so that the
+    // person deletes its backup.)
     const witnesses = others
       .map(({ id }) => id)
       .filter((id) => id !== entry.id && catalogue.keys.isCurrent(id));
@@ -47,15 +48,15 @@ export function idleAmong(
   });
 }
 
-/** Lists a backup with its earlier days, and with the snapshots that it protects. */
+/** Lists these backups, the snapshots that they protect from pruning, and all their ancestors. */
 function snapshotsOf(catalogue: Catalogue, ids: readonly string[]): string[] {
   const all = catalogue.claimedAncestry.withAncestors([...ids, ...heldBy(catalogue, ids)]);
   return [...all].filter((id) => catalogue.records.has(id));
 }
 
 /**
- * Lists a backup, and those snapshots of its device that no other backup needs. What it has continued of another
- * device stays, and so does what this device has made or restored last.
+ * Lists a backup, and those snapshots of its device that no other backup needs. It excludes ancestors made by
+ * another device, and the snapshot that this device made or restored last.
  */
 export function exclusiveTo(
   catalogue: Catalogue,

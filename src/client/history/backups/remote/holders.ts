@@ -1,4 +1,4 @@
-/** Works out what takes the space in a storage. */
+/** Works out what occupies the space in a storage. */
 import { fail } from '#protocol/base';
 import type { Catalogue } from '../../catalogue.ts';
 import { lineageOf } from '../../entry.ts';
@@ -9,7 +9,7 @@ import type { BackupsUsage, SpaceHolder } from '../state/types.ts';
 import { exclusiveTo, knownBackupOf, lastBackupsIn } from './devices.ts';
 import { Space } from './space.ts';
 
-/** Lists each device, what each open alert of this device keeps, the replaced data, and what other keys have. */
+/** Lists the space used by each device, by this device's open alerts, by replaced data, and by other keys. */
 export async function holdersIn(
   catalogue: Catalogue,
   space: Space,
@@ -41,7 +41,8 @@ export async function holdersIn(
   ] as const;
   const backups = lastBackupsIn(catalogue).map(({ id }) => id);
   for (const [kind, label, ids] of groups.filter(([, , ids]) => ids.length > 0)) {
-    // Count what no device's backup has. The earlier days have it too, but those expire by themselves.
+    // Count only the bytes that are in no device's last backup. Older snapshots have them too, but expire
+    // automatically.
     const kept = backups.filter((id) => !ids.includes(id));
     const ownBytes = (await space.bytesOf([...kept, ...ids])) - (await space.bytesOf(kept));
     holders.push({ kind, label, bytes: await space.bytesOf(ids), ownBytes });

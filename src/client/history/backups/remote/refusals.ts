@@ -1,4 +1,4 @@
-/** Wraps the app's storage: tells its refusals from a wrong option of the app, and guards its uploads. */
+/** Wraps the app's storage, to tell its refusals from invalid options and to run a check before each upload. */
 import { fail } from '#protocol/base';
 import type { HistoryStorage } from '../../storage/storage.ts';
 import { hasCode } from '../state/problems.ts';
@@ -9,8 +9,8 @@ function explainRefusal(error: unknown): never {
 }
 
 /**
- * Makes a storage throw `storage-refused` in place of `configuration`. A spending cap or a deployment can cause that at
- * any time, so it must be a result, which has the alerts.
+ * Makes a storage throw `storage-refused` in place of `configuration`. A spending cap or a deployment can cause a
+ * refusal at any time, so it must become a call's result, which includes the alerts.
  * @param beforeUpload throws to prevent an upload of data
  */
 export function withRefusals(storage: HistoryStorage, beforeUpload: () => Promise<void>): HistoryStorage {

@@ -1,4 +1,4 @@
-/** A history as `Backups` uses it: under the account's key, with pins, and within one call. */
+/** Wraps a `History` for one `Backups` call. It uses the account's key, and can pin snapshots against pruning. */
 import { fail } from '#protocol/base';
 import type { BackupAccount } from '../../../account/backup-account.ts';
 import type { CallOptions } from '../../../account/vault/results.ts';
@@ -12,7 +12,10 @@ import type { BackedUp, BackupOptions, HistoryOptions, Item, Pruned } from '../.
 import { backUp } from '../../writer/backup.ts';
 import type { BackupPolicy } from '../../writer/policy.ts';
 
-/** Answers a history's questions through the account, so that its state and alerts learn of a rotation too. */
+/**
+ * Implements a history's key checks through the account, so that the account's state and alerts also reflect a
+ * rotation.
+ */
 function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOptions['vault']> {
   return {
     async checkKey(_, call) {
@@ -69,7 +72,7 @@ export class Remote {
     const { offMarker } = session.setup.keys.current;
     // A device asks the fleet anyway if there is no snapshot, and an emptied storage should stay empty.
     if ((await session.list('snapshots')).size === 0) return;
-    // Write it only once, because any later upload stops the deletion of the account.
+    // Write the marker only once, because any later upload would stop the deletion of the account.
     if (!(await session.list('floors')).has(offMarker)) await session.mark('floors', offMarker);
   }
 
@@ -91,7 +94,7 @@ export class Remote {
 
   /**
    * Deletes snapshots once the fleet has confirmed the key.
-   * @param choose picks them from what the storage has by then
+   * @param choose picks the snapshots from the catalogue that is read at that time
    */
   async delete(
     choose: (session: Session, catalogue: Catalogue) => Promise<readonly string[]>,

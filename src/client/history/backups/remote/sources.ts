@@ -11,7 +11,7 @@ import type { Call } from '../call.ts';
 import { hasCode, refuse } from '../state/problems.ts';
 import type { Remote } from './remote.ts';
 
-/** One history in the storage. A reset begins another. */
+/** One history in the storage. A reset of the account starts a new history. */
 interface Found {
   readonly remote: Remote;
   readonly catalogue: Catalogue;
@@ -43,8 +43,8 @@ async function findHistories(call: Call): Promise<Found[]> {
 }
 
 /**
- * Lists the devices' backups in one history. In that of a former key all snapshots count, because whoever has
- * that key can have extended any of them.
+ * Lists the devices' backups in one history. In a former key's history all snapshots count, because whoever has
+ * that key may have added a descendant to any of them.
  */
 const backupsIn = ({ catalogue, isCurrent }: Found): readonly Entry[] =>
   isCurrent
@@ -104,8 +104,8 @@ export function openSource(call: Call, { remote, entry }: Source): Promise<Snaps
 }
 
 /**
- * Lists the snapshots whose files can stand in for those of a lost one: its own device's, this device's, and those in
- * a line of descent with it. An unrelated device may have other content under the same name, and so may a thief.
+ * Lists the snapshots whose files can replace those of a lost snapshot: those of the same device or of this device,
+ * and its ancestors and descendants. An unrelated device, or a thief, may have other content under the same name.
  */
 function relativesOf(
   { record: { source, last } }: Call,
@@ -122,8 +122,8 @@ function relativesOf(
 }
 
 /**
- * Yields this snapshot. If it is damaged, or has been pruned by the time the next one is requested, its
- * relatives follow.
+ * Yields this snapshot. If it is damaged, or has been pruned by the time the caller asks for more, also yields the
+ * snapshots from `relativesOf`.
  */
 export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snapshot> {
   const source = await findSource(call, id);

@@ -22,7 +22,7 @@ export class Space {
     this.#collector = new Collector(session, catalogue);
   }
 
-  /** Lists the snapshots that an intact one descends from. No device's backup, and no protected one, is among them. */
+  /** Lists the snapshots that an intact one descends from, except devices' last backups and protected snapshots. */
   async earlierSnapshots(withPinned: boolean): Promise<readonly string[]> {
     const pins = withPinned ? [] : activePins(this.#catalogue, PIN_DAYS, this.#session.setup.clock());
     const policy = { keep: 1, keepDays: 0, pins };

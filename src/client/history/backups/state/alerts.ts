@@ -54,8 +54,8 @@ const digestOf = (names: readonly string[]): string =>
   digestOfIds(names.map((name) => `${name}\0`)).slice(0, 16);
 
 /**
- * Works out what depends on the time. A time in the future counts as old too, so that setting the clock back
- * silences no alert.
+ * Computes the time-dependent flags. A time in the future also counts as old, so that setting the clock back hides
+ * no alert.
  */
 export function agesIn(
   { last, sinceMs, otherBackup, aside }: BackupRecord,
@@ -113,7 +113,10 @@ const idsAbout = ({ unreadable, changing }: Unreadable): string[] =>
 export const isUnreadableShown = (record: BackupRecord): boolean =>
   idsAbout(record).some((id) => !record.dismissed.includes(id));
 
-/** Notes the files that a backup could not read. A dismissal ends with its alert, so that it hides no later one. */
+/**
+ * Records the files that a backup could not read. When an alert ends, its dismissal is removed, so that it cannot
+ * hide a later alert.
+ */
 export function withUnreadable(record: BackupRecord, { unreadable, changing }: Unreadable): Change {
   const ended = idsAbout(record).filter((id) => !idsAbout({ unreadable, changing }).includes(id));
   return { unreadable, changing, dismissed: record.dismissed.filter((id) => !ended.includes(id)) };
@@ -121,7 +124,7 @@ export function withUnreadable(record: BackupRecord, { unreadable, changing }: U
 
 function corruptDatabase({ record }: Situation): readonly Finding[] {
   const kind = 'corrupt-database';
-  // A restore loses the latest data, so it is never the first answer while backups go on.
+  // A restore loses the latest data, so it is never the first answer while backups still work.
   const losses = record.losses.filter(({ needsRollback, isCorruption }) => needsRollback && isCorruption);
   if (losses.length > 0)
     return losses.map(({ snapshot, timeMs }) => ({
@@ -132,7 +135,7 @@ function corruptDatabase({ record }: Situation): readonly Finding[] {
     }));
   if (record.problem?.code === 'store-damaged')
     return [{ details: { kind }, isUrgent: true, answers: ['retry', 'restore'] }];
-  // The intact snapshot may be gone because another device has continued it, and so has that data.
+  // The intact snapshot may have been pruned because another device's backup descends from it, and so has its data.
   const { corruptSince, wasIntact = false } = record;
   const answers = ['dismiss', wasIntact && 'restore'] as const;
   return corruptSince
@@ -188,7 +191,7 @@ function replacedData({
   isBusy,
   isReplacedOverdue: isUrgent,
 }: Situation): readonly Finding[] {
-  // A running restore is about to upload it.
+  // Show no alert while busy: a running restore is about to upload the replaced data.
   if (isBusy && !isUrgent) return [];
   return aside.map(({ id, timeMs }) => ({
     details: { kind: 'replaced-data', timeMs },
@@ -228,7 +231,7 @@ function noRecentBackup({ record, account, isOverdue }: Situation): readonly Fin
   const details = { kind: 'no-recent-backup' } as const;
   if (account.screen !== 'off')
     return [{ details, cause: record.last?.timeMs, isUrgent: true, answers: ['retry'] }];
-  // Whoever has turned backups off knows it. Tell only those who may never have turned them on.
+  // A person who turned backups off needs no alert. Alert only those who may never have turned them on.
   return record.turnedOffKey ? [] : [{ details, cause: 'off', isUrgent: false, answers: ['dismiss'] }];
 }
 

@@ -43,7 +43,10 @@ type Named = Partial<Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, 
   readonly device?: string | undefined;
 };
 
-/** Returns a device's name on one line. Whoever has a key may have chosen it, to fake a line of a question. */
+/**
+ * Returns a device's name without control characters. Anybody with a key may have chosen the name, to inject a fake
+ * line into a question.
+ */
 export function deviceOf({ device = '' }: Named): string {
   if (/^[0-9a-f]{16}$/.test(device)) return `device ${device.slice(0, 6)}`;
   const isControl = (code: number): boolean =>

@@ -1,4 +1,4 @@
-/** Turns the errors of a backup or a restore into what the person is told. Pure. */
+/** Converts the errors of a backup or a restore into messages and results for the person. Pure. */
 import { type Code, HoldfastError } from '#protocol/base';
 import type { ConfirmOptions } from '../../../account/options.ts';
 import type { RequirePerson } from '../../../account/person-check.ts';
@@ -63,7 +63,7 @@ export function refuseIfRestoring(
     refuse('open-alerts', 'A restore still needs that backup. Finish or cancel it first.');
 }
 
-/** What an action needs before it deletes backups: the losses that the person has accepted, and that it is the owner. */
+/** The permission that an action needs to delete backups: the accepted losses, and verification of the person. */
 export interface Permission extends Pick<ConfirmOptions, 'accept'> {
   readonly requirePerson: RequirePerson;
 }

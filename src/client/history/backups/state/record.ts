@@ -1,4 +1,4 @@
-/** What a device remembers about its backups, and the rules by which that changes. Pure. */
+/** Defines `BackupRecord`, a device's saved state about its backups, and the functions that update it. Pure. */
 import type { AccountProblem } from '../../../account/state/types.ts';
 import { digestOfIds } from '../../format/epoch.ts';
 import { foldersOf } from '../../format/manifest.ts';
@@ -14,7 +14,7 @@ export interface AwaitedFile extends SizedItem {
   readonly isBlocked?: boolean | undefined;
 }
 
-/** Files that a restore has yet to bring. */
+/** Files that a restore has not delivered yet. */
 export interface Awaited {
   readonly snapshot: string;
   readonly files: readonly AwaitedFile[];
@@ -34,16 +34,16 @@ export interface Aside extends Pick<BackupRecord, 'restoredFrom' | 'deleted'> {
   readonly damage?: number | undefined;
   /** The key of an encrypted database, itself encrypted under the backup key. */
   readonly sealedKey?: string | undefined;
-  /** The mark of the snapshot that takes the data's place. */
+  /** The mark (lineage marker) of the restored snapshot that replaces this data. */
   readonly restoredMark?: string | undefined;
 }
 
-/** A device's backup. Its `changeMark` finds it again after that device has backed up the same data once more. */
+/** A device's backup. `changeMark` identifies it even after that device has backed up the same data again. */
 export interface KnownBackup extends SnapshotInfo {
   readonly changeMark?: string | undefined;
 }
 
-/** Names a backup for as long as its data stays the same. Two devices can have the same data. */
+/** Returns an id that is stable while a backup's data is. It includes the device, as two can have the same data. */
 export const identityOf = ({
   id,
   changeMark,
@@ -52,22 +52,22 @@ export const identityOf = ({
   changeMark === undefined ? id : `${changeMark} ${digestOfIds([device ?? '']).slice(0, 16)}`;
 
 export interface IdleBackup extends KnownBackup {
-  /** Whether another device's backup has grown from this data. */
+  /** Whether another device's backup descends from this data. */
   readonly isRestored: boolean;
 }
 
 /** A snapshot that may expire although the data does not descend from it. */
 export interface Replaced {
   readonly id: string;
-  /** The mark of the data for which the person decided this. The decision applies to no other data. */
+  /** The mark (lineage marker) of the data for which the person decided this. It applies to no other data. */
   readonly mark: string;
 }
 
-/** A restore that is about to replace the database. It has done so once the staged file is gone. */
+/** A restore that is about to replace the database. The replacement is complete once the staged file is gone. */
 export interface Commit {
   readonly awaited: Omit<Awaited, 'hasEnded'>;
   readonly staged: string | undefined;
-  /** The suffixes of the logs that were downloaded with it. */
+  /** The suffixes of the SQLite logs that were downloaded with the database. */
   readonly logs?: readonly string[] | undefined;
   /** The id under which the present database is moved aside, if it has data. */
   readonly asideId?: string | undefined;
@@ -99,19 +99,22 @@ export interface BackupRecord {
   /** The time from which this data should have been backed up. */
   readonly sinceMs?: number | undefined;
   readonly last?: { readonly id: string; readonly timeMs: number } | undefined;
-  /** The latest mark of the data. */
+  /** The latest mark (lineage marker) of the data. */
   readonly mark?: string | undefined;
   /** The stamp that the database had after the last copy or restore. */
   readonly databaseStamp?: string | undefined;
   /** The data's last change. It is unset once the app has written to the database, until the next snapshot. */
   readonly change?: DataChange | undefined;
-  /** True if the data continues neither the last backup nor a restore, and no backup has looked for others yet. */
+  /**
+   * True if the data descends from neither the last backup nor a restore, and no backup has yet looked for other
+   * backups.
+   */
   readonly isNew?: boolean | undefined;
-  /** The backup that such data has found, until the person dismisses the alert or restores. */
+  /** The backup found for new data (see `isNew`). Kept until the person dismisses the alert or restores. */
   readonly otherBackup?: { readonly backup: SnapshotInfo; readonly noticedAtMs: number } | undefined;
-  /** The first of the latest snapshots that all have a corrupt database. */
+  /** The first snapshot in the current run of snapshots with a corrupt database. */
   readonly corruptSince?: string | undefined;
-  /** True if this device has made a backup before that one. */
+  /** True if this device made a backup before `corruptSince`. */
   readonly wasIntact?: boolean | undefined;
   readonly vacuumed?: Vacuumed | undefined;
   readonly idle: readonly IdleBackup[];
@@ -120,7 +123,7 @@ export interface BackupRecord {
   readonly isCheckDue?: boolean | undefined;
   /** The id of the key whose marker is in the storage. */
   readonly markedKey?: string | undefined;
-  /** The id of the key of which the storage has been told that its backups are off. */
+  /** The id of the key for which the storage has a marker saying that backups are off. */
   readonly turnedOffKey?: string | undefined;
   /** The snapshot that the last question about several backups has proposed. */
   readonly proposed?: string | undefined;
@@ -136,10 +139,10 @@ export interface BackupRecord {
   readonly deleted: readonly string[];
   readonly losses: readonly ReportedLoss[];
   readonly aside: readonly Aside[];
-  /** The snapshots that were restored only in part since the last backup, and so stay on offer. */
+  /** The snapshots that were only partly restored since the last backup, and stay listed as a device's backup. */
   readonly onOffer: readonly string[];
   readonly replaced: readonly Replaced[];
-  /** The snapshots whose pin is yet to be written. */
+  /** The snapshots whose pin (a marker that protects them from pruning) is not written yet. */
   readonly unpinned: readonly string[];
   readonly unreadable: readonly string[];
   /** The files that were written while the last backup read them. */
@@ -171,7 +174,7 @@ export const namesIn = (groups: readonly { readonly files: readonly SizedItem[] 
   ...new Set(groups.flatMap(({ files }) => files.map(({ name }) => name))),
 ];
 
-/** Returns a test for these files, and for all below these folders. */
+/** Returns a predicate that matches these files, and everything in these folders. */
 export function matcherOf(names: readonly string[]): (name: string) => boolean {
   const given = new Set(names);
   return (name) => given.size > 0 && (given.has(name) || foldersOf(name).some((folder) => given.has(folder)));
@@ -209,7 +212,10 @@ export const filesToReplace = ({ awaited }: BackupRecord, asideId: string): Read
 export const isForeign = ({ owner }: BackupRecord, own: string): boolean =>
   owner !== undefined && owner !== own;
 
-/** Notes the first owner. Release 0.8 noted none, and protected no snapshot for a few vanished files. */
+/**
+ * Records the first owner, and migrates the record of release 0.8. That release recorded no owner, and protected no
+ * snapshot if only a few files had vanished.
+ */
 export function asOwnedBy({ losses }: BackupRecord, owner: string): Change {
   return {
     owner,
@@ -217,13 +223,13 @@ export function asOwnedBy({ losses }: BackupRecord, owner: string): Change {
   };
 }
 
-/** Forgets all that is about the storage. Replaced data stays, because it is only on the device. */
+/** Clears everything that describes the storage. Replaced data is kept, because it exists only on the device. */
 export function clearedFor(record: BackupRecord, owner: string): Change {
   const unset = Object.fromEntries(Object.keys(record).map((name) => [name, undefined]));
   return { ...unset, ...EMPTY_RECORD, aside: record.aside, owner };
 }
 
-/** Notes the data's new mark, and whether the data has changed or was exchanged since the one before. */
+/** Records the data's new mark, and whether the data was changed or swapped since the previous mark. */
 export function withMark(
   { mark, restoredFrom, databaseStamp = '', change, isNew }: BackupRecord,
   data: { readonly marks: readonly string[]; readonly stampBeforeMark: string; readonly stamp: string },
@@ -259,7 +265,7 @@ export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) =>
 export const withoutLostFiles = (record: BackupRecord, isSettled: (file: SizedItem) => boolean): Change =>
   withLosses(record, (loss) => ({ ...loss, files: loss.files.filter((file) => !isSettled(file)) }));
 
-/** Notes that nobody wants these files back. */
+/** Records that these files were deleted on purpose, so that they are neither restored nor reported as lost. */
 export function withDeleted(record: BackupRecord, names: readonly string[]): Change {
   const isDeleted = matcherOf(names);
   return {
@@ -270,9 +276,9 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Cha
 }
 
 /**
- * Updates the record after a restore has replaced the database. It keeps the alerts about files that the
- * restored snapshot lacks, and forgets the others. Their snapshots stay, and the next backup asks again if
- * need be.
+ * Updates the record after a restore has replaced the database. It keeps the alerts about files that the restored
+ * snapshot lacks, and forgets the others. The snapshots of those alerts stay, and the next backup raises the alerts
+ * again if needed.
  * @param databaseStamp undefined if the app may have written to the restored database
  */
 export function afterCommit(
@@ -300,8 +306,9 @@ export function afterCommit(
 }
 
 /**
- * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files
- * it will never have, so that snapshot must stay on offer. Vanished files go back to their alert instead.
+ * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files it
+ * will never have, so that snapshot must stay listed as a device's backup. Vanished files go back to their alert
+ * instead.
  */
 export function afterCancel(record: BackupRecord): Change {
   const { awaited, losses, deleted, onOffer } = record;

@@ -2,7 +2,7 @@
 import type { AccountAlert, AccountProblem } from '../../../account/state/types.ts';
 import type { HistoryProgress } from '../../types.ts';
 
-/** What the person can answer to an alert about their data. */
+/** The answers that the person can give to an alert about their data. */
 export type AnswerId =
   /** Backs up now, and continues an unfinished restore. */
   | 'retry'
@@ -18,9 +18,9 @@ export type AnswerId =
   | 'delete-other-key-backups'
   /** Deletes the backup of the device that the alert or its question names. */
   | 'delete-device-backup'
-  /** Ends an unfinished restore for good. */
+  /** Cancels an unfinished restore permanently. */
   | 'cancel-restore'
-  /** Makes the folder's data this account's. */
+  /** Assigns the folder's data to this account. */
   | 'adopt'
   /** Downloads and checks all backups. */
   | 'verify';
@@ -34,15 +34,18 @@ export interface Answer {
 
 /** Something that takes space in the storage. */
 export interface SpaceHolder {
-  /** A device's backup with its earlier days; what an open alert keeps; what restores have replaced; or all that another key has. */
+  /**
+   * A device's backup with its older snapshots; snapshots kept for an open alert; data that restores have replaced;
+   * or all backups of another key.
+   */
   readonly kind: 'device' | 'vanished-data' | 'vanished-files' | 'replaced-data' | 'other-key';
-  /** What to call it, in English. */
+  /** A label for display, in English. */
   readonly label: string;
   /** For a device: its backup, which `deleteBackup` takes. */
   readonly snapshotId?: string | undefined;
-  /** All that it uses. Holders share most of that. */
+  /** All bytes that it uses. Most of them are shared with other holders. */
   readonly bytes: number;
-  /** What no other device's backup uses. */
+  /** The bytes that no other device's backup uses. */
   readonly ownBytes: number;
 }
 
@@ -53,9 +56,12 @@ export interface BackupsUsage {
   readonly holders: readonly SpaceHolder[];
 }
 
-/** How far a call of `Backups` has come. Show `bytes` of `totalBytes`: over the whole call, that only rises. */
+/** The progress of a `Backups` call. Show `bytes` of `totalBytes`: that ratio never decreases during the call. */
 export interface BackupsProgress extends HistoryProgress {
-  /** What happens now. A restore fetches the `database`, uploads the `replaced-data`, and fetches the `files`. `erase` makes a `backup`, a `repack` and a `check`. */
+  /**
+   * The current phase. A restore fetches the `database`, uploads the `replaced-data`, and fetches the `files`.
+   * `erase` makes a `backup`, a `repack` and a `check`.
+   */
   readonly phase: 'backup' | 'database' | 'replaced-data' | 'files' | 'repack' | 'check';
 }
 
@@ -67,7 +73,10 @@ interface NamedBackup {
   readonly device?: string | undefined;
 }
 
-/** What an alert about the data is about. Times are milliseconds since 1970, and names are paths in the folder. */
+/**
+ * The kind and details of an alert about the data. Times are milliseconds since 1970, and names are paths in the
+ * folder.
+ */
 export type DataAlertDetails =
   /** This device has not restored, and there is a backup with other data. It is urgent only on its first day. */
   | ({ readonly kind: 'other-backup' } & NamedBackup)
@@ -75,7 +84,7 @@ export type DataAlertDetails =
   | ({ readonly kind: 'idle-backup'; readonly isRestored: boolean } & NamedBackup)
   /** A restore was interrupted before it had replaced the database. */
   | ({ readonly kind: 'unfinished-restore' } & NamedBackup)
-  /** What a restore replaced at this time is only on this device. It is urgent once a backup is overdue. */
+  /** The data that a restore replaced at `timeMs` exists only on this device. Urgent once a backup is overdue. */
   | { readonly kind: 'replaced-data'; readonly timeMs: number }
   /** The folder has another account's data, so it is neither backed up nor replaced. */
   | { readonly kind: 'other-account' }
@@ -83,9 +92,9 @@ export type DataAlertDetails =
   | { readonly kind: 'vanished-data'; readonly snapshotId: string; readonly timeMs?: number | undefined }
   /** These files are missing or empty, and the app has not said that it deleted them. */
   | { readonly kind: 'vanished-files'; readonly names: readonly string[] }
-  /** A restore has not brought these files. If it `hasEnded`, they are damaged, or other files are in their place. */
+  /** A restore has not delivered these files. With `hasEnded`, they are damaged, or other files block them. */
   | { readonly kind: 'unrestored-files'; readonly names: readonly string[]; readonly hasEnded: boolean }
-  /** The quota is full. Backups leave out these files; if there is none, not even the database fits. */
+  /** The quota is full. Backups leave out the files in `names`. If it is empty, not even the database fits. */
   | {
       readonly kind: 'storage-full';
       readonly names: readonly string[];
@@ -98,14 +107,14 @@ export type DataAlertDetails =
   | { readonly kind: 'changing-files'; readonly names: readonly string[] }
   /** The storage has lost these snapshots, or parts of them. */
   | { readonly kind: 'damaged-backups'; readonly snapshotIds: readonly string[] }
-  /** The database on this device is corrupt. `snapshotId` is the last backup from before, if backups go on. */
+  /** This device's database is corrupt. If backups still work, `snapshotId` is the last one before the damage. */
   | { readonly kind: 'corrupt-database'; readonly snapshotId?: string; readonly timeMs?: number | undefined }
   /** There has been no backup for some days. The message says why. */
   | { readonly kind: 'no-recent-backup' }
   /** The key was replaced, and whoever has the old one may have damaged data that backups still use. */
   | { readonly kind: 'check-due' };
 
-/** Something about the data that needs the person. */
+/** An alert about the data that needs the person's attention. */
 export type DataAlert = DataAlertDetails &
   Omit<AccountAlert, 'kind'> & { readonly answers: readonly Answer[] };
 
@@ -120,9 +129,9 @@ export interface BackupsState {
   readonly lastBackupAtMs?: number;
   /** Why the last backup or restore did not finish. */
   readonly problem?: AccountProblem;
-  /** Set while a restore is unfinished: what it fetches next. From `files` on, the app has its database. */
+  /** The part that an unfinished restore downloads next. At `files`, the database is already restored. */
   readonly restoring?: 'database' | 'files';
-  /** How far the running call has come, in steps of a percent. */
+  /** The progress of the running call, updated in steps of one percent. */
   readonly progress?: BackupsProgress;
   /** True while a backup, a restore, an answer or an erasure runs. */
   readonly isBusy: boolean;
@@ -143,6 +152,6 @@ export interface BackupResult {
   readonly problem?: AccountProblem;
   /** For the developer: the first findings of SQLite's check, such as a search index that lacks rows. */
   readonly databaseFindings?: readonly string[];
-  /** Whether a try before the next scheduled one may get further. */
+  /** Whether a retry before the next scheduled backup may succeed. */
   readonly isRetryable: boolean;
 }
