@@ -1,5 +1,5 @@
 /**
- * An app's named secrets, as the attachment of the account's slot `secrets`.
+ * Encodes and encrypts an app's named secrets, which are stored as the attachment of the account's `secrets` slot.
  *
  *   data = u8 count | count x (text name | bytes value) | zeros up to a multiple of 256 bytes
  */

@@ -1,6 +1,7 @@
 /**
- * The earlier backup keys of an account, as attachments under its current key (docs/spec/rotation.md,
- * "Formats"). The slot `key-history` has all of them. The passcode that a rotation registers has the latest.
+ * Encodes and encrypts an account's earlier backup keys, as attachments under its current key
+ * (docs/spec/rotation.md, "Formats"). The slot `key-history` has all of them. The passcode that a rotation
+ * registers has the most recent ones.
  */
 
 import type { Random } from '#protocol/base';
@@ -20,7 +21,7 @@ const KEY_BYTES = 32;
 const OWNER_KEY_BYTES = 33;
 const BLOCK_BYTES = 64;
 
-/** Makes the field `credential` of the slot `key-history`. @param earlier the newest first */
+/** Makes the field `credential` of the slot `key-history`. @param earlier the earlier keys, newest first */
 export function sealKeyHistory(
   key: BackupKey,
   slot: Id,
@@ -32,7 +33,10 @@ export function sealKeyHistory(
   return sealAttachment([key], slot, data, BLOCK_BYTES, random);
 }
 
-/** Makes the field `credential` of a new key's passcode. @param predecessor the public owner key before it */
+/**
+ * Makes the field `credential` of a new key's passcode.
+ * @param predecessor the public owner key of the replaced key
+ */
 export function sealLatestKeys(
   key: BackupKey,
   slot: Id,
@@ -43,12 +47,12 @@ export function sealLatestKeys(
   return concatBytes(predecessor, sealKeyHistory(key, slot, earlier.slice(0, LATEST_KEYS_MAX), random));
 }
 
-/** Tells whether a passcode claims that its key was rotated in for the one with this public owner key. */
+/** Tells whether a passcode's registration claims that its key replaced the one with this public owner key. */
 export function isSuccessorOf({ core }: Registration, ownerKey: Uint8Array): boolean {
   return equalBytes(core.credential.subarray(0, OWNER_KEY_BYTES), ownerKey);
 }
 
-/** Returns each key once, at its first place. */
+/** Removes duplicate keys, keeping the first occurrence of each. */
 export function distinctKeys(keys: readonly BackupKey[]): readonly BackupKey[] {
   return keys.filter(
     (key, i) => keys.findIndex((candidate) => equalBytes(candidate.reveal(), key.reveal())) === i,
@@ -56,10 +60,10 @@ export function distinctKeys(keys: readonly BackupKey[]): readonly BackupKey[] {
 }
 
 /**
- * Follows the history back from some keys. After an interrupted rotation, a part of it is still under an
- * earlier key.
- * @param registrations of any slots, the passcodes first
- * @returns these keys, and then all that they lead to
+ * Collects the earlier keys that these keys can decrypt, recursively. After an interrupted rotation, part of the
+ * key history is still encrypted under an earlier key.
+ * @param registrations the registrations of any slots, the passcodes first
+ * @returns these keys, followed by all earlier keys that were found
  */
 export function withEarlierKeys(
   keys: readonly BackupKey[],
