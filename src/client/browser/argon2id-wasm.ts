@@ -1,4 +1,4 @@
-/** Argon2id by the fastest way that this browser allows. All give the same bytes. */
+/** Computes Argon2id with the fastest implementation that this browser allows. All of them give the same result. */
 import { Argon2Type, Argon2Version } from '@phi-ag/argon2';
 import { assert } from '#protocol/base';
 import { type Argon2id, HARDENED_BYTES, portableArgon2id } from '#protocol/client';
@@ -14,13 +14,13 @@ interface Reference {
   argon2_hash(...numbersAndPointers: number[]): number;
 }
 
-/** Calls the package's module itself, because its wrapper takes only text as a password. */
+/** Calls the package's WebAssembly module directly, because its wrapper accepts only text as a password. */
 async function withSimd(...[password, salt, { memoryKiB, passes, parallelism }]: Given): Promise<Uint8Array> {
   const response = await fetch(new URL('@phi-ag/argon2/argon2.wasm', import.meta.url));
   const { instance } = await WebAssembly.instantiate(await response.arrayBuffer());
   const c = instance.exports as unknown as Reference;
   c._initialize();
-  // A new view each time: the memory grows.
+  // Create a new view each time, because growing the memory invalidates the old one.
   const heap = () => new Uint8Array(c.memory.buffer);
   const copyIn = (bytes: Uint8Array): [pointer: number, length: number] => {
     const pointer = c.malloc(bytes.length);
@@ -35,7 +35,10 @@ async function withSimd(...[password, salt, { memoryKiB, passes, parallelism }]:
   return heap().slice(tag[0], tag[0] + HARDENED_BYTES);
 }
 
-/** Ends in JavaScript, because a content security policy or a browser's strictest mode may forbid WebAssembly. */
+/**
+ * Falls back to plain JavaScript, because a content security policy or a browser's strictest mode may forbid
+ * WebAssembly.
+ */
 export const wasmArgon2id = (...given: Given): Promise<Uint8Array> =>
   withSimd(...given)
     .catch(() => inlineArgon2id(...given))

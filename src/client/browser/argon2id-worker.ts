@@ -1,4 +1,4 @@
-/** The worker of argon2id.ts. It answers undefined if it fails. */
+/** The worker script for argon2id.ts. It posts undefined if the computation fails. */
 import type { Argon2id } from '#protocol/client';
 import { wasmArgon2id } from './argon2id-wasm.ts';
 

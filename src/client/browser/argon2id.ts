@@ -1,4 +1,4 @@
-/** Argon2id in a worker: on the page's own thread it would stop everything for a second. */
+/** Runs Argon2id in a worker, because it would freeze the page's main thread for a second. */
 import { type Argon2id, portableArgon2id } from '#protocol/client';
 
 const inWorker: Argon2id = (...given) =>
@@ -6,7 +6,7 @@ const inWorker: Argon2id = (...given) =>
     // Bundlers look for exactly this expression.
     const worker = new Worker(new URL('./argon2id-worker.ts', import.meta.url), { type: 'module' });
     worker.onmessage = ({ data }: MessageEvent<Uint8Array | undefined>) => {
-      // This also frees the memory, which WebAssembly never gives back.
+      // Terminating the worker also frees its memory, which WebAssembly never releases.
       worker.terminate();
       if (data === undefined) reject(new Error('Argon2id failed in the worker'));
       else resolve(data);
@@ -28,7 +28,8 @@ export const browserArgon2id: Argon2id = async (...given) => {
   try {
     return await inWorker(...given);
   } catch {
-    // `checkPasscode` must work offline, where no script loads.
+    // Fall back to the built-in version if the import fails: `checkPasscode` must work offline, where no script
+    // loads.
     const { wasmArgon2id = portableArgon2id } =
       (await import('./argon2id-wasm.ts').catch(() => undefined)) ?? {};
     return wasmArgon2id(...given);

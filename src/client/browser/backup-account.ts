@@ -6,8 +6,9 @@ import { connect } from './connect.ts';
 import { Database } from './stores.ts';
 
 /**
- * Opens an account as `openBackupAccount` of `@holdfast/client` does, which is this function in a browser. It connects
- * as `connect` does here. By default the keys are in IndexedDB, where any script of your origin can read them.
+ * Opens an account with a browser's defaults. In a browser, `@holdfast/client` exports this function as
+ * `openBackupAccount`. It connects with this module's `connect`. By default the keys are in IndexedDB, where any
+ * script of your origin can read them.
  * @param options the profile, the person's id, and the login
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`
@@ -23,7 +24,10 @@ export function openBackupAccount(options: BackupAccountOptions): BackupAccount 
   }));
 }
 
-/** Asks the browser not to clear the site's storage. It may ask the person, or refuse, so nothing waits for the answer. */
+/**
+ * Returns a key store that asks the browser not to clear the site's storage. The browser may prompt the person, or
+ * refuse, so its answer is not awaited.
+ */
 function persistentKeyStore(): TextStorage {
   const database = new Database('holdfast-keys');
   return {

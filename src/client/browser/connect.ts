@@ -9,9 +9,9 @@ import { browserArgon2id } from './argon2id.ts';
 import { Database, storesInDatabase } from './stores.ts';
 
 /**
- * Connects as `connect` of `@holdfast/client` does, which is this function in a browser. It runs Argon2id in a
- * worker. It keeps its state in IndexedDB, where the page cannot read the client key, and an unfinished guess
- * only in the tab, or in the worker that calls it.
+ * Connects with a browser's defaults. In a browser, `@holdfast/client` exports this function as `connect`. It runs
+ * Argon2id in a worker. It keeps its state in IndexedDB, where the page cannot read the client key. An unfinished
+ * guess is kept only in the tab, or in the worker that calls it.
  * @param options the profile and the login
  * @returns the vault; keep it while this person is logged in
  * @throws as `connect` of `@holdfast/client`
@@ -19,7 +19,7 @@ import { Database, storesInDatabase } from './stores.ts';
  * const vault = await connect({ profile, login: () => login() });
  */
 export function connect(options: ConnectOptions): Promise<Vault> {
-  // Released as a plain function, which has a `prototype`. An async one has none.
+  // Keep `connect` a plain function, as released: it has a `prototype`, which an async function lacks.
   return connectInBrowser(options);
 }
 
@@ -43,7 +43,7 @@ function browserStores(): DeviceStores {
 
 const guessesOfWorker = new Map<string, string>();
 
-/** A worker has no `sessionStorage`. Its guesses end with it. */
+/** A worker has no `sessionStorage`, so its unfinished guesses stay in memory, and end with the worker. */
 const guesses = (): Pick<Storage, 'getItem' | 'setItem' | 'removeItem'> =>
   globalThis.sessionStorage ?? {
     getItem: (name) => guessesOfWorker.get(name) ?? null,
@@ -54,9 +54,9 @@ const guesses = (): Pick<Storage, 'getItem' | 'setItem' | 'removeItem'> =>
 const nameOf = (slot: Id): string => `guess ${slot}`;
 
 /**
- * Keeps unfinished guesses in the tab. After a reload the same passcode continues its guess, and is not
- * counted twice. When the tab is closed, the guess is forgotten. (Attack: on a shared computer, the blind of a
- * guess that stayed in the database tests passcodes offline.)
+ * Keeps unfinished guesses in the tab. After a reload the same passcode continues its guess, and is not counted
+ * twice. When the tab is closed, the guess is forgotten. (Attack: on a shared computer, the next user finds a
+ * guess's OPRF blind in the database, and uses it to test passcodes offline.)
  */
 const keepingGuessesInTab = (pendingStore: PendingStore): PendingStore => ({
   load: async (slot) => {

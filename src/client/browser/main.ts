@@ -1,4 +1,6 @@
-/** `@holdfast/client` as a browser imports it: `connect` and `openBackupAccount` have the defaults of this platform. */
+/**
+ * The browser entry point of `@holdfast/client`. Its `connect` and `openBackupAccount` have a browser's defaults.
+ */
 export * from '../index.ts';
 export { openBackupAccount } from './backup-account.ts';
 export { connect } from './connect.ts';

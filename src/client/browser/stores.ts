@@ -10,9 +10,9 @@ import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../login/cli
 
 /** The stores of one account. */
 export interface BrowserStores {
-  /** What this device has begun and not finished, for each recovery method. */
+  /** This device's unfinished operations, for each recovery method. */
   readonly pendingStore: PendingStore;
-  /** What this device has seen of the fleets' keys. */
+  /** The fleet keys that this device has seen. */
   readonly trustStore: TrustStore;
   /**
    * Reads the client key of this device. The first call makes it.
@@ -49,7 +49,7 @@ export async function openBrowserStores(name: string): Promise<BrowserStores> {
   return storesInDatabase(database);
 }
 
-/** Opens on first use, and again after any failure: a browser may close a connection at any time. */
+/** An IndexedDB database. It opens on first use and after any failure, as a browser may close it at any time. */
 export class Database {
   readonly #name: string;
   #opened: Promise<IDBDatabase> | undefined;
