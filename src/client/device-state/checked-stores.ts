@@ -1,4 +1,7 @@
-/** Gives the errors of a device's storage a code, and keeps a full disk from spoiling what the nodes have done. */
+/**
+ * Wraps a device's stores, so that their errors get a code, and a full disk cannot fail an operation that the nodes
+ * have completed.
+ */
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import type { PendingOperations } from '#protocol/client';
 import type { PendingStore } from './pending-store.ts';
@@ -21,7 +24,7 @@ export async function inStorage<T>(use: () => T): Promise<Awaited<T>> {
 
 /**
  * Runs a storage call, and handles a damaged record.
- * @param instead is taken for what is damaged, if the app allows that
+ * @param instead supplies the value to use in place of a damaged record, if the app allows that
  */
 async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Promise<T> {
   try {
@@ -37,7 +40,7 @@ async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Prom
 
 /**
  * Wraps the stores so that their failures have error codes.
- * @param reset whether to replace what is damaged
+ * @param reset whether to replace damaged records
  */
 export function checkedStores(stores: DeviceStores, reset: boolean): DeviceStores {
   const ifReset = <T>(instead: () => Promise<T>) => (reset ? instead : undefined);
@@ -68,8 +71,9 @@ export function checkedStores(stores: DeviceStores, reset: boolean): DeviceStore
 }
 
 /**
- * A guess, a deposit or a note must be durable before it is sent. All else records what has happened, and waits
- * in memory if the storage fails. So the right passcode still gives the key, and the guess back.
+ * Wraps a store to tolerate some failed writes. A guess, a deposit or a note must be durable before its request is
+ * sent. All other records describe past events, and stay in memory if the storage fails. So the right passcode
+ * still recovers the key, and restores the guess.
  */
 function lenient(pendingStore: PendingStore): PendingStore {
   const unsaved = new Map<Id, PendingOperations>();

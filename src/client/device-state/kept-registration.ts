@@ -1,7 +1,7 @@
 /**
- * Keeps the latest registration that a device knows to have been active, to bring it back if all nodes lose
- * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md). It has a
- * record of its own, which earlier releases never read.
+ * Keeps the latest registration that a device knows to have been active, to re-upload it if all nodes lose it
+ * (docs/spec/protocol.md, "Lost records") or are restored from an older snapshot (docs/spec/restore.md). It is
+ * stored in a separate record, which earlier releases never read.
  */
 import { equalBytes, type Id, utf8 } from '#protocol/base';
 import type { PendingDeposit, SlotStatus } from '#protocol/client';
@@ -18,7 +18,7 @@ export const generationOf = (kept: PendingDeposit | undefined): number =>
 export const isTombstone = ({ registration }: PendingDeposit, fleet: Fleet): boolean =>
   parseRegistration(registration, fleet).core.tombstone;
 
-/** The copy is a precaution, so a store that fails here must not fail the operation. */
+/** Loads this device's copy of a slot's registration. It is only a precaution, so store errors are ignored. */
 export async function loadKept(pendingStore: PendingStore, slot: Id): Promise<PendingDeposit | undefined> {
   const kept = (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
   if (kept === undefined || (await isUnacknowledged(pendingStore, slot, kept).catch(() => true)))
@@ -42,8 +42,8 @@ export async function saveKept(
 }
 
 /**
- * Releases up to 0.6 kept a deposit before they sent its activation, and never set `told` here. If the same deposit
- * is still unfinished, it may have reached no node.
+ * Tells whether the saved copy may never have been active. Releases up to 0.6 saved a deposit before sending its
+ * activation, and never set `told` here. If the same deposit is still unfinished, it may have reached no node.
  *
  * Limit: releases 0.5 and 0.6 overwrote the device's earlier record with that of a change that then failed.
  * If a key rotation on that device was interrupted afterwards, a read can still send the failed change to the
@@ -62,8 +62,8 @@ async function isUnacknowledged(
 }
 
 /**
- * Call it before an unfinished deposit is dropped. Afterwards nothing would show that its copy was never
- * active.
+ * Deletes a saved copy that may never have been active. Call it before dropping the unfinished deposit, which is
+ * the only evidence of that.
  */
 export async function forgetUnacknowledged(pendingStore: PendingStore, slot: Id): Promise<void> {
   const kept = (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
@@ -88,7 +88,7 @@ export function keepDeposited(
   return saveKept(pendingStore, slot, { registration, votes, activation, ...(copies && { copies }) });
 }
 
-/** Keeps the registration of a status, if it is newer. */
+/** Saves the registration from a status response, if it is newer than this device's copy. */
 export async function keepSeen(pendingStore: PendingStore, fleet: Fleet, status: SlotStatus): Promise<void> {
   const { registration, proof, locked, lost } = status;
   if (lost || proof === undefined || registration === undefined) return;
@@ -96,7 +96,8 @@ export async function keepSeen(pendingStore: PendingStore, fleet: Fleet, status:
   const kept = await loadKept(pendingStore, slot);
   const generation = generationOf(kept);
   if (registration.generation < generation) return;
-  // Shares must not outlive their lock or their registration here. A record without them would only hide a loss.
+  // Delete the saved shares once the slot is locked or its registration is replaced. Do not save a record without
+  // enough shares, which would only hide a loss.
   const shares = registration.shares.filter((share) => !('hash' in share)).length;
   const isUseful = registration.core.tombstone || (!locked && shares >= fleet.threshold);
   const isNewer = registration.generation > generation;

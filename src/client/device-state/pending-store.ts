@@ -1,10 +1,10 @@
-/** The store for what a client must not lose in a crash. There is one record for each slot. */
+/** Defines the store for a client's unfinished operations, which must survive a crash: one record per slot. */
 
 import type { Id } from '#protocol/base';
 import { type PendingOperations, pendingSchema, unversionedPendingSchema } from '#protocol/client';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
-/** A store for what the client has begun and not finished. The application provides it. */
+/** A store for the client's unfinished operations. The application provides it. */
 export interface PendingStore {
   /**
    * Reads the pending operations of a slot.
@@ -16,9 +16,10 @@ export interface PendingStore {
    */
   load(slot: Id): Promise<PendingOperations>;
   /**
-   * Saves durably. Resolves only when they are on disk, because the client acts on them after that.
+   * Saves a slot's pending operations durably. Resolves only when they are on disk, because the client then acts on
+   * them.
    * @param slot the id of the slot
-   * @param pending what replaces what was saved
+   * @param pending the operations that replace the saved ones
    * @throws if the store cannot be written
    * @example
    * await pendingStore.save(slot, await oldStore.load(slot)); // copies them to a new store
@@ -28,7 +29,7 @@ export interface PendingStore {
 
 /**
  * Parses pending operations that a store kept.
- * @param text of `serialisePending`, from this release or an earlier one
+ * @param text the output of `serialisePending`, from this release or an earlier one
  * @returns the pending operations
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as an empty record.
  * @example
@@ -59,7 +60,7 @@ export function serialisePending(value: PendingOperations): string {
 
 /**
  * Returns a store for pending operations on top of a key-value storage of strings.
- * @param prefix of the names, which end with the id of the slot
+ * @param prefix the start of each item's name, which is followed by the slot's id
  */
 export function pendingStoreIn(storage: TextStorage, prefix: string): PendingStore {
   return {
@@ -72,8 +73,8 @@ export function pendingStoreIn(storage: TextStorage, prefix: string): PendingSto
 }
 
 /**
- * A store in memory, for tests and for pages that may forget. It loses interrupted guesses when the program
- * ends.
+ * A store in memory, for tests and for pages that need no persistence. It loses interrupted guesses when the
+ * program ends.
  * @returns an empty store
  * @example
  * const client = new VaultClient({ ...options, pendingStore: memoryPendingStore() });

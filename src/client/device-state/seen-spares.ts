@@ -1,8 +1,8 @@
 /**
- * Keeps the `node/spare` statements that a device has seen, so that it refuses a second chain of a retired
- * token also after a restart (statements/successor-keys.ts). They have a record of their own, under the fleet's id, which
- * earlier releases never read. Other sessions may share the store, so each answer reads them again, and writes back
- * whatever they lack.
+ * Saves the `node/spare` statements that a device has seen, so that it rejects a second successor chain of a
+ * retired HSM token even after a restart (statements/successor-keys.ts). They are in a separate record, under the
+ * fleet's id, which earlier releases never read. Other sessions may share the store, so the record is read again
+ * for each response, and missing statements are written back.
  */
 
 import { equalBytes, utf8 } from '#protocol/base';
@@ -26,7 +26,7 @@ const isAmong = (statements: readonly (Signed | undefined)[], wanted: Signed | u
 
 const signedOf = (spares: Spares = new Map()): Signed[] => [...spares.values()].map(({ signed }) => signed);
 
-/** In yet another record, because release 0.4 refuses one with an unknown member. */
+/** Saves withdrawal certificates in a separate record, because release 0.4 rejects one with an unknown field. */
 async function keepWithdrawals(
   session: Dependencies,
   verify: Verify,
@@ -46,12 +46,13 @@ async function keepWithdrawals(
 }
 
 /**
- * Call it before any statement of an answer is verified.
+ * Merges received `node/spare` statements and withdrawals with the saved ones. Call it before verifying any
+ * statement of a response.
  *
  * Limit: if two sessions on one device save at the same moment, one can overwrite the other's withdrawal
  * certificate or `node/spare`. The other session saves it again after its next request. If that session ends
  * first, the device lacks the statement until a node sends it again.
- * @returns the newest statements of all that this device knows
+ * @returns the newest of all statements that this device knows
  */
 export async function keepSpares(
   session: Dependencies,
@@ -65,7 +66,8 @@ export async function keepSpares(
   const known = seen.get(session);
   const unknown = stored.filter((statement) => !isAmong(signedOf(known), statement));
   const before = mergeSpares(fleet, verify, unknown, known);
-  // The stored statements come first: they show which tokens have taken over, and no certificate displaces those.
+  // Merge new withdrawals only after the stored statements. Those show which HSM tokens have taken over, and no
+  // withdrawal certificate may displace them.
   if (withdrawals.length > 0) await keepWithdrawals(session, verify, withdrawals);
   const merged = mergeSpares(fleet, verify, received, before);
   const spares = signedOf(merged);

@@ -1,4 +1,4 @@
-/** Defines what a device keeps between sessions, and keeps it in any store of strings. */
+/** Defines the stores that a device keeps between sessions, and implements them on any store of strings. */
 
 import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
@@ -16,7 +16,7 @@ export interface DeviceStores {
   readonly trustStore: (root: string) => TrustStore;
   /** Returns the store for the unfinished operations at this fleet. */
   readonly pendingStore: (fleet: Id) => PendingStore;
-  /** Keeps which account each login leads to. Without it, `connect` needs the exchange. */
+  /** Caches which account belongs to each login. Without it, `connect` must contact the token exchange. */
   readonly accounts?: TextStorage | undefined;
 }
 
@@ -26,7 +26,7 @@ export interface DeviceStores {
  */
 export function storesIn(storage: TextStorage, reset = false): DeviceStores {
   return {
-    // An app that connects twice at once must get one key.
+    // Serialise the calls, so that an app that connects twice at once gets the same key.
     clientKey: () =>
       inTurn('client key', async () => {
         const kept = (await storage.getItem('holdfast.key')) ?? undefined;

@@ -1,15 +1,15 @@
 /**
- * What a client remembers about the fleets of one deployment between sessions: what it has seen, so that
- * nobody can show it less later, and the last bundle that verified. Both are kept as one text, so that they
- * always fit together. They are not secret. Somebody who changes them can make the client refuse keys, or
- * forget what it saw. The client verifies the bundle again whenever it uses it.
+ * Stores what a client remembers about one deployment's fleets between sessions: the latest state that it has seen,
+ * so that nobody can roll it back, and the last bundle that verified. Both are saved as one string, so that they
+ * always match. They are not secret. Somebody who changes them can make the client refuse keys, or forget what it
+ * saw. The client verifies the bundle again whenever it uses it.
  */
 
 import * as v from '#protocol/schema';
 import { formatSeen, parseSeen, type Seen } from '#protocol/trust';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
-/** What this device has seen of the fleets' keys. */
+/** The latest fleet keys that this device has verified. */
 export interface TrustState {
   /** The latest state of the log and of the fleet entry that this device has verified. */
   readonly seen: Seen;
@@ -20,7 +20,7 @@ export interface TrustState {
 /** A store for the fleet keys that a device has verified. The application provides it. */
 export interface TrustStore {
   /**
-   * Reads what the device knows.
+   * Reads the saved trust state.
    * @returns what was saved last; undefined on the first visit
    * @throws if the store cannot be read or is damaged; it must not return undefined then
    * @example
@@ -51,8 +51,8 @@ export function serialiseTrustState({ seen, bundle }: TrustState): string {
 }
 
 /**
- * Parses what a store kept of the fleets.
- * @param text of `serialiseTrustState`, from this release or an earlier one
+ * Parses a trust state that a store kept as text.
+ * @param text the output of `serialiseTrustState`, from this release or an earlier one
  * @returns what was saved
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as a first visit.
  * @example
@@ -75,8 +75,8 @@ export function trustStoreIn(storage: TextStorage, name: string): TrustStore {
 }
 
 /**
- * A store in memory, for tests and for pages that may forget. Every session is then a first visit, and cannot
- * detect a log that was rolled back.
+ * A store in memory, for tests and for pages that need no persistence. Every session is then a first visit, and
+ * cannot detect a log that was rolled back.
  * @returns an empty store
  * @example
  * const trustStore = memoryTrustStore();

@@ -1,7 +1,7 @@
 /**
- * Versioned JSON for what the SDK keeps on a device: `{"version":1, ...}`. Later releases read what earlier
- * ones wrote, also the records without a version of release 0.1. An earlier release refuses what a later
- * one wrote. It must not treat it as missing, because it may hold an unfinished guess or deposit.
+ * Versioned JSON for the records that the SDK keeps on a device: `{"version":1, ...}`. Later releases read the
+ * records of earlier ones, including the unversioned records of release 0.1. An earlier release rejects a later
+ * one's record. It must not treat that record as missing, because it may hold an unfinished guess or deposit.
  */
 
 import { decodeJson, decodeText, encodeJson } from '#protocol/api';
@@ -38,12 +38,12 @@ export interface TextStorage {
   readonly getItem: (name: string) => Promise<string | null | undefined> | string | null | undefined;
   /** Saves the text. It must be durable when the result resolves. */
   readonly setItem: (name: string, text: string) => unknown;
-  /** For a key store that several processes share: runs the work while no other process holds this name. */
+  /** For a key store that several processes share: runs the work under an inter-process lock with this name. */
   readonly withLock?: <T>(name: string, work: () => Promise<T>, signal?: AbortSignal) => Promise<T>;
 }
 
 /**
- * Makes a `storage` that forgets everything, for a backend that connects for one of its users.
+ * Creates an in-memory `storage`, for a backend that connects on behalf of one of its users.
  * @returns an empty storage
  * @example
  * const ofUser = await connect({ profile, login: () => login(), storage: memoryTexts() });
