@@ -33,7 +33,7 @@ export interface CheckedBundle extends Candidate {
   readonly verdict: Verdict;
 }
 
-/** A bundle that verified, and what it shows of the log. */
+/** A bundle that verified, with its view of the public log. */
 export interface VerifiedBundle extends CheckedBundle {
   readonly trusted: Trusted;
   readonly view: Seen;
@@ -73,7 +73,7 @@ function purposeIn(text: string, purpose: LearnPurpose): Purpose {
   return active === undefined ? { kind: 'register' } : { kind: 'recover', fleet: active.fleet.id };
 }
 
-/** Returns nothing if the bundle does not parse. Its verdict says why. */
+/** Parses a bundle's entry without verifying it. Returns `{}` if that fails; the bundle's verdict says why. */
 export function readUnverified(text: string): { readonly entry?: FleetEntry } {
   try {
     return parseSignedEntry(parseBundle(text).entry);
@@ -87,7 +87,7 @@ export function isVerified(checked: CheckedBundle | VerifiedBundle): checked is 
   return 'trusted' in checked;
 }
 
-/** Returns the newest bundle; of equally new ones the first. */
+/** Returns the newest bundle. If several are equally new, it returns the first. */
 export function newestOf(verified: readonly VerifiedBundle[]): VerifiedBundle | undefined {
   return verified.reduce<VerifiedBundle | undefined>(
     (best, candidate) => (best === undefined || isNewer(candidate.rank, best.rank) ? candidate : best),

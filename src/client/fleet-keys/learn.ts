@@ -65,8 +65,8 @@ export interface LearnFleetOptions {
   /** Maximum duration of one request, in milliseconds. */
   readonly callLimitMs?: number;
   /**
-   * For a scheduled backup: asks no node while the bundle that this device keeps is not stale. A later answer
-   * brings a newer one for the next session.
+   * For a scheduled backup: uses this device's saved bundle without asking any node, unless it is stale. If a later
+   * response brings a newer bundle, it is saved for the next session.
    */
   readonly keptKeys?: boolean;
 }
@@ -92,7 +92,10 @@ function refusalOf({ from, verdict }: CheckedBundle | VerifiedBundle): RefusedBu
 
 const KEPT = 'what this client kept';
 const ANY: LearnPurpose = { kind: 'recover', fleet: 'active' };
-/** In milliseconds. Nodes have the bundle in memory, and if none answers the client uses its last one. */
+/**
+ * The default time limit for fetching a bundle, in milliseconds. It can be short: nodes have the bundle in memory,
+ * and if none answers the client uses its last one.
+ */
 export const CALL_LIMIT_MS = 5_000;
 /**
  * How many bundles one node may make the client verify in a session. Verifying one takes up to a tenth of a
@@ -164,14 +167,17 @@ async function unlessStale(
 const fleetsIn = ({ entry }: Trusted): string =>
   entry.fleets.map(({ fleet, state }) => fleet.id + state).join();
 
-/** The options of the sessions that have heard of other fleets than they began with. All its fleets share them. */
+/**
+ * Marks the sessions that have received a bundle with other fleets than they started with. It is keyed by the
+ * options object, which all `LearnedFleet`s of a session share.
+ */
 const outdated = new WeakSet<object>();
 
 const withoutSlash = (url: string): string => url.replace(/\/$/, '');
 
 /**
- * The first nodes may be gone by now, so also ask the nodes in the last bundle. Only their addresses are used
- * unverified.
+ * Lists the node addresses in the last bundle, because the profile's nodes may be gone by now. Only these addresses
+ * are used without verification.
  */
 function addressesIn(bundle: string): readonly string[] {
   const { entry } = readUnverified(bundle);
@@ -193,12 +199,13 @@ function verifyOptions(
   return { roots: root, policy, nowMs: clock(), seen, verify };
 }
 
-/** No bundle verified. Reports the one that passed most checks. */
+/** Throws the error of the bundle that passed the most checks. Call it if no bundle verified. */
 function failWithBest(checked: readonly CheckedBundle[]): never {
   const passed = ({ verdict }: CheckedBundle) =>
     verdict.checks.filter(({ result }) => result === 'passed').length;
   const [best] = [...checked].sort((a, b) => passed(b) - passed(a));
-  // Nothing is known of that bundle yet, and the next call may load the code.
+  // If the ML-DSA code did not load, throw a retryable error: the bundle may be valid, and the next call may load
+  // it.
   if (best?.algorithms.mlDsa44 === refuseUnloaded) refuseUnloaded();
   if (best !== undefined) requireTrusted(best.verdict);
   return fail('alarm', 'a bundle was refused without a check that failed');
@@ -249,7 +256,10 @@ export class LearnedFleet {
     return staleChecks(this.verdict);
   }
 
-  /** @internal With `keptKeys`: an answer has shown that the account may be in a fleet that this session does not know. */
+  /**
+   * @internal With `keptKeys`: true once a response has shown that the account may be in a fleet unknown to this
+   * session.
+   */
   get isOutdated(): boolean {
     return this.#options.keptKeys === true && outdated.has(this.#options);
   }
@@ -288,9 +298,9 @@ export class LearnedFleet {
   }
 
   /**
-   * Takes a bundle that a node sent with an answer, because it serves another one than the client has. If it
-   * is newer and verifies, the client saves it for the next session. If it does not verify, the client
-   * reports it. This session keeps the keys that it began with.
+   * Processes a bundle that a node attached to a response because it differs from the client's. If it is newer and
+   * verifies, the client saves it for the next session. If it does not verify, the client reports it. This session
+   * keeps the keys that it began with.
    * @param text the bundle, not verified yet
    * @param from the address of the node, for the report
    * @throws nothing for a bad bundle; errors of the trust store and of `report` pass through

@@ -13,7 +13,7 @@ export const refuseUnloaded = (): never =>
 
 /**
  * Loads ML-DSA if the bundle needs it.
- * @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone
+ * @returns a function that verifies the ML-DSA-44 cosignatures in this untrusted bundle
  */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {
   if (!needsMlDsa(bundle)) return () => false;

@@ -1,4 +1,4 @@
-/** The profile that an app connects with, and the fleet keys that it leads to. */
+/** Parses the profile that an app connects with, and loads the fleet keys that it specifies. */
 
 import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf, requireGlobal } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
@@ -12,13 +12,13 @@ export interface Profile {
   readonly tenant: string;
   /** The pinned fleet entry: the text of its file, or its parsed JSON. */
   readonly entry?: string | object;
-  /** root.json, likewise. The client trusts the fleet keys that verify under it. */
+  /** root.json, as text or parsed JSON. The client trusts the fleet keys that verify under it. */
   readonly root?: string | object;
   /** With `root`: addresses of nodes to ask first. */
   readonly urls?: readonly string[];
   /** With `root`: how many cosigners must have cosigned the log. Default: one. */
   readonly thirdParties?: number;
-  /** PEM: the authorities of the nodes' TLS certificates, if the system does not trust those. */
+  /** The CA certificates of the nodes' TLS certificates, in PEM, if the system does not trust them. */
   readonly ca?: string;
   /** Accepts software tokens, whose keys can be copied with their hosts' disks. */
   readonly allowSimulated?: boolean;
@@ -28,7 +28,7 @@ export interface Profile {
   readonly custody?: 'tpm';
   /** The address of your `holdfast exchange`. `accounts.exchange` means the same. */
   readonly exchange?: string;
-  /** The claim that names the account, if the nodes take another than `sub`. Also `accounts.subjectClaim`. */
+  /** The JWT claim that identifies the account, if the nodes do not use `sub`. Alias: `accounts.subjectClaim`. */
   readonly subjectClaim?: string;
   /** Origins that may use each new passkey, besides the one that makes it: your pages and your apps. */
   readonly passkeyOrigins?: readonly string[];
@@ -76,11 +76,11 @@ export function parseProfile(profile: string | object): Profile {
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
 }
 
-/** The keys of the fleets that a profile leads to. */
+/** The fleet keys that were loaded for a profile. */
 export interface FleetKeys {
   /** The fleet entry that the client trusts. */
   readonly entry: FleetEntry;
-  /** Only if the keys came over the air: the checks, and what the keys may be used for. */
+  /** The verification results, and what the keys may be used for. Set only if the keys were downloaded. */
   readonly learned?: LearnedFleet | undefined;
 }
 
@@ -94,7 +94,7 @@ export interface FleetKeysOptions
   readonly profile: Profile;
   /** Where the device keeps the fleet keys that it has seen. */
   readonly stores: Pick<DeviceStores, 'trustStore'>;
-  /** The id of the fleet that the keys are for. Default: `active`, one that takes keys. */
+  /** The id of the fleet that the keys are for. Default: `active`, a fleet that accepts deposits. */
   readonly fleet?: Id | 'active';
 }
 

@@ -1,7 +1,7 @@
 /**
- * Verifies the Ed25519 signatures of a bundle ahead of its checks. WebCrypto spares a page the code for that,
- * but it answers asynchronously, and the checks are synchronous. So a dry run of the checks only collects
- * the signatures that they ask about. WebCrypto verifies these, and the real checks look the answers up.
+ * Verifies a bundle's Ed25519 signatures before its checks run. WebCrypto saves a page from loading the Ed25519
+ * code, but it is asynchronous, and the checks are synchronous. So a dry run of the checks collects the signatures
+ * that they need. WebCrypto verifies these, and the real checks look up the results.
  */
 import { alarm, equalBytes, loadScript } from '#protocol/base';
 import { isWellFormed, type VerifyBytes } from '#protocol/notes';
@@ -23,7 +23,7 @@ const indexIn = (checks: readonly SignatureCheck[], [key, message, signature]: S
 
 /**
  * Verifies a bundle's signatures with WebCrypto in advance.
- * @param bundle from anyone
+ * @param bundle untrusted input
  * @returns the algorithms to verify this bundle with these roots, for any purpose, with `seen` or without it.
  *   They accept no signature that was not verified.
  */
@@ -45,7 +45,10 @@ export async function algorithmsFor(
   };
 }
 
-/** A signature that fails only ends checks early. So if all pass here, the real checks ask nothing else. */
+/**
+ * Collects the signatures that the checks need, treating each as valid. An invalid one only ends the checks early,
+ * so the real checks never need a signature that is not collected here.
+ */
 function dryRun(bundle: string, options: Omit<VerifyBundleOptions, 'purpose'>): readonly SignatureCheck[] {
   const checks: SignatureCheck[] = [];
   const accept = () => true;
@@ -62,7 +65,10 @@ function dryRun(bundle: string, options: Omit<VerifyBundleOptions, 'purpose'>): 
   return checks;
 }
 
-/** Gives the same answer as `verifyEd25519`. It loads the curve where WebCrypto or its Ed25519 is missing. */
+/**
+ * Gives the same answer as `verifyEd25519`. It loads the JavaScript implementation if WebCrypto is missing or lacks
+ * Ed25519.
+ */
 export async function verifyByWebCrypto(...[key, message, signature]: SignatureCheck): Promise<boolean> {
   if (!isWellFormed(key, signature)) return false;
   try {
