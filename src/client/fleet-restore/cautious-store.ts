@@ -1,8 +1,11 @@
-/** A failing store must not keep a person from their key, so unreadable records count as absent. They may exist, though. */
+/**
+ * Keeps unreadable records from being overwritten. They count as absent, because a failing store must not keep a
+ * person from their key, but they may still exist.
+ */
 import { type Code, fail, HoldfastError } from '#protocol/base';
 import type { PendingStore } from '../device-state/pending-store.ts';
 
-/** Such a record never becomes readable, so it may be overwritten. */
+/** The error codes of a damaged record. Such a record never becomes readable, so it may be overwritten. */
 const DAMAGED: readonly Code[] = ['malformed', 'too-large', 'device-storage-damaged'];
 
 /** Returns a view of the store for one operation. Once a read has failed it refuses to save, and so overwrites nothing unseen. */

@@ -1,4 +1,7 @@
-/** Reads what this device found after a restore. It has a record of its own, which earlier releases never read. */
+/**
+ * Reads the conflicts that this device found after a fleet restore. They are in a separate record, which earlier
+ * releases never read.
+ */
 import { type Id, utf8 } from '#protocol/base';
 import type { Conflict, Reconciled } from '#protocol/client';
 import { hash } from '#protocol/statements';
@@ -22,8 +25,8 @@ export async function loadReconciled(pendingStore: PendingStore, account: Id): P
 }
 
 /**
- * Returns the member `conflicts` of a result. It is absent if there are none, and if the store fails: apps read the
- * status on their way to a recovery.
+ * Returns the `conflicts` field for a result. It is absent if there are none, and also if the store fails, because
+ * apps read the status before a recovery, which must not be blocked.
  */
 export async function conflictsMember(
   pendingStore: PendingStore,

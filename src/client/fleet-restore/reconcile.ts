@@ -1,6 +1,6 @@
 /**
- * Brings back all that this device has kept of an account, when it meets new tokens: they may have restored a
- * snapshot. What does not come back is a conflict (docs/spec/restore.md, "Devices").
+ * Re-uploads this device's saved records of an account when it first sees new HSM tokens, because those may have
+ * restored a fleet snapshot. A record that cannot be brought back is a conflict (docs/spec/restore.md, "Devices").
  */
 
 import { equalBytes, type Id } from '#protocol/base';
@@ -44,7 +44,7 @@ interface Outcome extends Kept {
   readonly comparison: Comparison;
 }
 
-/** A call may read all slots at once. They share one run. */
+/** The running reconciliations. A call may read all slots concurrently, and those reads share one run. */
 const running = new WeakMap<PendingStore, { readonly account: Id; readonly done: Promise<boolean> }>();
 
 /**
@@ -55,7 +55,8 @@ const running = new WeakMap<PendingStore, { readonly account: Id; readonly done:
 export async function reconcileIfDue(reader: Reader, status: SlotStatus): Promise<boolean> {
   if (!(await isDue(reader, status))) return false;
   if (status.restored !== undefined || (await isBehind(reader, status))) return reconcileOnce(reader, status);
-  // Nothing points to a restore. After an ordinary takeover, trouble with one slot must not close the others.
+  // There is no sign of a restore, so ignore fleet failures. After a spare's ordinary takeover, a problem with one
+  // slot must not block the others.
   return (await reconcileOnce(reader, status).catch(ignoreFleetFailure)) ?? false;
 }
 
@@ -63,7 +64,7 @@ function reconcileOnce(reader: Reader, status: SlotStatus): Promise<boolean> {
   const { pendingStore } = reader;
   const account = slotAt(reader, PASSCODE);
   const other = running.get(pendingStore);
-  // The signal of the other call must not end this one.
+  // If the other call fails, run again: its abort signal must not end this call.
   if (other?.account === account) return other.done.catch(() => reconcile(reader, status));
   const done = reconcile(reader, status).finally(() => running.delete(pendingStore));
   running.set(pendingStore, { account, done });
@@ -96,7 +97,8 @@ async function isBehind(reader: Reader, status: SlotStatus): Promise<boolean> {
 }
 
 /**
- * Saves the tokens last, so that after an interruption the next call begins again.
+ * Re-uploads the device's records, and saves the conflicts. It marks the HSM tokens as seen last, so that the next
+ * call starts again after an interruption.
  * @returns whether the device has any record
  */
 async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
@@ -109,7 +111,8 @@ async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
   const isDecided = outcomes.every(({ comparison }) => comparison !== 'undecided');
   const met = isDecided ? successorsIn(status).filter((token) => !hasMet(reconciled, token)) : [];
   if (await saveReconciled(pendingStore, account, { tokens: [...reconciled.tokens, ...met], conflicts })) {
-    // Nodes never take a replaced record. After a further restore they need the active one.
+    // Save the active records in place of the replaced ones. Nodes never accept a replaced record, and after
+    // another restore they need the active one.
     for (const outcome of outcomes) {
       if (outcome.comparison === 'replaced') await saveKept(pendingStore, outcome.registration.slot);
       await keepRecord(reader, outcome.method, outcome.status);
@@ -118,7 +121,7 @@ async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
   return outcomes.length > 0;
 }
 
-/** The passcode comes first, because it decides about the others. */
+/** Loads the device's records, the passcode first, because its outcome decides whether the others may be sent. */
 async function loadInOrder(reader: Reader): Promise<readonly Kept[]> {
   const all: Kept[] = [];
   for (const method of new Set([PASSCODE, KEY_HISTORY, ...ALL_METHODS])) {
@@ -148,15 +151,18 @@ async function sendAll(reader: Reader): Promise<readonly Outcome[]> {
   return outcomes;
 }
 
-/** Without its passcode, a removal may take the last way to the key, and secrets may be under a key that nothing opens. */
+/**
+ * Tells whether a saved record may be re-uploaded. Without the matching passcode, a removal may delete the last
+ * recovery method, and secrets may be under a key that nothing can recover.
+ */
 async function maySend(
   { run }: Reader,
   { method, registration: { core } }: Kept,
   passcode: Outcome | undefined,
 ): Promise<boolean> {
   if (method === PASSCODE || passcode?.comparison === 'held') return true;
-  // A device keeps no passcode once it has seen its lock, nor for an account that never had one. If it last
-  // read the passcode with release 0.5, it sends its removals only once the passcode is restored.
+  // A device has no saved passcode once it has seen it locked, or if the account never had one. If it last read the
+  // passcode with release 0.5, it sends its removals only once the passcode is restored.
   const active = (passcode?.status ?? (await run(PASSCODE, fetchStatus))).registration?.core;
   if (passcode === undefined && (active === undefined || active.tombstone)) return true;
   // An empty account has nothing to lose, and a recovery code may be all that is left of it.
@@ -198,7 +204,7 @@ async function conflictIn(
   return sideOfRestore(restore, proof) === 'after' ? 'replaced' : undefined;
 }
 
-/** Tells whether the active passcode has neither the key of the kept one, nor the next after a rotation. */
+/** Tells whether the active passcode's key is neither the saved passcode's nor its successor by one rotation. */
 function losesKey({ method, registration: { core }, status: { registration: active } }: Outcome): boolean {
   if (method !== PASSCODE || core.tombstone || active === undefined) return false;
   return !equalBytes(active.core.ownerKey, core.ownerKey) && !isSuccessorOf(active, core.ownerKey);

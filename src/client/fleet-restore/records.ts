@@ -1,4 +1,4 @@
-/** The records and conflicts that a device keeps of an account, for the case that its fleet is restored. */
+/** Saves an account's records and conflicts on the device, in case its fleet is restored from a snapshot. */
 
 import type { Id } from '#protocol/base';
 import {
@@ -28,7 +28,7 @@ export interface Reader {
 export const slotAt = ({ client }: Reader, method: RecoveryMethodId): Id =>
   slotId({ ...client.place, method });
 
-/** A damaged record counts as none, because it must not keep the person from the fleet's. */
+/** Loads this device's record of a slot. A damaged one counts as absent, so that it cannot block the fleet's. */
 export async function loadRecord(reader: Reader, method: RecoveryMethodId): Promise<KeptRecord | undefined> {
   const kept = await loadKept(reader.pendingStore, slotAt(reader, method));
   if (kept?.votes === undefined) return undefined;
@@ -37,7 +37,7 @@ export async function loadRecord(reader: Reader, method: RecoveryMethodId): Prom
 }
 
 /**
- * Keeps the record of a status, with its copies for the spares.
+ * Saves the record from a status response, with its copies for the spare HSM tokens.
  *
  * Limit: the record has copies only for the spares that exist now, so nodes may refuse it after a second
  * restore. If they accept it although a site's token has been replaced again, that site has no share until
@@ -48,9 +48,10 @@ export async function keepRecord(given: Reader, method: RecoveryMethodId, status
   const { pendingStore, client } = reader;
   if (status.proof === undefined) return;
   const before = await loadRecord(reader, method);
-  // A node that missed the restore may show a higher generation of the old tokens.
+  // Ignore a record from older HSM tokens. A node that missed the restore may report one with a higher generation.
   if (before !== undefined && isByLaterTokens(before, status.proof)) return;
-  // The first passcode since a restore is above the kept one, even while that is a conflict.
+  // Keep the saved record while it is in conflict, although the first passcode after a restore has a higher
+  // generation.
   const isChange = before !== undefined && isByLaterTokens(status.proof, before);
   if (isChange && compareWithKept(client.fleet, before, status) !== 'held') return;
   await keepSeen(pendingStore, client.fleet, status);
@@ -59,7 +60,10 @@ export async function keepRecord(given: Reader, method: RecoveryMethodId, status
   if (completed !== undefined) await saveKept(pendingStore, slotAt(reader, method), completed);
 }
 
-/** A full disk must not keep the person from their key. @returns whether it is saved */
+/**
+ * Saves the reconciliation record. It ignores errors, because a full disk must not keep the person from their key.
+ * @returns whether it was saved
+ */
 export function saveReconciled(
   pendingStore: PendingStore,
   account: Id,
@@ -71,7 +75,7 @@ export function saveReconciled(
   );
 }
 
-/** Call it when this device has written the slot. If the store fails, the conflict stays. */
+/** Removes a slot's conflict. Call it after this device wrote the slot. If the store fails, the conflict stays. */
 export async function endConflict(pendingStore: PendingStore, account: Id, slot: Id): Promise<void> {
   const { tokens, conflicts } = await loadReconciled(pendingStore, account).catch(() => NOT_RECONCILED);
   const others = conflicts.filter((conflict) => conflict.slot !== slot);

@@ -1,4 +1,4 @@
-/** Remembers the restore that enough nodes have stated, so that a session asks them only once. */
+/** Caches the fleet restore that enough nodes have confirmed, so that a session asks them only once. */
 import {
   confirmRestore,
   isSameRestore,

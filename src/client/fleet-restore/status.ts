@@ -1,4 +1,4 @@
-/** Handles each status from a fleet that has spares, on the device (docs/spec/restore.md, "Devices"). */
+/** Processes each status response from a fleet that has spare HSM tokens (docs/spec/restore.md, "Devices"). */
 import { fetchStatus, type SlotStatus } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { isAfterSnapshot } from '#protocol/votes';
@@ -16,10 +16,12 @@ export async function takeRestorableStatus(reader: Reader, first: SlotStatus): P
   if (registration === undefined || proof === undefined) return status;
 
   const isPasscode = method.kind === 'passcode';
-  // Otherwise this device could bring back what a rotation removed or encrypted, without the key that it made.
+  // Save the passcode's record first. Otherwise this device could re-upload a rotation's removals or re-encrypted
+  // data without the new key that the rotation made.
   if (!isPasscode && registration.generation > generationOf(await loadRecord(reader, method))) {
     const passcode = await run(PASSCODE, fetchStatus).catch(ignoreFleetFailure);
-    // Keeping is a precaution. A recovery code must work when the passcode's slot does not.
+    // Saving is only a precaution, so skip it: a recovery code must work even if the passcode's slot cannot be
+    // read.
     if (passcode === undefined) return status;
     await keepRecord(reader, PASSCODE, passcode);
   }
