@@ -1,4 +1,4 @@
-/** The access token of a session: reads whose it is, and renews it. */
+/** Reads the account from a session's access token, and renews the token. */
 import {
   type Clock,
   fail,
@@ -11,15 +11,15 @@ import {
 import { canonicalIssuer } from '#protocol/registration';
 import type { ClientSessionOptions } from '../low-level/options.ts';
 
-/** How long before its end an access token is renewed, so that it lasts for the request. */
+/** How long before its expiry an access token is renewed, so that it stays valid during the request. */
 const MARGIN_MS = 10_000;
 
-/** The claims of a JWT, not verified. None if the text is no JWT. */
+/** Returns a JWT's claims without verifying them, or an empty object if the text is not a JWT. */
 export function payloadOf(token: string): Readonly<Record<string, unknown>> {
   try {
     return propertiesOf(JSON.parse(fromUtf8(fromBase64url(token.split('.')[1] ?? ''))));
   } catch {
-    // The error of JSON.parse would quote the token.
+    // Do not rethrow, because the error of JSON.parse would contain the token.
     return {};
   }
 }
@@ -35,7 +35,8 @@ export function claimsOf(
   const { iss, cnf, [subjectClaim]: subject } = payloadOf(accessToken.reveal());
   if (typeof iss !== 'string' || typeof subject !== 'string')
     return fail('pass-refused', 'the access token is not a JWT with issuer and subject', { subjectClaim });
-  // An access token with `cnf` is no ID token. Its signer chose the spelling, and accounts may depend on that.
+  // Canonicalise the issuer only for ID tokens. A token with `cnf` is not one: its signer chose the spelling, and
+  // account ids may depend on that spelling.
   return { issuer: cnf === undefined ? canonicalIssuer(iss) : iss, subject };
 }
 
@@ -60,13 +61,12 @@ export class RenewingAccessToken {
   }
 
   /**
-   * Makes a call, and repeats it once with a new access token if the nodes refuse this one. Such a call has
-   * cost no guess. Only the nodes know for sure when an access token ends: this device may have a wrong
-   * clock.
+   * Makes a call, and repeats it once with a new access token if the nodes refuse this one. A refused call costs no
+   * guess. Only the nodes know for sure when an access token expires: this device may have a wrong clock.
    */
   async use<T>(call: (accessToken: Secret<string>) => Promise<T>): Promise<T> {
     if (this.#renew === undefined) return call(this.#accessToken);
-    // The access token may still serve, also while the login is down.
+    // Ignore a failed renewal: the current access token may still be valid while the login is down.
     if (this.#clock() >= this.#dueMs) await this.#renewOnce().catch(() => undefined);
     const used = this.#accessToken;
     try {
@@ -79,7 +79,7 @@ export class RenewingAccessToken {
     }
   }
 
-  /** Calls that run at the same time share one renewal: most providers take a refresh token only once. */
+  /** Renews the token. Concurrent calls share one renewal: most providers accept a refresh token only once. */
   #renewOnce(): Promise<void> {
     this.#renewing ??= this.#replace().finally(() => {
       this.#renewing = undefined;
@@ -94,7 +94,8 @@ export class RenewingAccessToken {
     try {
       accessToken = (await this.#renew?.(old)) ?? old;
     } catch (error) {
-      // The machines keep a result that they have only through errors of Holdfast.
+      // Wrap other errors: the protocol's state machines keep a result that they already have only after a
+      // `HoldfastError`.
       if (error instanceof HoldfastError) throw error;
       return fail('pass-refused', 'the login has expired, and could not be renewed', {}, error);
     }
@@ -105,7 +106,10 @@ export class RenewingAccessToken {
     this.#accessToken = accessToken;
   }
 
-  /** Never, for an access token that looks expired already: with a fast clock every call would renew it. */
+  /**
+   * Returns when to renew the token. For one that already looks expired it returns infinity, because a device with
+   * a fast clock would otherwise renew on every call.
+   */
   #dueMsOf(accessToken: Secret<string>): number {
     const dueMs = Number(payloadOf(accessToken.reveal())['exp']) * 1000 - MARGIN_MS;
     return dueMs > this.#clock() ? dueMs : Number.POSITIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** Gets access tokens through the app's `login`, and lets a device that has been here before connect without the exchange. */
+/**
+ * Gets access tokens through the app's `login`. A device that has connected before can connect again while the
+ * token exchange is down.
+ */
 import { fail, HoldfastError, propertiesOf, Secret, toBase64url, utf8 } from '#protocol/base';
 import { clientKeyJwk, type PublicJwk } from '#protocol/registration';
 import { hash } from '#protocol/statements';
@@ -6,13 +9,13 @@ import type { TextStorage } from '../device-state/versioned-json.ts';
 import { claimsOf, payloadOf } from './access-token.ts';
 import { type AccessTokenOptions, accessTokenFor, nonceFor } from './id-token.ts';
 
-/** What a login may need to bind its token to this device. */
+/** The values that a login may need to bind its token to this device. */
 export interface LoginRequest {
   /** The thumbprint of the client key (RFC 7638), for the claim `nonce` or `cnf.jkt`. */
   readonly nonce: string;
   /** The public client key. */
   readonly clientKey: PublicJwk;
-  /** Set if an earlier access token no longer serves: that token. Do not return a cached token then. */
+  /** The earlier access token, if it has expired or was refused. If this is set, do not return a cached token. */
   readonly refused?: string;
 }
 
@@ -23,8 +26,8 @@ interface Options extends AccessTokenOptions {
 }
 
 /**
- * How `fetch` of each engine, Node's sockets, Swift and the libraries of providers name a failure of the network. A
- * `TypeError` alone does not tell: asking `null` for a token, after a logout, throws one too.
+ * Matches the network errors of each engine's `fetch`, Node's sockets, Swift and identity providers' libraries.
+ * Checking for `TypeError` is not enough: calling a method on `null` after a logout throws one too.
  */
 const NETWORK_FAILURE =
   /network|offline|fetch failed|failed to fetch$|load failed|retryable|TimeoutError|URLError|\bE(CONN|NOTFOUND|AI_AGAIN|TIMEDOUT|[A-Z]+UNREACH)/im;
@@ -45,8 +48,8 @@ export class AppLogin {
   }
 
   /**
-   * While the exchange is unavailable, the result only names the account. The nodes refuse it, and so it gets
-   * renewed.
+   * Gets the first access token. If the token exchange is down, it returns a saved, unsigned token that only
+   * identifies the account. The nodes refuse that token, which triggers a renewal.
    */
   async first(): Promise<Secret<string>> {
     const token = await this.#logIn();
@@ -99,7 +102,10 @@ export class AppLogin {
     return accessToken;
   }
 
-  /** The exchange may sign under other names than the token has. A storage that fails here must not stop a login. */
+  /**
+   * Accesses the cache that maps a login to its account, because the exchange may issue tokens with another issuer
+   * and subject. Storage errors are ignored, so that they cannot stop a login.
+   */
   async #useAccounts<T>(
     token: string,
     use: (accounts: TextStorage, name: string) => T,

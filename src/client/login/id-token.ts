@@ -35,7 +35,7 @@ const LIMIT_MS = 15_000;
 /** The size limit of a reply. It is far more than an access token needs. */
 const REPLY_BYTES_MAX = 1 << 16;
 
-/** RFC 8693, sections 2.2.1 and 2.2.2. */
+/** The response of a token exchange (RFC 8693, sections 2.2.1 and 2.2.2). */
 const reply = v.union([
   v.object({ access_token: v.string() }),
   v.object({ error: v.string(), error_description: v.optional(v.string()) }),
@@ -56,7 +56,8 @@ export async function accessTokenFor(
 ): Promise<string> {
   const payload = payloadOf(String(token));
   const { iss, cnf, nonce } = payload;
-  // An error page of the app's server says nothing about the person's session.
+  // Report a non-JWT answer as an outage: an error page from the app's server does not mean that the session has
+  // ended.
   if (token && Object.keys(payload).length === 0)
     fail(
       'account-service-away',
@@ -87,7 +88,7 @@ async function exchangeToken(token: string, exchange: string, key: ClientKey, fe
     .join('&');
   const ask = async (nowMs: number) => post(url, body, await dpopProof(key, url, nowMs), fetch);
   const first = await ask(Date.now());
-  // This device's clock may be wrong. The exchange's answer has the right time.
+  // If the DPoP proof is refused, retry with the time in the exchange's response: this device's clock may be wrong.
   const isLate = 'error' in first.answer && first.answer.error === 'invalid_dpop_proof' && first.dateMs > 0;
   const { status, answer } = isLate ? await ask(first.dateMs) : first;
   if ('access_token' in answer) return answer.access_token;
