@@ -1,4 +1,7 @@
-/** Explains the count of a passcode's guesses: which were made, and which a readmission took away. */
+/**
+ * Counts a passcode's guesses, separating those that were really made from those that were skipped when a
+ * rolled-back node was readmitted.
+ */
 
 import {
   credibleMax,
@@ -14,8 +17,8 @@ import { GUESSES_LEFT } from '#protocol/votes';
 interface SkippedGuesses {
   readonly count: number;
   /**
-   * True if the fleet entry states a readmission. Otherwise it may have ended, or the nodes may have lost or
-   * hidden their history.
+   * True if the fleet entry states a readmission. Otherwise the readmission may have ended, or the nodes may have
+   * lost or hidden their history.
    */
   readonly readmitted: boolean;
 }
@@ -28,7 +31,7 @@ export interface GuessCounts {
   readonly guessesUsed: number;
   /** Guesses that are gone although no node records that somebody made them, as after a readmission. */
   readonly guessesSkipped?: SkippedGuesses;
-  /** Set if all guesses are used, and too few nodes are there to settle a lock. */
+  /** Set if all guesses are used, and too few nodes are reachable to decide on a lock. */
   readonly lockAwaits?: MissingNodes;
 }
 
@@ -57,8 +60,8 @@ export function countGuesses(
     reports.filter((report) => report.generation === generation).map((report) => report.cleared),
     fleet,
   );
-  // A status shows only numbers, and a readmission skips some. The history tells them apart. One node's line
-  // is enough to count a number as a guess: the owner must not miss a stranger's.
+  // A status shows only attempt numbers, and a readmission skips some of them. The events show which were real
+  // guesses. One node's event is enough to count a guess, because the owner must not miss a stranger's.
   const lines = events.filter((event) => event.kind === 'guess' && event.digest === digest);
   const skippable = Math.max(0, core.policy.guesses - GUESSES_LEFT);
   const looksRaised = gone === skippable || lines.some(({ attempt }) => attempt === cleared + skippable + 1);

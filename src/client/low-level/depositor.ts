@@ -45,7 +45,7 @@ import { passcodeSalt, standInSalt } from '../passcode/encoding.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions, type SwapOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 
-/** What a deposit needs of the account's client. */
+/** The methods of the account's `VaultClient` that a deposit needs. */
 interface Account {
   events(method: RecoveryMethodId): Promise<AccountEvents>;
   holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
@@ -139,7 +139,8 @@ export class Depositor {
       await this.#dropSavedIf(async (saved) => !(await this.#continues(saved, options)));
     const wasUnfinished = options.replaces === undefined && (await this.#account.hasUnfinished(method));
     const outcome = await this.#send({ deal }, options);
-    // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
+    // The call above may have finished this device's earlier deposit instead. The method is then still active, so
+    // send the deletion again.
     const isStillActive =
       wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(method)) === 'registration';
     return isStillActive ? this.#send({ deal }, options) : outcome;
@@ -165,11 +166,14 @@ export class Depositor {
       await dropDeposit(pendingStore, slot);
   }
 
-  /** Tells whether a deletion goes on with what is saved: a tombstone, unless its approval is no longer the caller's. */
+  /**
+   * Tells whether a deletion can continue the saved deposit. That must be a tombstone, and its approval must still
+   * match the caller's.
+   */
   async #continues(saved: PendingDeposit, { owner, resetOrder }: RemoveOptions): Promise<boolean> {
     if (!isTombstone(saved, this.#session.fleet)) return false;
     if (owner === undefined) return saved.approval === undefined || saved.announced === true;
-    // An owner of the account need not wait.
+    // Start a new deletion if this key controls the account, because it need not wait.
     return resetOrder !== undefined || !(await this.#controlsAccount(owner));
   }
 
@@ -183,9 +187,10 @@ export class Depositor {
   }
 
   /**
-   * Nodes also tell an owner key to wait, after a restore or while that key is being replaced. They announce nothing
-   * then, so nobody could see or cancel the change. Only their signed events tell the two apart.
-   * @returns whether the saved deposit was of that kind
+   * Drops a saved deposit that is waiting without being announced. Nodes also make an owner key wait, after a
+   * restore or while that key is being replaced. They announce nothing then, so nobody could see or cancel the
+   * change. Only their signed events distinguish this from an announced wait.
+   * @returns whether it dropped the deposit
    */
   async #dropUnlisted(pendingStore: PendingStore): Promise<boolean> {
     const { method } = this.#place;
@@ -229,7 +234,8 @@ export class Depositor {
       if (!denied?.announced) await pendingStore.save(slot, rest);
     }
     if (outcome.kind !== 'deposited') return outcome;
-    // The fleet may be lost before this device reads the slot again.
+    // Copy the record to the durable store now, because the fleet may be lost before this device reads the slot
+    // again.
     const kept = forgetful && (await loadKept(forgetful.pendingStore, slot));
     if (kept) await saveKept(this.#session.pendingStore, slot, kept);
     await endConflict(this.#session.pendingStore, this.#account.slot(PASSCODE), slot);
@@ -237,8 +243,8 @@ export class Depositor {
   }
 
   /**
-   * Nodes refuse another owner's deposit while somebody may hold their votes for a recovery code or a passkey
-   * that is not active. A deletion makes these votes worthless.
+   * Invalidates open votes for a recovery code or a passkey that was never activated, by deleting its slot. Nodes
+   * refuse another owner's deposit while somebody may hold such votes.
    * @returns whether there were such votes, and none is left
    */
   async #closeOpenVotes(by: RemoveOptions): Promise<boolean> {
@@ -251,7 +257,7 @@ export class Depositor {
       if ((await account.holds(other)) !== 'votes') continue;
       const { registration } = await account.status(other);
       const movedTo = fleetForClosing(this.#session.fleet.id, isRemoval(registration));
-      // The registration with those votes may have been activated since the first look.
+      // Skip the slot if the registration with those votes has been activated since the `holds` call.
       if (registration?.core.tombstone === false) continue;
       const replaces: SlotVersion = registration?.digest ?? 'unused';
       const options = { ...by, replaces, ...(movedTo && { movedTo }) };
@@ -271,7 +277,10 @@ function authorityOf(options: DepositOptions, secret: Secret<Uint8Array>): Remov
   return { ...(!options.withoutApproval && { owner }), ...(resetOrder && { resetOrder }) };
 }
 
-/** Tells a denial from an outage. A denied registration is not saved, or it could take effect when nobody expects it. */
+/**
+ * Tells whether the nodes denied the deposit, as opposed to an outage. A denied registration is not saved, or it
+ * could take effect when nobody expects it.
+ */
 function isDenied(outcome: Deposited): boolean {
   if (outcome.kind !== 'refused' || outcome.agreed === undefined) return false;
   const { code, evidence } = outcome.agreed;

@@ -1,9 +1,9 @@
 /**
- * Finds the fleet of an account without a backup's header. An operator may have several fleets as one
- * service. An account begins in the fleet that its id and the weights in the fleet entry select
- * (protocol/fleet/home.ts). The weights change over the years, so the account may be in another fleet. The
- * client asks the selected fleet first, and all others at once if the account is not there. So it asks each
- * fleet at most once, and most people's only one.
+ * Finds the fleet of an account without a backup's header. An operator may have several fleets as one service. An
+ * account begins in the fleet that its id and the weights in the fleet entry select (protocol/fleet/home.ts). The
+ * weights change over the years, so the account may be in another fleet. The client asks the selected fleet first,
+ * and all others at once if the account is not there. So it asks each fleet at most once, and for most accounts
+ * only one fleet.
  */
 
 import { fail, type Id } from '#protocol/base';
@@ -21,7 +21,7 @@ type State = Exclude<EntryFleet['state'], 'retired'>;
 /** How long to wait for one fleet. If it is gone, the key may still be in another one. */
 const PATIENCE_MS = 10_000;
 
-/** Puts the active fleets first, and then the one that began to retire last: it has the latest passcode. */
+/** Sorts the active fleets first, then the retiring ones, newest first: the newest has the latest passcode. */
 export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[] => [
   ...fleets.filter(({ state }) => state === 'active'),
   ...fleets.filter(({ state }) => state !== 'active').sort((a, b) => b.since - a.since),
@@ -32,8 +32,8 @@ export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[
  * that knows no backup, and pass the result on as `fleet`.
  * @param options the options of the client that you are going to make
  * @param among states of the fleets to look in; with `['active']` you get a fleet that takes registrations
- * @returns the id of the fleet; if no fleet keeps a key, the one in which the account begins; if a fleet that
- *   may keep one does not say so, that one
+ * @returns the id of the fleet with the key. If none has one, the fleet in which the account would be created. If a
+ *   fleet that may have the key gives no clear answer, that fleet.
  * @throws `pass-refused` if the access token names no account; `not-found` if no fleet takes new accounts
  * @example
  * const client = new VaultClient({ ...options, fleet: await findFleet(options) });

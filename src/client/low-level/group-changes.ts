@@ -1,4 +1,4 @@
-/** Groups announcements into the requests that a person would name. Pure. */
+/** Groups announcements into requests as a person sees them, such as one reset. Pure. */
 
 import type { PendingChange, PendingKind } from './pending-changes.ts';
 
@@ -14,7 +14,10 @@ export interface PendingRequest {
   readonly changes: readonly PendingChange[];
 }
 
-/** One call announces its deletions within seconds. This leaves time for slow nodes, and for a second try. */
+/**
+ * The time span of one request. A call announces its deletions within seconds; the rest allows for slow nodes and a
+ * retry.
+ */
 const REQUEST_SPAN_MS = 600_000;
 
 /**

@@ -1,4 +1,7 @@
-/** Argon2id by WebAssembly that is inside its script, so that it needs no SIMD, and no file that a bundler must emit. */
+/**
+ * Computes Argon2id with WebAssembly that is embedded in the script, so it needs neither SIMD nor a separate file
+ * that a bundler must emit.
+ */
 import { argon2id } from 'hash-wasm';
 import { type Argon2id, HARDENED_BYTES } from '#protocol/client';
 

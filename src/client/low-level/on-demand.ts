@@ -1,6 +1,6 @@
 /**
- * What a page loads only when it needs it. It is one module, because each further dynamic import splits the code
- * that loads at once into more chunks, which compress worse.
+ * Re-exports the code that a page loads only on demand. It is one module, because each further dynamic import
+ * splits the initial code into more chunks, which compress worse.
  */
 export { cancel, fetchEvents, fetchNextGeneration } from '#protocol/client';
 export { mergeWithdrawals } from '#protocol/votes';

@@ -20,7 +20,7 @@ export interface PinnedFleet {
   readonly allowSimulated?: boolean;
 }
 
-/** A fleet whose keys were taken over the air (`learnFleet`). */
+/** A fleet whose keys were downloaded and verified by `learnFleet`. */
 export interface FleetOverTheAir {
   readonly learned: LearnedFleet;
   /** The id of another fleet in the same entry, as `findFleet` returns it. */
@@ -68,8 +68,8 @@ export interface ClientSessionOptions {
   /** Origins that may use each new passkey, besides the one that makes it: your pages and your apps. */
   readonly passkeyOrigins?: readonly string[];
   /**
-   * Called with the proof that a token certified two successors, once for each node. The client refuses the
-   * second one and goes on with the other nodes. Send the proof to the operator and to the witnesses.
+   * Called with the proof that an HSM token certified two successors, once for each node. The client rejects the
+   * second successor and continues with the other nodes. Send the proof to the operator and to the witnesses.
    */
   readonly onFork?: (fork: Fork) => void;
   /** Index in the fleet entry of the node to ask first. By default a random one. */
@@ -86,11 +86,11 @@ export const DEFAULT_POLICY: Policy = {
 /** Makes a write a compare-and-swap. Without these options, it overwrites whatever the slot holds by then. */
 export interface SwapOptions {
   /**
-   * What you saw in the slot: `status.registration?.digest ?? 'unused'`. The result is `superseded` if another
-   * device has written since, also when `finish` continues the write later.
+   * The version that you saw in the slot: `status.registration?.digest ?? 'unused'`. The result is `superseded` if
+   * another device has written since, even if `finish` continues the write later.
    */
   readonly replaces?: SlotVersion;
-  /** The same by the generation that you saw. The device then saves nothing to finish later. */
+  /** Like `replaces`, but names the generation that you saw. The device then saves nothing to finish later. */
   readonly basedOn?: number;
   /** @internal With `replaces`: saves nothing to finish later. */
   readonly isTransient?: boolean;
@@ -105,24 +105,24 @@ export interface DepositOptions extends SwapOptions {
   /** How the device hardens the passcode. Default: `DEFAULT_KDF`. */
   readonly kdf?: KdfParameters;
   /**
-   * What `recover` returned. Its owner key approves the deposit. By default the owner key of the deposited
-   * secret approves it.
+   * The result of `recover`. Its owner key approves the deposit. By default the owner key of the deposited secret
+   * approves it.
    */
   readonly authority?: Authority;
   /** An owner key that this device keeps (`ownerFrom`), instead of `authority`. Calls also take its backup key here. */
   readonly owner?: Owner;
   /**
-   * tenant/free statements of two people of the tenant. The account's registrations then count for nothing
-   * once the waiting time is over.
+   * A reset order: `tenant/free` statements signed by two of the tenant's staff. Once the waiting time is over,
+   * nodes disregard the account's existing registrations.
    */
   readonly resetOrder?: readonly Signed[];
   /** A public text. The client saves it with the deposit, and returns it when the deposit is active. */
   readonly note?: string;
-  /** The passkey whose recovery method this is, encoded: `PasskeyClient.addPasskey` gives it. */
+  /** The encoded credential, if the recovery method is a passkey. `PasskeyClient.addPasskey` sets it. */
   readonly credential?: Uint8Array;
   /** @internal No owner key approves the deposit. */
   readonly withoutApproval?: boolean;
-  /** @internal The limit with which `choosePasscode` accepted the input. */
+  /** @internal The minimum PIN length with which `choosePasscode` accepted the input. */
   readonly pinDigits?: number;
   /** @internal Marks the input as a passcode that nobody knows. */
   readonly isStandIn?: boolean;

@@ -10,7 +10,7 @@ export type WithOwnerOrKey<T> = { [Name in keyof T]: Name extends 'owner' ? T[Na
 
 /**
  * Returns the owner key, given either that key or the backup key.
- * @throws `malformed` for a key that is none
+ * @throws `malformed` for an invalid backup key
  */
 export const asOwner = <T>(given: T | KeyOrSecret): T | Owner =>
   isKeyOrSecret(given) ? ownerOf(given) : given;
@@ -19,7 +19,7 @@ export function withOwner<T extends { readonly owner?: Owner }>(options: WithOwn
   return (isKeyOrSecret(options.owner) ? { ...options, owner: ownerOf(options.owner) } : options) as T;
 }
 
-/** Returns who cancels a change. A caller may pass the result of a recovery, which has the owner key. */
+/** Returns the registration and owner key that cancel a change. A recovery's result, which has both, also works. */
 export function objectorOf(by: WithOwnerOrKey<Objector> | Authority): Objector {
   return 'owner' in by ? withOwner(by) : { registration: by.registration, owner: by.opened.owner };
 }

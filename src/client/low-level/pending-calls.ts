@@ -1,4 +1,4 @@
-/** The public calls for pending changes. They load their code on demand, as the calls of the client beside them do. */
+/** The public functions for pending changes. Like the matching `VaultClient` methods, they load code on demand. */
 import type { Authority, Objector, SeenEvent } from '#protocol/client';
 import { loadOnDemand } from './load-on-demand.ts';
 import type { WithOwnerOrKey } from './owner-or-key.ts';
@@ -6,10 +6,10 @@ import type { Cancellation, PendingChange } from './pending-changes.ts';
 import type { VaultClient } from './vault-client.ts';
 
 /**
- * Lists what is announced for an account, in all recovery methods.
- * @param client of the account
+ * Lists the announced changes of an account, in all recovery methods.
+ * @param client the account's client
  * @param events from `VaultClient.events`
- * @returns what is not active, cancelled or expired, for `VaultClient.cancel`
+ * @returns the changes that are not active, cancelled or expired, for `VaultClient.cancel`
  * @throws `no-quorum`
  * @example
  * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
@@ -23,7 +23,7 @@ export async function pendingChanges(
 
 /**
  * Cancels all of these changes. It continues even if too few nodes accept one of the cancellations.
- * @param client of the account
+ * @param client the account's client
  * @param waiting from `pendingChanges`
  * @param by as for `VaultClient.cancel`
  * @returns the outcome for each change

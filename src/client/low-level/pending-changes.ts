@@ -17,7 +17,7 @@ import {
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import type { WithOwnerOrKey } from './owner-or-key.ts';
 
-/** What this file needs of the account's `VaultClient`, which loads it. */
+/** The methods of the account's `VaultClient` that this file needs. `VaultClient` loads this file on demand. */
 interface AccountClient {
   readonly fleet: Id;
   cancel(
@@ -32,9 +32,9 @@ interface AccountClient {
 }
 
 /**
- * What a pending change does. A reset is a `deletion` of each recovery method. A `replacement` may also add a method.
- * A `recovery` gives the key to whoever has the contacts' codes. If too few nodes tell, as those of earlier releases,
- * it is `unknown`: it can be any of these.
+ * What a pending change does. A reset is a `deletion` of each recovery method. A `replacement` may also add a
+ * method. A `recovery` gives the key to whoever has the contacts' codes. If too few nodes report the kind (those of
+ * earlier releases do not), it is `unknown`, and can be any of these.
  */
 export type PendingKind = ChangeKind | 'unknown';
 
@@ -55,7 +55,7 @@ export interface PendingChange extends Announced {
   readonly fleet?: Id;
 }
 
-/** Lists what is announced, and is not active, cancelled or expired. */
+/** Lists the announced changes that are not active, cancelled or expired. */
 export async function pendingChanges(
   client: AccountClient,
   events: readonly SeenEvent[],
@@ -77,7 +77,7 @@ export async function pendingChanges(
   return all;
 }
 
-/** Takes a lost record for none, so that it does not hide what is announced. */
+/** Reads a slot's registration. A lost record counts as none, so that it does not hide announced changes. */
 async function registrationIn(
   client: AccountClient,
   method: RecoveryMethodId,
@@ -95,8 +95,9 @@ async function shortestWaitMs(client: AccountClient, active: Registration | unde
 const TIME_MAX_MS = 8_640_000_000_000_000;
 
 /**
- * Dates an announcement by the node whose wait ends first, because that node and those that lie are a quorum.
- * @param waitMs for the nodes that do not tell when their wait ends
+ * Describes an announcement. Its earliest time is that of the node whose wait ends first, because that node plus
+ * the dishonest nodes can form a quorum.
+ * @param waitMs the waiting time to assume for nodes that do not report when their wait ends
  */
 export function describeAnnouncement(
   { generation, digest, change, seen }: SeenEvent,
@@ -140,21 +141,26 @@ export async function cancelChanges(
       if (objected.kind === 'unfinished') unfinished = objected;
       else if (objected.kind === 'late') done.push({ ...change, outcome: 'late', nodes: 0 });
       else {
-        // Check after the cancellation, so that no answer can come in between.
+        // Check for an answered recovery after cancelling, so that none can be answered between the check and the
+        // cancellation.
         const outcome = (await wasAnswered(client, change)) ? 'late' : 'cancelled';
         done.push({ ...change, outcome, nodes: objected.stands.length });
       }
     }
     return unfinished === undefined ? done : failWithCause(unfinished, stillWaiting());
   } catch (error) {
-    // A retry would no longer list the change that took effect, and would report a success.
+    // Report late cancellations first: a retry would no longer list the change that took effect, and would report
+    // success.
     if (error instanceof HoldfastError && error.code !== 'alarm')
       failIfLate(done, `. Also, ${stillWaiting()}`);
     throw error;
   }
 }
 
-/** A recovery by contacts is announced under the next generation. A cancellation takes no answer back. */
+/**
+ * Tells whether nodes have already answered this recovery by contacts, which a cancellation cannot undo. Such a
+ * recovery is announced under the next generation.
+ */
 async function wasAnswered(client: AccountClient, { method, generation }: PendingChange): Promise<boolean> {
   if (method.kind !== 'contacts') return false;
   const { events } = await client.events(method);

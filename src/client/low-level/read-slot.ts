@@ -14,7 +14,7 @@ import type { RunAt } from './session.ts';
 
 export type StatusFetcher = (client: Client) => ClientMachine<SlotStatus>;
 
-/** Brings back what the fleet has lost if this device has it, and keeps a newer record. */
+/** Reads a slot's status. Re-uploads this device's copy of a record that the fleet lost, and saves a newer one. */
 export async function statusWithRepair(
   pendingStore: PendingStore,
   client: Client,
@@ -25,8 +25,8 @@ export async function statusWithRepair(
   const status = await takeStatus(pendingStore, client, run, await run(method, fetchFirst));
   if (!status.lost) return status;
   const slot = slotId(client.place);
-  // If the tokens count an unfinished deposit, it was active, and only its acknowledgements were lost. But a
-  // restored fleet may have used its generation again.
+  // Also consider an unfinished deposit: if the HSM tokens' counters show its generation, it was active, and only
+  // its acknowledgements were lost. Skip it after a restore, because the fleet may have reused that generation.
   const unfinished = (await pendingStore.load(slot).catch(() => undefined))?.deposit;
   const kept = [await loadKept(pendingStore, slot), status.restored ? undefined : unfinished].find(
     (record) => record?.votes && status.reports.some(({ generation }) => generation === generationOf(record)),
@@ -36,7 +36,10 @@ export async function statusWithRepair(
   return takeStatus(pendingStore, client, run, await run(method, fetchStatus));
 }
 
-/** Keeps what a status shows. @returns a new status if this device has brought records back */
+/**
+ * Saves the record from a status on this device.
+ * @returns the status, read again if this device has re-uploaded records
+ */
 export async function takeStatus(
   pendingStore: PendingStore,
   client: Client,

@@ -30,7 +30,10 @@ export interface SlotClient {
 const read = ({ session, client, runAt }: SlotClient, fetchFirst?: StatusFetcher): Promise<SlotStatus> =>
   statusWithRepair(session.pendingStore, client, runAt, fetchFirst);
 
-/** A fleet of release 0.1 calls the slots of contacts, secrets and earlier keys malformed (protocol/v1). */
+/**
+ * Returns an error handler that treats a slot as empty if the fleet does not know its kind. Release 0.1 answers
+ * `malformed` for the slots of contacts, secrets and earlier keys (protocol/v1).
+ */
 const emptyIfUnknown =
   ({ kind }: RecoveryMethodId) =>
   (error: unknown): SlotStatus => {
@@ -52,10 +55,13 @@ export async function readContents(slot: SlotClient): Promise<'registration' | '
   return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
 }
 
-/** After this time the fleet may have been restored, which the person must hear before a guess. */
+/**
+ * How long a prepared status is used. Later the fleet may have been restored, and the person must be told before a
+ * guess.
+ */
 const PREPARED_MS = 300_000;
 
-/** All clients of one session share it. */
+/** Runs recoveries, and holds their prepared statuses. All clients of one session share one instance. */
 export class Recoveries {
   /**
    * The confirmation that `confirmLater` left running. Other operations wait for it, because they share its
@@ -90,7 +96,7 @@ export class Recoveries {
     const onStatus = (status: SlotStatus) => void seen.push(status);
     const shortcuts = { ...(prepared ? { prepared } : { current: first }), confirmLater, onStatus };
     const recovered = await run((asking) => recover(asking, shortcuts), { input, blind });
-    // The guess is made, so no error may hide its result.
+    // Ignore errors while saving the statuses: the guess has been made, and no error may hide its result.
     for (const status of seen)
       await takeStatus(session.pendingStore, client, runAt, status).catch(() => undefined);
     if (confirmLater && recovered.kind === 'opened' && !recovered.confirmed)

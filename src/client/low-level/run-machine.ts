@@ -1,5 +1,5 @@
 /**
- * Runs the client's protocol machines. It turns their effects into cryptography, durable records and calls to
+ * Runs the client's protocol state machines. It performs their effects: cryptography, durable records and calls to
  * the fleet.
  */
 

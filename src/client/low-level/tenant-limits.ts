@@ -5,8 +5,8 @@ import type { Policy } from '#protocol/registration';
 const DAY_SECONDS = 86_400;
 
 /**
- * Repeats a deposit with the nearest waiting time that the tenant allows: its limits change, and differ between
- * fleets. Refusals are not signed, so they never shorten it to less than a day.
+ * Runs a deposit, and retries with the nearest waiting time that the tenant allows, because its limits change and
+ * differ between fleets. Refusals are not signed, so they never shorten the waiting time below a day.
  */
 export async function withinLimits(
   policy: Policy,

@@ -1,6 +1,6 @@
 /**
- * The client of a vault fleet. It deposits the backup key under a passcode, and recovers it on any device
- * with a login. It believes only what the keys in the fleet entry have signed.
+ * The client of a vault fleet. It deposits the backup key under a passcode, and recovers it on any device with a
+ * login. It trusts only statements that the keys in the fleet entry have signed.
  */
 
 import type { Id } from '#protocol/base';
@@ -86,8 +86,8 @@ export class VaultClient {
   }
 
   /**
-   * Makes calls abortable. What an aborted call began is saved, as after any other interruption.
-   * @param signal ends the calls of the result with the error `aborted`
+   * Makes calls abortable. An aborted call's progress is saved, as after any other interruption.
+   * @param signal aborts the returned client's calls with the error `aborted`
    * @returns a client in the same session
    * @example
    * await client.withSignal(AbortSignal.timeout(5000)).status(PASSCODE);
@@ -204,7 +204,7 @@ export class VaultClient {
    * Reads the status for the next `recover`, which then begins with the guess. Call it when you ask the
    * person for the passcode. It uses no guess.
    * @param method `PASSCODE` or `RECOVERY_CODE`
-   * @param options whom to tell that the passcode is from before a restore
+   * @param options a callback that is called if the passcode is from before a fleet restore
    * @throws nothing: if it fails, `recover` asks again
    * @example
    * void client.prepare(PASSCODE);
@@ -214,7 +214,7 @@ export class VaultClient {
   }
 
   /**
-   * Makes one guess. Before that, it sends to the fleet what an earlier call left unfinished.
+   * Makes one guess. First it sends any requests that an earlier call left unfinished.
    * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param input the result of `normalisePasscode` or `readRecoveryCode`
    * @param options whether to return the secret before the nodes know of the success
@@ -268,7 +268,7 @@ export class VaultClient {
   }
 
   /**
-   * Returns what the nodes recorded of the whole account, with the guesses of others.
+   * Returns the nodes' event log for the whole account, including other people's guesses.
    * @param method any recovery method of the account
    * @returns the events of all recovery methods of the account
    * @throws `no-quorum` if fewer than a quorum of nodes answer
@@ -365,7 +365,7 @@ export class VaultClient {
   }
 
   /**
-   * Sends again what nodes have not acknowledged yet.
+   * Resends the confirmations and activations that nodes have not acknowledged yet.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns whether nothing is left to send
    * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
