@@ -19,7 +19,8 @@ export interface MobileAccountOptions extends Omit<BackupAccountOptions, 'fetch'
 /** An account that also opens the person's backups. */
 export interface MobileBackupAccount extends BackupAccount {
   /**
-   * Opens the backups of the app's folder and database. They continue the history that `openHistory` has by default.
+   * Opens the backups of the app's folder and database. They use the same history that `openHistory` opens by
+   * default.
    * @param options your app's server, the folder, and the database if there is one
    * @returns the backups; keep them for as long as the account
    * @throws `configuration` if an option is missing; `path` for a folder that is not absolute
@@ -27,7 +28,7 @@ export interface MobileBackupAccount extends BackupAccount {
   openBackups(options: MobileBackupsOptions): Backups;
 
   /**
-   * Connects to the lower layer, as `BackupAccount.vault` does.
+   * Returns the lower-level vault, as `BackupAccount.vault` does.
    * @param options a signal
    * @returns the vault, with `openHistory`
    */
@@ -44,7 +45,8 @@ export function openMobileAccount(
   { device, ...platform }: MobileAccountPlatform,
 ): MobileBackupAccount {
   const account = new BackupAccount(options, async () => {
-    // Each state derives public keys, also before any connection. That is slow without a JIT.
+    // Install the native primitives now: computing a state derives public keys even before any connection, which is
+    // slow without a JIT.
     (await changes()).usePrimitives(device.primitives);
     return { ...platform, profile: options.profile };
   });

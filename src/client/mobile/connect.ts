@@ -1,4 +1,4 @@
-/** `connect` for a phone, which gives a folder and its native code. */
+/** Provides `connect` for a phone, which supplies a state folder and native implementations. */
 
 import { fetchUnder } from '../account/vault/authority.ts';
 import { type ConnectOptions, connect } from '../account/vault/connect.ts';
@@ -12,7 +12,10 @@ import { absolutePath, type DeviceFiles } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { textsIn } from './state-folder.ts';
 
-/** The same ratio as in the defaults, so that one option adapts all calls to a slow network. */
+/**
+ * The ratio of `patienceMs` to the time limit for fetching a bundle. It matches the defaults, so that one option
+ * adapts all calls to a slow network.
+ */
 const BUNDLE_LIMITS_IN_PATIENCE = 9;
 
 /** Options of `connect` on a phone. */
@@ -27,7 +30,7 @@ export interface MobileVault extends Vault {
    * Opens a history, which may still be empty. It makes no request.
    * @param options the key, and your app's server
    * @returns the history
-   * @throws `malformed` for a key or a name that is none
+   * @throws `malformed` for an invalid key or name
    */
   openHistory(options: FileHistoryOptions): FileHistory;
 }
@@ -57,7 +60,8 @@ export async function connectMobile(
     fetch,
     ...options,
   }).catch(async (error: unknown) => {
-    // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
+    // Close the storage: an aborted `connect` keeps running in the background, and would write to a folder that the
+    // app may now delete.
     await storage.close();
     throw error;
   });

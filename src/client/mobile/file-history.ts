@@ -25,7 +25,7 @@ import type { MobilePlatform } from './platform.ts';
 export interface FileHistoryOptions
   extends Pick<HistoryOptions, 'key' | 'device' | 'retryDelaysMs'>,
     ServerOptions {
-  /** Tells apart several histories on this device: letters and digits. */
+  /** Distinguishes several histories on this device. Use only letters and digits. */
   readonly name?: string;
 }
 
@@ -38,7 +38,7 @@ export interface FileRestoreOptions extends OpenOptions {
 /** The result of `FileHistory.restore`. */
 export interface RestoredFiles {
   readonly snapshot: SnapshotInfo;
-  /** The items that are damaged, or whose place is taken. All others were restored. */
+  /** The items that are damaged, or whose path is occupied by another file. All others were restored. */
   readonly failed: readonly FailedItem[];
   /** Other snapshots that may have data that this one lacks. */
   readonly rivals: readonly SnapshotInfo[];
@@ -48,9 +48,10 @@ export interface RestoredFiles {
 export interface FileHistory extends Omit<History, 'backup'> {
   /**
    * Makes a snapshot, as `History.backup` does.
-   * @param items all that the snapshot is to hold, also what has not changed
-   * @param options the marks, what to skip and to replace; a signal, and progress
-   * @returns the snapshot's id, and what the person should be warned of
+   * @param items everything that the snapshot should contain, including unchanged items
+   * @param options the lineage markers, the items to skip, the snapshots to replace, a signal, and a progress
+   *   callback
+   * @returns the snapshot's id, and any warnings for the person
    * @throws as `History.backup`
    */
   backup(items: readonly BackupItem[], options: BackupOptions): Promise<BackedUp>;

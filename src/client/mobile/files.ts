@@ -1,4 +1,4 @@
-/** A file system from the few calls that every phone has. None of them leaves a file open. */
+/** Implements `FileSystem` with the few file operations that every phone has. None of them leaves a file open. */
 import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
 import { codeOf, type DiskSpace, type FileInfo, type FileSystem } from '../history/files/file-system.ts';
 import { parentOf } from '../history/files/restore-files.ts';
@@ -6,7 +6,10 @@ import { yieldingAfter } from '../history/files/turns.ts';
 import { free } from '../history/memory.ts';
 import { abortable, sleep } from '../transport/abort.ts';
 
-/** An error has the name of the POSIX error as its `code`, and `ENOENT` only if the entry is known to be missing. */
+/**
+ * A phone's file operations. Errors have the POSIX error's name as their `code`, and `ENOENT` only if the entry is
+ * known to be missing.
+ */
 export interface DeviceFiles {
   /** True if entries can be created only in some of the app's folders. */
   readonly isConfined?: boolean;
@@ -15,9 +18,9 @@ export interface DeviceFiles {
   space(folder: string): DiskSpace;
   /** Creates a folder whose parent exists. */
   makeFolder(path: string): void;
-  /** Gives fewer bytes only at the end of the file. They may come later, but an error is thrown at once. */
+  /** Reads a range, which is short only at the end of the file. It may be async, but throws synchronously. */
   read(path: string, offset: number, length: number): Uint8Array | Promise<Uint8Array>;
-  /** Makes the file only if the offset is 0, and never shortens it. */
+  /** Writes at an offset. It creates the file only if the offset is 0, and never truncates it. */
   write(path: string, offset: number, bytes: Uint8Array): void;
   /** Renames a file, replacing any that has the new name. */
   rename(from: string, to: string): void;
@@ -27,9 +30,12 @@ export interface DeviceFiles {
   sync(path: string): Promise<void>;
 }
 
-/** Java's collectors handle larger arrays badly. */
+/** The size of each read and write. Java's garbage collectors handle larger arrays badly. */
 const PIECE_BYTES = 256 << 10;
-/** Shorter turns would cost more than they gain: a timer of React Native waits for the next frame. */
+/**
+ * How long to work before yielding. Yielding more often would cost more than it gains, because a React Native timer
+ * waits for the next frame.
+ */
 const TURN_MS = 50;
 
 function pathOfUrl(url: string): string {
@@ -44,8 +50,9 @@ function pathOfUrl(url: string): string {
 const isAbsolute = (path: string): boolean => /^(\/+[^/]|[a-z]:[\\/])/i.test(path);
 
 /**
- * Also takes a `file:` URL, as Expo gives them, and a relative path if there is a base.
- * @returns the path without a last slash
+ * Returns an absolute path. It also accepts a `file:` URL, as Expo uses them, and a relative path if there is a
+ * base.
+ * @returns the path without a trailing slash
  * @throws `path`
  */
 export function absolutePath(given: string, base?: string): string {
@@ -64,7 +71,10 @@ export function unlessMissing<T>(work: () => T): T | undefined {
   }
 }
 
-/** Work that never waits for I/O would keep the engine from seeing an abort, or another call. */
+/**
+ * Yields periodically. Otherwise work that never waits for I/O would keep the engine from seeing an abort or
+ * another call.
+ */
 const yieldToEventLoop = yieldingAfter(TURN_MS, () => sleep(0, undefined));
 
 export function makeFolders(device: DeviceFiles, path: string): string[] {
@@ -80,7 +90,8 @@ export const syncFolder = (device: DeviceFiles, path: string): Promise<void> =>
 
 /**
  * Adapts the device's files to the SDK's `FileSystem`.
- * @param signal that of the call. An aborted call does not wait for its readers, so they must stop by themselves.
+ * @param signal the call's abort signal. An aborted call does not wait for its readers, so they must stop
+ *   themselves.
  */
 export function fileSystemOf(
   device: DeviceFiles,
@@ -105,7 +116,7 @@ export function fileSystemOf(
     async *read(path) {
       await abortable(yieldToEventLoop, signal);
       const { kind, bytes } = device.stat(path, true);
-      // To read a pipe would stop the engine.
+      // Refuse other kinds of files, because reading a pipe would block the JavaScript engine.
       if (kind !== 'file') fail('path', `${path} is not a regular file`);
       for (let offset = 0; offset < bytes;) {
         const piece = await device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));

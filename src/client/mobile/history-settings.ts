@@ -1,4 +1,7 @@
-/** Where a phone keeps a history and its own state. `openHistory` and `openBackups` share both, so an app can switch. */
+/**
+ * Sets up a phone's history storage and local state. `openHistory` and `openBackups` share both, so an app can
+ * switch between them.
+ */
 import { type ServerStorageOptions, serverStorage } from '../history/storage/server.ts';
 import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { HistoryOptions } from '../history/types.ts';
@@ -26,7 +29,7 @@ export function historyStateOn(
   accountId: string,
   name = 'main',
 ): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>> {
-  // Several people may log in on one phone.
+  // Include the account id, because several people may log in on one phone.
   const stateName = accountId + name;
   return {
     state: platform.storage ?? textsIn(platform.files, `${root}/histories`),

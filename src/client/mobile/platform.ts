@@ -13,15 +13,13 @@ export interface MobilePlatform {
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   /** Makes a `fetch` that trusts only the certificates in this PEM text. */
   readonly fetchTrusting?: (ca: string) => MobilePlatform['fetch'];
-  /**
-   * Set if the platform's `fetch` returns only complete downloads, and ends a silent connection by itself.
-   */
+  /** Set if the platform's `fetch` returns only complete downloads, and times out an idle connection itself. */
   readonly watchesSilence?: boolean;
   /**
    * Set if the platform's `deflate` is JavaScript. `Backups` then compresses only the database by default.
    */
   readonly deflatesSlowly?: boolean;
   readonly files: DeviceFiles;
-  /** Takes the state where `files` can neither sync nor replace a file atomically. */
+  /** The storage for the SDK's state, on platforms where `files` can neither sync nor replace a file atomically. */
   readonly storage?: TextStorage;
 }

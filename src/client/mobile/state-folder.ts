@@ -11,14 +11,15 @@ function writeNew(files: DeviceFiles, path: string, bytes: Uint8Array): void {
   files.write(path, 0, bytes);
 }
 
-/** Writes atomically: after a crash or a power cut, there is the old value or the new one. */
+/** Stores strings as files, atomically: after a crash or a power cut, a file has the old value or the new one. */
 export function textsIn(files: DeviceFiles, folder: string): TextStorage {
   async function makeFolder(): Promise<void> {
     for (const changed of makeFolders(files, folder)) await syncFolder(files, changed);
   }
   return {
     async getItem(name) {
-      // Until Android is unlocked, its encrypted folders look missing. But then none can be made.
+      // Create the folder even for a read. Until Android is unlocked, its encrypted folders look missing, but
+      // creating one fails, so a locked device throws instead of looking empty.
       await makeFolder();
       const path = `${folder}/${name}`;
       const info = unlessMissing(() => files.stat(path, true));
@@ -37,7 +38,10 @@ export function textsIn(files: DeviceFiles, folder: string): TextStorage {
   };
 }
 
-/** Syncs nothing, because a history verifies all that it takes from its cache. */
+/**
+ * Stores a history's cache as files. It never syncs, because a history verifies everything that it reads from its
+ * cache.
+ */
 export function cacheIn(files: DeviceFiles, folder: string): HistoryStorage {
   return {
     copies: true,
