@@ -7,9 +7,10 @@ import { connect, readProfile } from './connect.ts';
 import { defaultFolder, fileStorage } from './files.ts';
 
 /**
- * Opens an account as `openBackupAccount` of `@holdfast/client` does, which is this function on Node. It connects as
- * `connect` does here. By default the keys are in `holdfast-client/keys` in the user's folder for the state of
- * applications, unencrypted, in files that only that user can read. Each service has a list of its own there.
+ * Opens an account with Node's defaults. On Node, `@holdfast/client` exports this function as `openBackupAccount`.
+ * It connects with this module's `connect`. By default the keys are in `holdfast-client/keys` in the user's
+ * application state folder, unencrypted, in files that only that user can read. Each service has its own key list
+ * there.
  * @param options the profile or the path of its file, the person's id, and the login
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`

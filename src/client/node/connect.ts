@@ -13,9 +13,9 @@ import { defaultFetch, fetchWith } from './fetch.ts';
 import { defaultFolder, fileStorage } from './files.ts';
 
 /**
- * Connects as `connect` of `@holdfast/client` does, which is this function on Node. It follows the proxy variables,
- * and keeps its state in `holdfast-client` in the user's folder for the state of applications. It also takes
- * the profile of the CLI, or the path of its file, and reads the files that it names.
+ * Connects with Node's defaults. On Node, `@holdfast/client` exports this function as `connect`. It honours the
+ * proxy environment variables, and keeps its state in `holdfast-client` in the user's application state folder. It
+ * also accepts the CLI's profile, or the path of that file, and reads the files that the profile names.
  * @param options the profile and the login
  * @returns the vault; keep it while this person is logged in
  * @throws as `connect` of `@holdfast/client`
@@ -25,7 +25,7 @@ import { defaultFolder, fileStorage } from './files.ts';
 export async function connect(options: ConnectOptions): Promise<Vault> {
   const { profile, own } = await readProfile(options.profile);
   const stores = storesIn(fileStorage(defaultFolder()), options.resetStorage);
-  // The exchange may have a certificate of a public authority although the nodes do not.
+  // Trust the public CAs too: the token exchange may have a certificate from one, even if the nodes do not.
   const plain = own.some(Boolean) ? fetchWith([...own, ...rootCertificates].join('\n')).fetch : defaultFetch;
   const fetch = 'ca' in profile ? fetchUnder(profile, plain, (ca) => fetchWith(ca).fetch) : plain;
   return connectOn(
@@ -36,7 +36,7 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
 
 /**
  * Reads a profile in Node.
- * @returns the profile with the files that it names, and the certificates of its own authorities
+ * @returns the profile with the contents of the files that it names, and its private CA certificates
  */
 export async function readProfile(
   given: ConnectOptions['profile'],

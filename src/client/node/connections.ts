@@ -12,11 +12,13 @@ const http = process.getBuiltinModule('node:http');
 const POOL = {
   keepAlive: true,
   /**
-   * For each node. Requests beyond this wait here, where no node can refuse them, and may time out after their
-   * guess was counted. Nodes take twice as many from one address.
+   * The connection limit per node. Further requests wait here, where no node can refuse them, and may time out
+   * after their guess was counted. Nodes accept twice as many connections from one address.
    */
   maxSockets: 64,
-  /** An idle connection stays open while a person types the passcode, unless the server announces less. */
+  /**
+   * Keep an idle connection open while a person types the passcode, unless the server announces a shorter timeout.
+   */
   timeout: 50_000,
 };
 /** A request fails after this time without a byte, as with Node's `fetch`. */
@@ -37,7 +39,10 @@ export class Connections {
   readonly #ca: string | undefined;
   /** One agent for each protocol and proxy. */
   readonly #agents = new Map<string, Agent>();
-  /** Has a function that ends each unfinished request, because an agent knows none that waits for a connection. */
+  /**
+   * An abort function for each unfinished request. An agent cannot end the requests that are still waiting for a
+   * connection.
+   */
   readonly #unfinished = new Set<(reason: Error) => void>();
   #isClosed = false;
 
@@ -98,7 +103,8 @@ export class Connections {
       request.once('close', () => {
         this.#unfinished.delete(end);
         signal?.removeEventListener('abort', abort);
-        // (Attack: a server switches protocols unasked. Node then reports neither a response nor an error.)
+        // Reject on close too. (Attack: a server switches protocols unasked. Node then reports neither a response
+        // nor an error.)
         reject(new Error('the server closed the connection'));
       });
     });
@@ -141,7 +147,7 @@ const moduleFor = ({ protocol }: URL) => (protocol === 'http:' ? http : https);
 function requestTo({ url }: HttpProxy, host: string, options: RequestOptions): ClientRequest {
   const { auth, hostname, port } = urlToHttpOptions(url);
   const login = auth && { 'proxy-authorization': `Basic ${Buffer.from(auth).toString('base64')}` };
-  // Name the proxy for TLS, because Node would take the name from the Host header.
+  // Set the TLS server name to the proxy's, because Node would take it from the Host header.
   const servername = isIP(hostname ?? '') ? '' : (hostname ?? '');
   const headers = { ...options.headers, ...login, host };
   return moduleFor(url).request({ ...options, hostname, port, servername, headers });

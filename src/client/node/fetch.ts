@@ -96,7 +96,7 @@ function responseOf(answer: IncomingMessage): Response {
     answer.resume();
     return new Response(null, { status, headers });
   }
-  // Static hosts of logs send compressed files even to a client that has not asked for that.
+  // Decompress gzip, because static hosts of transparency logs send it even to a client that did not ask for it.
   const isCompressed = answer.headers['content-encoding'] === 'gzip';
   const body = isCompressed ? pipeline(answer, createGunzip(), () => undefined) : answer;
   return new Response(webStreamOf(body), { status, headers });

@@ -1,4 +1,4 @@
-/** Files that survive a crash and a power cut: there is the old one or the new one. */
+/** Writes files atomically: after a crash or a power cut, a file has its old content or its new content. */
 
 import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -8,7 +8,7 @@ import { withFileLock } from './lock.ts';
 import { whenUnlocked } from './short-locks.ts';
 
 /**
- * Says where this system wants the state of a user's programs. It touches no file.
+ * Returns the system's folder for a user's application state. It touches no file.
  * @returns `XDG_STATE_HOME` or its default, `Application Support` on macOS, `LOCALAPPDATA` on Windows
  * @throws if the user has no home folder
  * @example
@@ -45,11 +45,11 @@ export async function replaceFile(
   const file = await open(temporary, 'w', 0o600);
   try {
     const bytes = typeof content === 'string' ? Buffer.from(content) : content;
-    // `writeFile` would wait for the event loop after every 512 KiB.
+    // Write directly, because `writeFile` would wait for the event loop after every 512 KiB.
     for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
     await file.sync();
   } catch (error) {
-    // The system does not say which disk is full.
+    // Add the path, because the system's error does not say which disk is full.
     throw Object.assign(error as NodeJS.ErrnoException, { path });
   } finally {
     await file.close();
@@ -58,20 +58,20 @@ export async function replaceFile(
   await syncFolder(dirname(path));
 }
 
-/** A new name is durable only with its folder. Windows and some file systems cannot sync one. */
+/** Syncs a folder, to make new file names durable. Ignores errors: Windows and some file systems cannot do it. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
   await folder?.close();
 }
 
-/** Writes under way, by file. A server connects for many people at once, and they share some files. */
+/** The running writes, by file. A server connects for many people at once, and they share some files. */
 const writes = new Map<string, Promise<void>>();
 
 /** Files whose lock could not be taken for a running call, each with the function that refuses a write. */
 const unlocked = new Map<string, () => never>();
 
-/** Runs the work under the file's lock. If that cannot be taken, the work may read the file, but not write it. */
+/** Runs the work under the file's lock. If the lock is unavailable, the work may only read the file. */
 function withLockOf<T>(file: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const onlyReading = async (refuse: () => never): Promise<T> => {
     unlocked.set(file, refuse);

@@ -1,4 +1,4 @@
-/** `@holdfast/client/history` as Node imports it: the storages follow the proxy variables. */
+/** The Node entry point of `@holdfast/client/history`. Its storages honour the proxy environment variables. */
 import * as portable from '../history/index.ts';
 import { defaultFetch } from './fetch.ts';
 

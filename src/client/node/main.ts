@@ -1,4 +1,4 @@
-/** `@holdfast/client` as Node imports it: `connect` and `openBackupAccount` have the defaults of this platform. */
+/** The Node entry point of `@holdfast/client`. Its `connect` and `openBackupAccount` have Node's defaults. */
 export * from '../index.ts';
 export { openBackupAccount } from './backup-account.ts';
 export { connect } from './connect.ts';

@@ -7,7 +7,7 @@ type Test = (error: NodeJS.ErrnoException) => boolean;
 
 export const isBusy: Test = ({ code }) => code === 'EBUSY';
 
-/** Windows reports a held file as a missing permission if the call would change it. */
+/** Tells whether a file is locked. For a call that changes the file, Windows reports this as a permission error. */
 const blocksChange: Test = (error) =>
   isBusy(error) || (process.platform === 'win32' && ['EPERM', 'EACCES'].includes(error.code ?? ''));
 
@@ -28,7 +28,7 @@ export async function whenUnlocked<T>(work: () => T | Promise<T>, isLock = block
   }
 }
 
-/** Blocks the thread while it waits, for a caller whose check must still hold when the work succeeds. */
+/** Like `whenUnlocked`, but blocks the thread while waiting, so that the caller's earlier check still holds. */
 export function whenUnlockedSync<T>(work: () => T): T {
   for (let tries = 0; ; tries += 1) {
     try {
