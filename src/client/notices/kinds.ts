@@ -1,11 +1,11 @@
 /**
- * Says what a notice means to the account's owner. One request can write several slots, so the meaning depends on the
- * notices around it. Only those of the same node count, or those of a quorum. (Attack: a lying node invents a
- * rotation, so that a true removal passes for a part of it.)
+ * Classifies notices by what they mean to the account's owner. One request can write several slots, so the meaning
+ * depends on nearby notices. Only those from the same node count, or those that a quorum reports. (Attack: a lying
+ * node invents a rotation, so that a real removal looks like part of it.)
  */
 import type { Notice } from './verify.ts';
 
-/** What to tell the owner (docs/integrate/notifications.md). Later releases may add kinds. */
+/** The kinds of messages for the owner (docs/integrate/notifications.md). Later releases may add kinds. */
 export type MessageKind =
   | 'deletion-requested'
   | 'replacement-requested'
@@ -69,7 +69,8 @@ export function kindOf(notice: Notice, nearby: readonly Notice[]): MessageKind |
 
 /**
  * Returns the kind of message for a notice of a write.
- * @param own the nearby notices of its node @param elsewhere those of other fleets
+ * @param own the nearby notices from the same node
+ * @param elsewhere the nearby notices from other fleets
  */
 function kindOfWrite(
   write: Notice,
@@ -99,7 +100,8 @@ function kindOfDeletion(
     ? own.some((other) => isReset(deletion, other))
     : own.some(endsAccount) || hasRotation(own);
   if (isStep) return undefined;
-  // A move always gets a message, because the device that deletes chooses `movedTo`.
+  // A move always gets a message, because the deleting device chooses `movedTo`, and could otherwise hide a
+  // deletion.
   if (deletion.movedTo !== undefined) return 'account-moved';
   return isOfPasscode(deletion) ? 'account-deleted' : 'method-removed';
 }
@@ -110,10 +112,10 @@ function isConfirmed(notices: readonly Notice[], test: (notice: Notice) => boole
   return passing.some((notice) => hasQuorum(notice, passing));
 }
 
-/** Nodes that omit `slot` also omit `movedTo`. */
+/** Tells whether a deletion may be part of a move. Older nodes, which omit `slot`, also omit `movedTo`. */
 const mayBeMove = ({ movedTo, slot }: Notice): boolean => movedTo !== undefined || slot === undefined;
 
-/** A reset deletes the passcode, and then stores a new one. */
+/** Tells whether two notices form a reset, which deletes the passcode and then stores a new one. */
 const isReset = (deletion: Notice, write: Notice): boolean =>
   isOfPasscode(deletion) &&
   isOfPasscode(write) &&
@@ -123,7 +125,10 @@ const isReset = (deletion: Notice, write: Notice): boolean =>
 
 const hasRotation = (own: readonly Notice[]): boolean => own.some((notice) => isRotation(notice, own));
 
-/** A rotation replaces the passcode, and next writes the key history. A change of the passcode leaves that alone. */
+/**
+ * Tells whether a notice is a rotation. A rotation replaces the passcode and then writes the key history, whereas a
+ * passcode change leaves the key history alone.
+ */
 function isRotation(notice: Notice, own: readonly Notice[]): boolean {
   const passcodes = own.filter((other) => isOfPasscode(other) && isWrite(other));
   const histories = own.filter((other) => other.way === 'key-history' && isWrite(other));

@@ -2,8 +2,8 @@
  * Groups notices into one message for each request by a person. It is pure, so a backend keeps only the notices,
  * and the ids of the messages that it has sent.
  *
- * Two rules hold whatever fewer nodes than a quorum send. An urgent event gets one that is due after
- * it happened. And an announcement shares a message only with deletions of other slots that the same device asked for.
+ * Two rules hold whatever a minority of the nodes sends. An urgent event gets a message that is due after the event
+ * happened. An announcement shares a message only with deletions of other slots that the same device requested.
  */
 import { DAY_MS, fail, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
@@ -14,9 +14,9 @@ import { needsGuessWarning } from './wrong-guesses.ts';
 /** How long a message waits for the other notices of its request, in milliseconds: one minute. */
 export const GATHER_MS = 60_000;
 
-/** What to tell the owner of an account about one request. */
+/** A message to the owner of an account about one request. */
 export interface NoticeMessage {
-  /** The same in every call. Send a message only once. */
+  /** The message's id, which is the same in every call. Use it to send each message only once. */
   readonly id: string;
   /** Whose account it is: see `accountIdOf`. */
   readonly account: string;
@@ -43,7 +43,7 @@ const SPANS_SLOTS: readonly MessageKind[] = [
   'account-deleted',
   'account-moved',
 ];
-/** The kinds that are urgent although they are no request. */
+/** The kinds that are urgent although they are not requests. */
 const URGENT_KINDS: readonly MessageKind[] = ['wrong-guesses', 'locked', 'passkey-copied'];
 const URGENT_EVENTS = ['announced', 'freeing', 'locked', 'copied'];
 /** The limit for one node and account. A rotation of the fullest account causes about 30 notices. */
@@ -56,7 +56,7 @@ const timeMsOf = ({ time, receivedMs }: Notice): number => Math.min(time, receiv
 
 /**
  * Finds the messages that are due. It also lists those of earlier calls, so send only the ids that you have not sent.
- * @param notices all that you have stored of one or more accounts, in the order of their arrival
+ * @param notices all notices that you have stored for one or more accounts, in the order of their arrival
  * @param nowMs the time, in milliseconds since 1970
  * @returns the messages of each account, the oldest first
  * @throws `malformed` for a notice that is not as `verifyNotices` returned it
@@ -82,7 +82,10 @@ export function dueMessages(notices: readonly Notice[], nowMs = systemClock()): 
     .map(messageOf);
 }
 
-/** (Attack: a lying node invents thousands of writes, and comparing them holds up everybody's messages.) */
+/**
+ * Drops a node's non-urgent notices beyond the limit per minute. (Attack: a lying node invents thousands of writes,
+ * and comparing them delays everybody's messages.)
+ */
 function withoutFloods(notices: readonly Notice[]): readonly Notice[] {
   const counts = new Map<string, number>();
   return notices.filter(({ node, time, event }) => {
@@ -94,18 +97,19 @@ function withoutFloods(notices: readonly Notice[]): readonly Notice[] {
 
 /**
  * Groups notices by the request that caused them.
- * @param notices of one account, in the order of their arrival
+ * @param notices the notices of one account, in the order of their arrival
  */
 function groupsOf(notices: readonly Notice[]): readonly Group[] {
   const groups: Group[] = [];
   for (const [at, notice] of notices.entries()) {
     if (isOldNews(notice, notices.slice(0, at))) continue;
-    // What arrives after a message is due must not change it.
+    // Ignore notices that arrived after the message was due, because they must not change it.
     const arrived = notices.filter(({ receivedMs }) => receivedMs < dueMsOf(notice));
     const nearby = arrived.filter(({ time }) => Math.abs(time - notice.time) <= GATHER_MS);
     const kind = needsGuessWarning(notice, arrived) ? 'wrong-guesses' : kindOf(notice, nearby);
     if (kind === undefined) continue;
-    // (Attack: a lying node reports an event weeks before it happens, so that the true notice passes for a repetition.)
+    // Join only a group that was not yet due at this notice's time. (Attack: a lying node reports an event weeks
+    // before it happens, so that the real notice looks like a repetition.)
     const open = groups.filter(
       ({ first, ...group }) =>
         group.kind === kind && first.requester === notice.requester && timeMsOf(notice) <= dueMsOf(first),
@@ -119,16 +123,22 @@ function groupsOf(notices: readonly Notice[]): readonly Group[] {
   return groups;
 }
 
-/** A node that was down reports later what a quorum has reported. One node of that quorum was honest. */
+/**
+ * Tells whether a quorum has already reported this event, as when a node that was down reports it late. At least
+ * one node of that quorum was honest.
+ */
 function isOldNews(notice: Notice, earlier: readonly Notice[]): boolean {
   const happensAgain = earlier.some(({ id, node }) => id === notice.id && node === notice.node);
-  // An announcement that has expired can begin again, at a node that missed the first one. So it is told anew after a week.
+  // An expired announcement can start again, at a node that missed the first one. So after a week it counts as new.
   const isAbout = ({ time }: Notice): boolean =>
     notice.event !== 'announced' || notice.time - time < 7 * DAY_MS;
   return !happensAgain && hasQuorum(notice, earlier.filter(isAbout));
 }
 
-/** One request changes a slot once, so a second event in the same slot is another request. */
+/**
+ * Tells whether a notice is about another slot of the group's request. One request changes each slot once, so a
+ * second event in the same slot is another request.
+ */
 function isFurtherSlot(notice: Notice, { kind, first, notices }: Group): boolean {
   const slotOf = ({ fleet, slot, id }: Notice): string => `${fleet} ${slot ?? id}`;
   return (

@@ -12,7 +12,7 @@ import {
 } from '#protocol/statements';
 import { lineOf } from '../fleet-keys/profile.ts';
 
-/** Whose notices to accept. A profile with `entry` fits. */
+/** The tenant and fleet whose notices to accept. You can pass a profile that has `entry`. */
 export interface NoticeFleet {
   /** Your organisation, as the nodes know it. */
   readonly tenant: string;
@@ -36,13 +36,13 @@ export interface Notice {
   readonly account: string;
   /** What happened, such as `announced`. Later releases may add events. */
   readonly event: string;
-  /** The kind of slot, such as `passcode`. `secrets` and `key-history` are no recovery methods. */
+  /** The kind of slot, such as `passcode`. `secrets` and `key-history` are not recovery methods. */
   readonly way?: string;
   /** The id of the slot. Nodes before 0.8 omit it. */
   readonly slot?: string;
   /** For `announced`: `deletion`, `replacement` or `recovery`. Nodes before 0.8 omit it. */
   readonly change?: string;
-  /** For an announced deletion or replacement: tells the requesting devices apart. Nodes before 0.8 omit it. */
+  /** For an announced deletion or replacement: identifies the requesting device. Nodes before 0.8 omit it. */
   readonly requester?: string;
   /** For `deleted`: the id of another fleet of the entry, to which the slot has moved. Nodes before 0.8 omit it. */
   readonly movedTo?: string;
@@ -96,8 +96,8 @@ const bodySchema = v.object({
 /**
  * Verifies a request to your webhook. It makes no request itself. Store the result, and then answer with 2xx.
  * @param fleet your tenant, and the fleet entry
- * @param headers of the request
- * @param body of the request, exactly as it arrived
+ * @param headers the request's headers
+ * @param body the request's body, exactly as it arrived
  * @returns the notices, which may be none
  * @throws `not-signed` unless a node of the entry signed this body; `wrong-fleet` or `not-allowed` if it is for
  *   another fleet or tenant; `malformed`; `configuration` for a missing entry, or a body that is parsed already
@@ -121,9 +121,10 @@ export function verifyNotices(
   const { id, quorum } = signer.fleet;
   if (read.output.fleet !== id)
     fail('wrong-fleet', 'the notices name another fleet than that of their signer');
-  // (Attack: another tenant of the fleet forwards the signed notices about its own users.)
+  // Check the tenant. (Attack: another tenant of the fleet forwards the signed notices about its own users.)
   if (read.output.tenant !== fleet.tenant) fail('not-allowed', 'the notices are for another tenant');
-  // (Attack: a thief makes a deletion look like a move, although there is no fleet to move to.)
+  // Keep `movedTo` only if it names another fleet of the entry. (Attack: a thief makes a deletion look like a move,
+  // although there is no fleet to move to.)
   const others: readonly string[] = entry.fleets
     .map((listed) => listed.fleet.id)
     .filter((other) => other !== id);

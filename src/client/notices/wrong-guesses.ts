@@ -10,8 +10,8 @@ const WRONG_GUESSES_TO_WARN = PASSCODE_GUESSES_MAX / 2;
 
 /**
  * Tells whether a notice reports the fifth wrong guess in a row. A later guess counts too, unless a quorum has
- * reported five before it. (Attack: a lying node invents guesses, so that no true one is exactly the fifth.)
- * @param notices those of its account that arrive before its message is due, including this one
+ * reported five before it. (Attack: a lying node invents guesses, so that no real guess is exactly the fifth.)
+ * @param notices the account's notices that arrive before this one's message is due, including this one
  */
 export function needsGuessWarning(notice: Notice, notices: readonly Notice[]): boolean {
   const { event, way, fleet, generation, quorum, attempt: latest = 0 } = notice;
