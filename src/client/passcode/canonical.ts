@@ -4,7 +4,7 @@ import { normalisePasscode } from './passcode.ts';
 import { plainSpelling } from './spelling.ts';
 
 /**
- * Gives all spellings of a passcode the same text, to compare two passcodes. Store a passcode as it was typed.
+ * Converts all spellings of a passcode to one form, to compare two passcodes. Store a passcode as it was typed.
  * @param typed the text as the person typed it
  * @returns the text with plain quotes and dashes; for a PIN only the digits
  * @throws as `normalisePasscode`

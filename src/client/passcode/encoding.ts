@@ -1,12 +1,12 @@
 /**
- * Decides what to try for a passcode that came with invisible marks or in a legacy encoding
+ * Decides which bytes to try for a passcode that contains invisible characters or uses a legacy encoding
  * (docs/spec/client.md, "Passcode and recovery code").
  *
- * Earlier releases registered such a passcode as it came: with the marks, and with U+FFFD for bytes that are
- * not UTF-8. Nobody can test which form was registered without a guess. So new registrations say that theirs
- * is plain, by a tag in the salt, where nodes and earlier clients accept any bytes. A second tag says how
- * the passcode is spelled, and how short it may be. 64 random bits remain, and each
- * registration has its own OPRF key too.
+ * Earlier releases registered such a passcode unchanged: with the invisible characters, and with U+FFFD for bytes
+ * that are not UTF-8. Nobody can test which form was registered without a guess. So new registrations declare a
+ * plain passcode with a tag in the salt, where nodes and earlier clients accept any bytes. A second tag says how
+ * the passcode is spelled, and how short it may be. 64 random bits remain, and each registration has its own OPRF
+ * key too.
  */
 
 import type { Random } from '#protocol/base';
@@ -27,7 +27,7 @@ import { SPELLINGS, spellingsOf } from './spelling.ts';
 type Input = Secret<Uint8Array>;
 
 const PLAIN_TAG = utf8('HFp1');
-/** The plain tag, "sp", the letter of the spelling, and the fewest digits of a PIN. A dash leaves one of them open. */
+/** Matches `PLAIN_TAG`, "sp", the spelling's letter, and the minimum PIN length. A dash means unspecified. */
 const FULL_TAG = /^HFp1sp([a-z-])([456-])/;
 
 /** Marks a stand-in: a random passcode that nobody has seen, in an account that only other methods open. */
@@ -46,7 +46,7 @@ export const standInSalt = (random: Random): Uint8Array =>
 export const isStandIn = (registration: Registration): boolean =>
   startsWith(registration.core.kdf.salt, STAND_IN_TAG);
 
-/** Needs `TextDecoder`, which React Native lacks, only for bytes that no string gives. */
+/** Decodes UTF-8, replacing invalid bytes. Only invalid input needs `TextDecoder`, which React Native lacks. */
 function lossy(bytes: Uint8Array): string {
   try {
     return fromUtf8(bytes);
@@ -57,8 +57,8 @@ function lossy(bytes: Uint8Array): string {
 
 /**
  * Makes the salt for the registration of a passcode.
- * @param pinDigits set if `choosePasscode` accepted it with this limit. The tag names the app's policy, and not
- *   the passcode's length.
+ * @param pinDigits the minimum PIN length, if `choosePasscode` accepted the passcode. The tag records the app's
+ *   policy, not the passcode's length.
  */
 export function passcodeSalt(input: Input, random: Random, pinDigits?: number): Uint8Array {
   const salt = random(SALT_BYTES);
@@ -78,9 +78,9 @@ function tagOf(registration: Registration | undefined): { spelling: string; pinD
 }
 
 /**
- * Saves a guess at a passcode that is shorter than the limit under which the registered one was chosen. The
- * low-level client stores any length, so only the registration can rule one out.
- * @param text normalised
+ * Rejects a passcode that is shorter than the minimum under which the registered one was chosen, so that no guess
+ * is wasted. The low-level client stores any length, so only the registration's tag can rule a passcode out.
+ * @param text the normalised passcode
  * @throws `malformed`
  */
 export async function refuseTooShort(
@@ -102,7 +102,10 @@ export function refuseCode(): never {
   );
 }
 
-/** Changes only what cannot be right as it is, and asks the fleet only if there may be such a thing. */
+/**
+ * Converts a passcode to the spelling that the registration uses. It changes only input that would certainly be
+ * wrong, and asks the fleet only if the input has several spellings or looks like a recovery code.
+ */
 async function spelledAsRegistered(
   input: Input,
   registered: () => Promise<Registration | undefined>,
@@ -126,10 +129,10 @@ function unlessRefused(read: () => string): Input[] {
 /**
  * Reads a passcode that comes as bytes, as from a file or a pipe. It may have invisible marks, or be in a
  * legacy encoding. Quotes and dashes of another keyboard are spelled as the registration has them.
- * @param typed the bytes as they came
+ * @param typed the raw bytes
  * @param registered asks the fleet, which costs no guess; called only if the bytes can be read in two ways
- * @returns what to try. For a registration without the tag that is first the form that earlier releases made
- *   of these bytes, because its owner has no other way to give it, and then the clean form.
+ * @returns the inputs to try. For a registration without the salt tag, the first is the form that earlier releases
+ *   derived from these bytes, because its owner has no other way to enter it. The clean form follows.
  * @throws `malformed`, `too-large`
  * @example
  * const [input] = await passcodeInputs(new TextEncoder().encode(typed), () => client.registration(PASSCODE));

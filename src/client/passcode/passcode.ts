@@ -67,7 +67,7 @@ const isPin = (text: string): boolean => /^\d+$/.test(text);
 
 /**
  * Checks whether a passcode is below the minimum length.
- * @param text normalised
+ * @param text the normalised passcode
  */
 export function isShort(text: string, pinDigits = PIN_DIGITS_MIN): boolean {
   return [...text].length < (isPin(text) ? pinDigits : PASSWORD_LENGTH_MIN);
@@ -75,7 +75,8 @@ export function isShort(text: string, pinDigits = PIN_DIGITS_MIN): boolean {
 
 /**
  * Rejects a passcode that is below the minimum length.
- * @param text normalised @throws `malformed`
+ * @param text the normalised passcode
+ * @throws `malformed`
  */
 export function refuseShort(text: string, pinDigits: number): void {
   if (!isShort(text, pinDigits)) return;
@@ -92,8 +93,8 @@ export function refuseShort(text: string, pinDigits: number): void {
 }
 
 /**
- * Whether a keyboard can type the text again: it has no marks from pasting, and lost nothing in a wrong
- * encoding.
+ * Tells whether the text can be typed again: it has no invisible characters from pasting, and no U+FFFD from a
+ * wrong encoding.
  */
 export const isPlain = (text: string): boolean => !text.includes('\ufffd') && withoutInvisible(text) === text;
 

@@ -1,4 +1,4 @@
-/** Keeps people from forgetting their passcode: when to ask for it. */
+/** Schedules passcode reminders, which keep people from forgetting their passcode. */
 
 /** When to ask for the passcode next. Keep it as JSON. */
 export interface Reminder {
@@ -11,7 +11,7 @@ export interface Reminder {
 const DAYS = [1, 3, 7, 14, 28];
 
 /**
- * Plans the next reminder. The pause grows with each right answer, from 1 day over 3, 7 and 14 to 28, and
+ * Plans the next reminder. The interval grows with each right answer, from 1 day over 3, 7 and 14 to 28, and
  * shrinks by a step with a wrong one.
  * @param nowMs milliseconds since 1970
  * @param last the reminder that was just answered; leave it out after a new passcode

@@ -3,7 +3,7 @@
  * is registered as it was typed, so that earlier clients open it. Its registration names the spelling.
  */
 
-/** With the punctuation of ASCII and the letters of an Arabic keyboard. A PIN has no separators. */
+/** Normalises a passcode to ASCII punctuation and Arabic-keyboard letters, and strips separators from a PIN. */
 export function plainSpelling(text: string): string {
   const folded = text
     .replace(/[‘’‚‛ʼ]/g, "'")
@@ -34,7 +34,7 @@ const persian = (text: string): string =>
     .replace(/\u064a/g, '\u06cc')
     .replace(/\u0643/g, '\u06a9');
 
-/** By the letter that a registration stores. Never change one. */
+/** The spelling functions, by the letter that a registration stores. Never change an existing one. */
 export const SPELLINGS: Readonly<Record<string, (text: string) => string>> = {
   a: plainSpelling,
   e: typographic('“”‘’'),

@@ -9,8 +9,8 @@ import { loadScript } from '#protocol/base';
 import { refuseInput } from '#protocol/client';
 
 /**
- * Refuses a PIN among the first 10,000 guesses. That is one PIN in a hundred, and an attacker's ten guesses
- * are mostly among them. For a PIN of four digits it is the first 1,000.
+ * The minimum strength of a PIN: it must not be among an attacker's first 10,000 guesses. That rules out one PIN in
+ * a hundred, and an attacker's ten guesses are mostly among them. For a four-digit PIN the limit is 1,000.
  */
 const PIN_GUESSES_MIN = 1e4;
 /** A password must be as hard to guess as a random six-digit PIN. */
@@ -20,8 +20,8 @@ const DAY = '(0[1-9]|[12]\\d|3[01])';
 const MONTH = '(0[1-9]|1[0-2])';
 const YEAR = '(19|20)?\\d\\d';
 /**
- * Dates of six or eight digits in any common order. They are a tenth of all PINs, and attackers try them
- * first. With four digits they are days and years.
+ * Dates of six or eight digits in any common order. They are a tenth of all PINs, and attackers try them first.
+ * With four digits it matches a day and month, or a year.
  */
 const DATE = new RegExp(`^((${DAY}${MONTH}|${MONTH}${DAY})(${YEAR})?|${YEAR}${MONTH}${DAY}|(19|20)\\d\\d)$`);
 
@@ -53,7 +53,7 @@ const COMPOSED: Weakness = ['predictable', 'it is made of parts that attackers t
 
 /**
  * Rejects a passcode that is too easy to guess.
- * @param text normalised
+ * @param text the normalised passcode
  * @param about what an attacker may know of the person, such as their name at the account service
  * @throws `weak-passcode` with the evidence `reason`, without the passcode
  */
