@@ -1,4 +1,4 @@
-/** Makes a passkey, and proves that it will open the key: nodes accept its signature, and its value is stable. */
+/** Creates a passkey, and checks that it can recover the key: nodes accept its signature, and its PRF is stable. */
 
 import { decodeText } from '#protocol/api';
 import { fail, fromUtf8, Secret } from '#protocol/base';
@@ -34,7 +34,7 @@ interface Wanted {
   };
   readonly rp: { readonly id: string; readonly name: string };
   readonly name: string;
-  /** Returns the origins that may use it, given the one that made it. */
+  /** Returns the origins that may use the passkey, given the origin that created it. */
   readonly origins: (own: string) => readonly string[];
   /** The ids of the account's passkeys. */
   readonly existing: readonly Uint8Array[];
@@ -59,11 +59,11 @@ export async function createPasskey(
     user,
     challenge: randomChallenge(),
     pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: 'public-key', alg })),
-    // One passkey registered twice would look like two recovery methods.
+    // Exclude the existing passkeys, because one that is registered twice would look like two recovery methods.
     excludeCredentials: existing.map(describe),
     authenticatorSelection: { residentKey: 'preferred', userVerification: 'required' },
     attestation: 'none',
-    // Windows Hello reports the extension only if it is asked for a value.
+    // Request a PRF value already, because Windows Hello reports the extension only if it is asked for one.
     extensions: prfExtension(),
   };
   const created = await awaitCredential(authenticators.create({ publicKey }));
@@ -72,7 +72,7 @@ export async function createPasskey(
     const { origin, first, ...key } = parseCreated(created);
     const credential = encodeCredential({ id, ...key, relyingParty: rp.id, origins: origins(origin), name });
     const made = decodeCredential(credential);
-    // The origins may name only other places than this one, such as an app.
+    // Test with the current origin, because the allowed origins may list only others, such as an app's.
     const value = await stableValue(authenticators, { ...made, origins: [origin] }, first);
     return { credential, value };
   } catch (error) {
@@ -86,22 +86,25 @@ function parseCreated(credential: PublicKeyCredential) {
   const key =
     readPasskeyKey(bytesOf(response.getPublicKey() ?? new Uint8Array())) ??
     fail('passkey-unsuitable', 'the fleet does not support the signature algorithm of this passkey');
-  // Some native libraries give no authenticator data here. The assertion has the same flag.
+  // Some native libraries return no authenticator data here. The assertion that follows has the same user-verified
+  // flag.
   if (isUserUnverified(bytesOf(response.getAuthenticatorData())))
     fail(
       'passkey-unsuitable',
       'this passkey does not check who uses it: set a PIN, a fingerprint or a screen lock for it',
     );
   const { prf } = credential.getClientExtensionResults();
-  // Some browsers do not say whether they support it, and later give a value. So only an explicit "no"
-  // counts.
+  // Some browsers do not report PRF support, but later return a value. So only an explicit `false` is a refusal.
   if (prf?.enabled === false) refuseWithoutValue();
   const clientData = fromUtf8(bytesOf(response.clientDataJSON));
   const { origin } = decodeText(clientDataSchema, clientData, 'the client data');
   return { ...key, origin, first: prf?.results?.first && new Secret(bytesOf(prf.results.first)) };
 }
 
-/** Gets the value twice. @param first the value that came with the creation, which spares one prompt */
+/**
+ * Gets the passkey's PRF value, and checks that a second request gives the same.
+ * @param first the value returned at creation, which saves one prompt
+ */
 async function stableValue(
   authenticators: Authenticators,
   credential: PasskeyCredential,

@@ -31,7 +31,7 @@ export function jsonAuthenticators(library: JsonAuthenticators): Authenticators 
   };
 }
 
-/** Native code gives null, or nothing, for what it does not have. */
+/** Decodes base64url. Native code returns null or undefined for a missing field, which becomes empty bytes. */
 function bytesOf(text: unknown): Uint8Array {
   const given = text ?? '';
   if (typeof given !== 'string')
@@ -42,7 +42,10 @@ function bytesOf(text: unknown): Uint8Array {
 /** A key of ES256 in COSE. WebAuthn demands canonical CBOR, so it has this one form (Level 3, section 6.5.1.1). */
 const COSE_ES256 = /a5010203262001215820.{64}225820.{64}/;
 
-/** Apple's framework gives the key only in the attestation object. An assertion then proves that it is the right one. */
+/**
+ * Extracts the public key from the attestation object, the only place where Apple's framework provides it. A later
+ * assertion proves that it is the right key.
+ */
 function keyIn(attestationObject: Uint8Array): Uint8Array {
   const at = toHex(attestationObject).search(COSE_ES256);
   if (at < 0) return new Uint8Array();

@@ -90,7 +90,7 @@ export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> 
    * passkey as the first recovery method.
    */
   readonly evenAsOnlyMethod?: boolean;
-  /** @internal The caller has finished those changes of passkeys that may go on. */
+  /** @internal Set if the caller has already finished the saved passkey changes that may be continued. */
   readonly skipsUnfinished?: boolean;
   /** @internal From `createPasskey`, so that the person is not asked again. */
   readonly created?: CreatedPasskey;
@@ -176,7 +176,7 @@ export class PasskeyClient extends VaultClient {
     if (!options.skipsUnfinished) for (const method of PASSKEYS) await this.finish(method);
     const existing = await this.passkeys();
     const methods = [...others, ...existing];
-    // Nodes would say the same, but only after the person was asked.
+    // Check this early: the nodes would refuse it too, but only after the person was prompted.
     if (methods.length === 0)
       fail(
         'not-allowed',
@@ -323,7 +323,9 @@ export function activeMethodOf(method: RecoveryMethodId, registration: Registrat
   };
 }
 
-/** Checks before the authenticator is used: a passkey that is refused later would stay on it. */
+/**
+ * Validates a passkey's name. Call it first, because a passkey that is refused later stays on the authenticator.
+ */
 function requireFreeName(name: string, existing: readonly Passkey[]): void {
   const length = utf8(name).length;
   if (length === 0 || length > NAME_BYTES_MAX)

@@ -38,12 +38,13 @@ export interface Authenticators {
 export interface Asserted extends Pick<Assertion, 'authenticatorData' | 'clientData' | 'signature'> {
   /** The credential id of the passkey that the person chose. */
   readonly id: Uint8Array;
-  /** A passkey always gives the same value. See `requireWholeValue`. */
+  /** The passkey's PRF value, which is the same each time. See `requireWholeValue`. */
   readonly value: Secret<Uint8Array>;
 }
 
 /**
- * The same input for every account and fleet. The fleet's part of the protection differs for each of them.
+ * The PRF extension's input. It is the same for every account and fleet, because the fleet's part of the protection
+ * already differs for each.
  */
 export const prfExtension = () => ({
   prf: { eval: { first: Uint8Array.from(utf8('holdfast/v1/passkey')) } },
@@ -51,7 +52,7 @@ export const prfExtension = () => ({
 
 /**
  * Checks the length of a passkey's PRF value.
- * @throws `passkey-unsuitable` unless the value has 32 bytes. Text in its place reads as none.
+ * @throws `passkey-unsuitable` unless the value has 32 bytes. A value passed as text reads as empty.
  */
 export function requireWholeValue(value: Secret<Uint8Array>): void {
   const { length } = value.reveal();
@@ -80,13 +81,13 @@ export async function forgetPasskey(relyingParty: string, id: Uint8Array): Promi
   try {
     await PublicKeyCredential.signalUnknownCredential({ rpId: relyingParty, credentialId: toBase64url(id) });
   } catch {
-    // It is harmless there, and what the caller has to say is more important.
+    // Ignore the error: a leftover passkey is harmless, and the caller's own result or error matters more.
   }
 }
 
 /**
  * Asks the user for one of these passkeys.
- * @param ids of the passkeys that the person may choose from
+ * @param ids the credential ids of the passkeys that the person may choose from
  */
 export async function getAssertion(
   authenticators: Authenticators,
