@@ -30,7 +30,7 @@ export function withErrorCodes(storage: TextStorage): TextStorage {
     try {
       return await work();
     } catch (error) {
-      // The message of a database may quote the text, such as the client key.
+      // Use a fixed message, because a database's own message may contain the stored text, such as the client key.
       return fail('device-storage', 'the storage of this device fails', {}, error);
     }
   }
@@ -49,7 +49,7 @@ function eitherOf(signals: readonly (AbortSignal | null | undefined)[]): AbortSi
   return controller.signal;
 }
 
-/** Checks that none is missing, and defines `crypto.getRandomValues` if the engine lacks it. */
+/** Checks that no library is missing, and defines `crypto.getRandomValues` if the engine lacks it. */
 function useLibraries(libraries: Libraries): void {
   for (const name of ['crypto', 'files', 'storage', 'fetch'] as const)
     if (!libraries?.[name]) fail('configuration', `"libraries" lacks "${name}"`);
@@ -59,8 +59,9 @@ function useLibraries(libraries: Libraries): void {
 }
 
 /**
- * Builds the mobile platform from the app's libraries. Also makes the SDK's pauses use a timer that Android
- * does not hold. @param signalNow also aborts each request
+ * Builds the mobile platform from the app's libraries. Also gives the SDK's `sleep` a timer that Android does not
+ * suspend.
+ * @param signalNow returns an additional abort signal for each request
  */
 export function platformOf(libraries: Libraries, signalNow?: () => AbortSignal | undefined): MobilePlatform {
   useLibraries(libraries);

@@ -1,10 +1,13 @@
-/** The files of expo-file-system. It cannot sync, tells no link from its target, and has no POSIX errors. */
+/**
+ * Implements `DeviceFiles` with expo-file-system, which cannot sync, cannot tell a link from its target, and has no
+ * POSIX errors.
+ */
 import { STAGING } from '../history/files/restore-files.ts';
 import type { DeviceFiles } from '../mobile/files.ts';
 
 interface FileHandle {
   offset: number | null;
-  /** Synchronous in version 57. Later ones have the two functions below for that. */
+  /** Synchronous in version 57. Later versions have `readBytesSync` and `writeBytesSync` for that. */
   readBytes(length: number): unknown;
   writeBytes(bytes: Uint8Array): unknown;
   readBytesSync?(length: number): Uint8Array;
@@ -16,7 +19,7 @@ interface Entry {
   /** False also for an entry of the other kind, and for one that cannot be seen. */
   readonly exists: boolean;
   create(): void;
-  /** Takes a folder with all that is in it. */
+  /** Deletes the entry. A folder is deleted with all its contents. */
   delete(): void;
 }
 
@@ -37,7 +40,10 @@ export interface ExpoFileSystem {
 
 const uriOf = (path: string): string => `file://${path.split('/').map(encodeURIComponent).join('/')}`;
 
-/** Android's errors quote the name of the POSIX error. Apple's have only words, in the language of the app. */
+/**
+ * Maps error messages to POSIX codes. Android's messages include the POSIX name. Apple's have only a description,
+ * in the app's language.
+ */
 const CAUSES: readonly (readonly [code: string, words: RegExp])[] = [
   ['ENOSPC', /\bENOSPC\b|No space left on device|enough space|out of space/],
   ['EDQUOT', /\bEDQUOT\b/],
@@ -92,7 +98,7 @@ export function filesOf({ File, Directory, Paths }: ExpoFileSystem): DeviceFiles
       );
     const names = namesNow();
     if (names.length > 0) return names;
-    // On Android, a folder that cannot be read looks empty. One that is empty shows a new entry.
+    // On Android, an unreadable folder looks empty. So create a probe entry, which only a readable folder lists.
     const probe = folderAt(`${path}/${STAGING}`);
     withErrno(() => probe.create());
     const withProbe = namesNow();

@@ -1,4 +1,4 @@
-/** Lends a database of expo-sqlite to `Backups`. */
+/** Makes an expo-sqlite database available to `Backups`. */
 import type { AppDatabase } from '../history/backups/options.ts';
 
 /** The parts of expo-sqlite's `SQLiteDatabase` that the SDK uses. */
@@ -33,12 +33,12 @@ export interface ExpoDatabaseOptions<Connection extends ExpoConnection> {
 }
 
 /**
- * Makes the option `database` of `openBackups`. It lends a second connection, because on a shared one the app's queries
- * could end up inside the backup's transaction.
+ * Makes the option `database` of `openBackups`. It gives the SDK a second connection, because on a shared one the
+ * app's queries could end up inside the backup's transaction.
  * @param sqlite the module expo-sqlite
  * @param name the database's name in Expo's default folder
  * @param options how to close and open the app's connection for a restore
- * @returns the database, as `Backups` borrows it
+ * @returns the value for the option `database`
  * @throws nothing
  * @example
  * const database = expoDatabase(sqlite, 'messages.db', { close() {}, open() {} });
@@ -53,7 +53,7 @@ export function expoDatabase<Connection extends ExpoConnection>(
     async withConnection(use) {
       const lent = await sqlite.openDatabaseAsync(name, {
         useNewConnection: true,
-        // Otherwise version 57 crashes when it closes a connection that has opened a search index.
+        // Without this, version 57 crashes when it closes a connection that has opened a search index.
         finalizeUnusedStatementsBeforeClosing: false,
       });
       try {

@@ -51,11 +51,11 @@ export interface QuickCrypto {
 /** The bytes that precede a P-256 point in a SubjectPublicKeyInfo (RFC 5480). */
 const SPKI_HEADER = fromBase64url('MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgA');
 
-/** The `slice` of a Buffer makes no copy, unlike that of the arrays which the SDK expects. */
+/** Copies a Buffer into a plain Uint8Array, because the SDK expects `slice` to copy, and a Buffer's does not. */
 const plain = (buffer: Uint8Array): Uint8Array => new Uint8Array(buffer);
 
 function inflate(data: Uint8Array, bytesMax: number): Uint8Array {
-  // fflate drops what does not fit, without an error.
+  // Allow one extra byte to detect an overflow, because fflate silently drops output that does not fit.
   const inflated = inflateSync(data, { out: new Uint8Array(bytesMax + 1) });
   if (inflated.length > bytesMax) throw new RangeError(`the result has more than ${bytesMax} bytes`);
   return inflated;

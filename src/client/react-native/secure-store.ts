@@ -1,9 +1,9 @@
 /**
  * A key store on expo-secure-store, written from its sources. It has never run on a device.
  *
- * A value there may have 2,048 bytes, and a record of 150 keys has more. So one write of a *head* commits each record.
- * A short record is in the head itself. A long one is first written in parts, into the one of two banks that is not in
- * use, and the head names that bank and the number of parts.
+ * A value there may have 2,048 bytes, and a record of 150 keys has more. So each record is committed by writing one
+ * *head* item. A short record is stored in the head itself. A long one is first written in parts, under whichever
+ * of two name prefixes (*banks*) is not in use. The head then names that bank and the number of parts.
  */
 import { fail } from '#protocol/base';
 import { inTurn } from '../account/vault/call-queue.ts';
@@ -22,11 +22,11 @@ export interface ExpoSecureStore {
   deleteItemAsync(key: string, options: ItemOptions): Promise<void>;
 }
 
-/** A code point has at most four bytes. */
+/** Splits a record into parts of 500 code points. Each has at most four bytes, so a part fits into one value. */
 const PART = /[\s\S]{1,500}/gu;
 const INLINE = '=';
 const IN_BANK = /^([ab]) (\d+)$/;
-/** Ends the search for old parts in a store whose reads all fail. */
+/** The limit for the search for old parts, which would never end in a store whose reads all fail. */
 const UNREADABLE_PARTS_MAX = 100;
 
 class SecureRecord {
@@ -60,7 +60,8 @@ class SecureRecord {
     // A short record needs no read, so a sign-out can overwrite a head that no longer decrypts.
     const bank = parts.length > 1 ? await this.#writeParts(parts) : undefined;
     await this.#set('head', bank ? `${bank} ${parts.length}` : INLINE + text);
-    // On Android, Expo ignores that a write has not reached the disk. A deletion saves all items, and reports that.
+    // Force a checked flush. On Android, Expo ignores a write that fails to reach the disk, whereas a deletion
+    // saves all items and reports a failure.
     await this.#set('sync', '1');
     await this.#delete('sync');
     for (const each of ['a', 'b']) await this.#deleteParts(each, each === bank ? parts.length : 0);
@@ -76,7 +77,10 @@ class SecureRecord {
     return bank;
   }
 
-  /** Deletes the parts from this one on. The last goes first, so that what an interruption leaves is found again. */
+  /**
+   * Deletes the parts from index `from` on. The last goes first, so that the next call finds any that an
+   * interruption left.
+   */
   async #deleteParts(bank: string, from: number): Promise<void> {
     const mayExist = (at: number): Promise<boolean> =>
       this.#get(`${bank}.${at}`).then(
@@ -101,7 +105,7 @@ class SecureRecord {
   }
 }
 
-/** Calls take turns, because a write deletes the parts that a read may be about to get. */
+/** Returns the key store. Calls run one at a time, because a write deletes parts that a read may still need. */
 export function secureKeyStore(store: ExpoSecureStore): TextStorage {
   return {
     getItem: (name) => inTurn(`secure store ${name}`, () => new SecureRecord(store, name).read()),

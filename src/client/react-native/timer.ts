@@ -1,12 +1,12 @@
 /**
- * A timer that also ends while Android holds those of React Native, as it does whenever the app is not in front.
- * Native calls still end then, so it looks at the clock after each of a series of them. That takes CPU time, so it
- * stops as soon as any timer fires.
+ * Provides a timer that also fires while Android suspends React Native's timers, as it does whenever the app is in
+ * the background. Native calls still complete then, so it makes cheap native calls in a loop, and checks the clock
+ * after each. That costs CPU time, so the loop stops as soon as any system timer fires.
  */
 import type { Argon2id } from '#protocol/client';
 import { systemTimer, type Timer } from '../transport/abort.ts';
 
-/** The least that Argon2id takes. It is the only call of the libraries that is known to run on another thread. */
+/** The cheapest Argon2id parameters. Argon2id is the libraries' only call known to run on another thread. */
 const CHEAPEST = { kind: 'argon2id', memoryKiB: 8, passes: 1, parallelism: 1 } as const;
 
 export function timerWith(argon2id: Argon2id): Timer {
