@@ -1,6 +1,6 @@
 /**
- * Serves a client's request with nodes in memory, by the real conversations (protocol/quorum/coordinator).
- * A node that is up answers at once, and one that is down never.
+ * Serves a client's request with in-memory nodes, using the real coordinator (protocol/quorum/coordinator). A node
+ * that is up answers immediately, and one that is down never answers.
  */
 
 import type { PublicOperation, RequestOf } from '#protocol/api';
@@ -92,7 +92,7 @@ export class Coordinator {
     }
   }
 
-  /** Learns all that the others know. Real nodes take seconds for that. */
+  /** Copies all records from the other nodes that are up. Real nodes take seconds for that. */
   catchUp(): void {
     const self = this.#self;
     for (const other of this.#up.filter((node) => node !== self))

@@ -1,4 +1,4 @@
-/** Nodes in memory behind a `fetch`, with a login for everybody and a clock that tests move. */
+/** Provides in-memory nodes behind a `fetch`, with a login that accepts anybody and a clock that tests advance. */
 
 import {
   decodeJson,
@@ -109,7 +109,7 @@ export class MemoryFleet {
    * Opens the account of a person on a new device.
    * @param userId any name: everybody can log in
    * @param changed options of your own, such as the `storage` and `keyStore` of an earlier device
-   * @returns the account. Call its `refresh` after `advance`, which sets off no timer.
+   * @returns the account. Call its `refresh` after `advance`, which triggers no timer.
    * @example
    * const laptop = fleet.openBackupAccount('alice');
    */
@@ -219,7 +219,10 @@ export class MemoryFleet {
     };
   }
 
-  /** All parties check the same signatures. In JavaScript that would take most of a test's time. */
+  /**
+   * Verifies signatures with a cache. All parties check the same ones, which in JavaScript would take most of a
+   * test's time.
+   */
   readonly #verify: Verify = (...signed) => {
     const name = nameOf(...signed);
     if (!this.#valid.has(name) && verifyP256(...signed)) this.#valid.add(name);

@@ -1,6 +1,6 @@
 /**
- * A member's token and store in memory. It performs the effects of the real rules (protocol/quorum/member)
- * one after the other, so it needs no locks.
+ * A fleet member's HSM token and store, in memory. It performs the effects of the real protocol rules
+ * (protocol/quorum/member) sequentially, so it needs no locks.
  */
 import type { Id } from '#protocol/base';
 import type { Effect, EffectKind, Machine, ResultOf, SlotRecord, SlotState } from '#protocol/member';

@@ -25,7 +25,7 @@ import { MemoryMember, type TokenEffect } from './member.ts';
 
 /** What all nodes of a fleet have in common. */
 export type Surroundings = Omit<Member, 'self' | 'isProven'> & {
-  /** Notes a signature as valid, so that nobody spends time on it. */
+  /** Records a signature as valid, so that nobody spends time verifying it. */
   trust(publicKey: Uint8Array, bytes: Uint8Array, signature: Uint8Array): void;
 };
 
@@ -43,7 +43,8 @@ export class MemoryNode extends MemoryMember {
 
   constructor(surroundings: () => Surroundings) {
     super();
-    // Without these, which the fleet's `fetch` uses, all nodes would seem to be down.
+    // Check for these globals early: the fleet's `fetch` uses them, and without them all nodes would seem to be
+    // down.
     for (const name of ['Response', 'Headers'])
       requireGlobal(name, 'for Jest, see docs/integrate/testing.md');
     this.#surroundings = surroundings;
@@ -53,7 +54,7 @@ export class MemoryNode extends MemoryMember {
     return { ...this.#surroundings(), self: this.id, isProven };
   }
 
-  /** @param peersSynced how many others are up: this node has learned all that they know */
+  /** @param peersSynced how many other nodes are up. This node has all their records. */
   handle(request: StatementRequest, peersSynced: number): Reply {
     const self = { sequence: this.sequence, membership: 'full', peersSynced, merged: true } as const;
     return this.run(handleRequest(this.member, request, self));
