@@ -22,7 +22,7 @@ export function abortable<T>(work: () => Promise<T>, signal: AbortSignal | undef
   });
 }
 
-/** Calls `wake` after that time. @returns what cancels it */
+/** Calls `wake` after `ms` milliseconds. @returns a function that cancels the timer */
 export type Timer = (wake: () => void, ms: number) => () => void;
 
 export const systemTimer: Timer = (wake, ms) => {

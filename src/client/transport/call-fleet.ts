@@ -1,6 +1,6 @@
 /**
- * Sends one call of a machine. If the nodes turn it away because they are overloaded, or because this device's
- * clock is wrong, it is sent again. Members count the same guess once, so that costs none.
+ * Sends one request of a protocol state machine. It retries if the nodes refuse it because they are overloaded, or
+ * because this device's clock is wrong. Nodes count a repeated guess only once, so a retry costs no guess.
  */
 
 import type { Envelope } from '#protocol/api';
@@ -15,12 +15,12 @@ import { abortable, sleep } from './abort.ts';
 const CALL_LIMIT_MS = 30_000;
 const OVERLOAD_RETRIES_MAX = 3;
 /**
- * More than any two time zones differ. Nobody signs a refusal, so without a limit a coordinator could have
- * requests signed for any day.
+ * The maximum clock correction: more than any two time zones differ. Refusals are not signed, so without a limit a
+ * coordinator could get requests signed for any day.
  */
 const SKEW_MAX_MS = 2 * 86_400_000;
 
-/** The time of the nodes, as far as their refusals have shown it. Only the expiry of requests uses it. */
+/** How far the nodes' clock is ahead of this device's, learned from their refusals. Only request expiry uses it. */
 export interface NodeClock {
   aheadMs: number;
 }
@@ -66,7 +66,7 @@ export async function sendPatiently(
       cause?.code === 'request-expired' && call === first && (await redate(sender, call, seconds));
     if (corrected) call = corrected;
     else if (cause?.code === 'overloaded') {
-      // Without jitter, all who were turned away together would come back together.
+      // Add jitter, or all clients that were refused together would retry together.
       const waitMs = (seconds > 0 ? seconds : 1) * 1000 * (1 + 2 ** retries * randomFraction());
       if (retries === OVERLOAD_RETRIES_MAX || sender.clock() + waitMs >= endMs)
         failAsReported('overloaded', 'the nodes have too much to do: try again later', cause.evidence);
@@ -79,18 +79,20 @@ export async function sendPatiently(
 
 export const randomFraction = (): number => (systemRandom(1)[0] ?? 0) / 256;
 
-/** Returns why too few members did what was asked, if a coordinator relays one cause from enough of them. */
+/** Returns the common cause if fewer than a quorum carried out the request, and enough nodes gave that cause. */
 function causeIn({ said, stands, refused }: Envelope, { nodes, quorum }: Fleet) {
   if ((stands ?? said).length >= quorum) return undefined;
   const causes = refused.map(({ refusal: { refused: code, evidence = {} } }) => ({ code, evidence }));
-  // A slot that is full of announcements says `overloaded` too, and a few seconds do not change that.
+  // Ignore `overloaded` from a slot that is full of announcements, because retrying in a few seconds would not
+  // help.
   const passing = causes.filter(({ evidence }) => evidence['announcements'] === undefined);
   return mostCommonCause(passing, nodes.length - quorum);
 }
 
 /**
- * Signs the request again, for the nodes' time. It keeps its nonce, by which the machine knows the answers.
- * @param secondsLeft how long the nodes say that it was still valid
+ * Signs the request again with an expiry based on the nodes' clock. It keeps its nonce, by which the state machine
+ * matches the answers.
+ * @param secondsLeft the request's remaining validity according to the nodes
  */
 async function redate(sender: Sender, call: Call, secondsLeft: number): Promise<Call | undefined> {
   if (!('request' in call)) return undefined;

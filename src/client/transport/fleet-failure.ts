@@ -1,4 +1,4 @@
-/** Tells a fleet's failures from the errors that must end every call. */
+/** Distinguishes failures of one fleet from errors that must end the whole call. */
 import { HoldfastError } from '#protocol/base';
 
 /** Tells whether an error concerns only one fleet, so that a call can go on with the others. */
@@ -14,5 +14,5 @@ export function ignoreFleetFailure(error: unknown): undefined {
   throw error;
 }
 
-/** No node answered, and a request ran out of time. */
+/** Thrown if no node answered before the request's time limit. */
 export class TimedOut extends HoldfastError {}

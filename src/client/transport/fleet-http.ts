@@ -38,11 +38,11 @@ export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'body'> 
 /** The global `fetch`, or a replacement for it. */
 export type Fetch = (url: string, init: RequestInit) => Promise<FetchResponse>;
 
-/** The fleet bundle that the client has. A node that serves another one sends it along. */
+/** The fleet bundle that the client has. A node that serves a different one attaches it to its response. */
 export interface BundleExchange {
   /** SHA-256 of the bundle; zeros for none. */
   readonly digest: Id;
-  /** Takes a bundle that is not verified yet. */
+  /** Receives a bundle that is not verified yet. */
   hear(text: string, from: string): Promise<void>;
 }
 
@@ -219,7 +219,7 @@ function commonCause(
 }
 
 /**
- * Starts one call after the other: the next one when the last one failed or was silent for `hedgeMs`.
+ * Runs hedged calls: starts the next one when the last has failed, or has not answered within `hedgeMs`.
  * @returns the first result; undefined if all calls fail
  */
 function hedged<T>(

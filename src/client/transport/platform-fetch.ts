@@ -1,4 +1,4 @@
-/** Provides what each request needs of the platform. */
+/** Checks and provides the platform features that every request needs. */
 import { requireGlobal } from '#protocol/base';
 
 /**
@@ -10,7 +10,8 @@ export function requireRequestGlobals(): void {
 }
 
 /**
- * Returns the app's `fetch`, or else one that calls the global of that moment, which a test may replace.
+ * Returns the app's `fetch`, or else a wrapper that looks up the global one on each call, so that tests can replace
+ * it.
  * @throws `configuration` if requests cannot work on this platform
  */
 export function fetchOf<Own>(

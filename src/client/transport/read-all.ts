@@ -1,12 +1,16 @@
 /**
- * Reads several slots of an account at once. During a flood with the same login, a node serves this device's requests
- * one by one, between the thief's. So the last ones can time out in every try, although the first ones are answered.
- * (Attack: a thief floods a busy fleet, and the owner never gets the complete reading that a rotation begins with.)
+ * Reads several slots of an account at once. During a flood with the same login, a node serves this device's
+ * requests one by one, between the thief's. So the last ones can time out in every try, although the first ones are
+ * answered. (Attack: a thief floods a busy fleet, so that the owner never completes the read with which a rotation
+ * begins.)
  */
 import { allEnded } from './all-settled.ts';
 import { TimedOut } from './fleet-failure.ts';
 
-/** Repeats the readings that timed out, as long as each round completes another. No request outlives it. */
+/**
+ * Reads all items concurrently, and retries those that timed out, as long as each round completes at least one. All
+ * requests have ended when it returns.
+ */
 export async function readAll<Item, T>(
   items: readonly Item[],
   read: (item: Item) => Promise<T>,

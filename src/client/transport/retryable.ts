@@ -1,4 +1,4 @@
-/** Tells passing faults from the errors that need a change first. */
+/** Distinguishes transient faults from errors that a retry alone cannot fix. */
 import { type Code, HoldfastError } from '#protocol/base';
 
 const PASSING: readonly Code[] = [
@@ -14,14 +14,14 @@ const PASSING: readonly Code[] = [
   'unreachable',
 ];
 
-/** A passing fault of the network or of a server, which the SDK may wait out by itself. */
+/** Tells whether an error is a transient network or server fault, which the SDK may retry automatically. */
 export const isRemoteFault = (error: unknown): boolean =>
   error instanceof HoldfastError && PASSING.includes(error.code);
 
 /**
- * Says whether the same call of a vault or a history may succeed later.
+ * Tells whether the same call of a vault or a history may succeed later.
  * @param error what the call threw
- * @returns true for a passing fault of the network, of a server, or of this device's storage
+ * @returns true for a transient fault of the network, of a server, or of this device's storage
  * @example
  * await vault.status().catch((error) => (isRetryable(error) ? tryAgainLater() : Promise.reject(error)));
  */
