@@ -1,6 +1,6 @@
 /**
  * The client SDK for browsers, Node and React Native: `@holdfast/client`. `@holdfast/client/node` and
- * `@holdfast/client/browser` add what only one of them has.
+ * `@holdfast/client/browser` add the platform-specific parts.
  * @module client
  */
 export { type Code, HoldfastError, type Id, Secret } from '#protocol/base';
