@@ -58,7 +58,7 @@ export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty'
 export interface ActiveMethod {
   /** The recovery method. */
   readonly method: RecoveryMethodId;
-  /** The passkey's active registration. */
+  /** The recovery method's active registration. */
   readonly registration: Registration;
   /** Set only if the method is a passkey. */
   readonly passkey?: Passkey;
