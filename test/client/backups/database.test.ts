@@ -285,32 +285,23 @@ describe('Backups', () => {
       return { phone, folder, ofErin };
     }
 
-    it('takes a restored database as its own, although that names the person’s former user id', async () => {
-      const world = new World();
-      expect(await (await appOf(world, 'former')).phone.live(1)).toMatchObject({ kind: 'done' });
-      const { phone } = await appOf(world, 'present');
-      await phone.restore();
-      expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
-    });
-
-    it('does so also if the restore ends with a backup', async () => {
-      const world = new World();
-      await (await appOf(world, 'former')).phone.live(1);
-      const { phone } = await appOf(world, 'present');
-      await phone.live(1);
-      await phone.answer('other-backup', 'restore');
-      expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
-    });
-
-    it('does so also if the database does not open just after the restore', async () => {
-      const world = new World();
-      await (await appOf(world, 'former')).phone.live(1);
-      let isBusy = true;
-      const { phone } = await appOf(world, 'present', () => assert(!isBusy));
-      expect(await phone.restore()).toMatchObject({ kind: 'done' });
-      isBusy = false;
-      expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
-    });
+    it.each([
+      ['the same user id', 'dana', []],
+      ['the person’s former user id', 'former', ['other-account']],
+    ])(
+      'backs up a restored database that names %s, and asks only about another id',
+      async (_, userId, kinds) => {
+        const world = new World();
+        expect(await (await appOf(world, userId)).phone.live(1)).toMatchObject({ kind: 'done' });
+        const { phone } = await appOf(world, 'dana');
+        await phone.restore();
+        await phone.live(1);
+        expect(phone.kinds).toEqual(kinds);
+        await agreeing((options) => phone.backups.answer('other-account', 'adopt', options));
+        expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+        expect(await world.devices()).toHaveLength(1);
+      },
+    );
 
     it('asks before it replaces a database whose owner is unreadable, and then ends the alert', async () => {
       const { phone } = await appOf(new World(), 'dana');
@@ -397,6 +388,65 @@ describe('Backups', () => {
         expect([world.bucket.uploadedBytes, phone.kinds]).toEqual([uploadedBytes, ['other-account']]);
       },
     );
+
+    it('does not replace a database that another account has put there during the download', async () => {
+      const world = new World();
+      await world.device('old');
+      const { phone } = await appOf(world, 'dana');
+      let left: Promise<void> | undefined;
+      world.bucket.hook = (verb, name) => {
+        if (verb === 'get' && name.startsWith('packs/')) left ??= leaveErinsDatabase(world, phone);
+        return left;
+      };
+      expect(await phone.backups.restore({ accept: ['device-data'] })).toMatchObject({
+        reason: 'other-account',
+      });
+      expect(phone.count('erin')).toBe(10);
+    });
+
+    it('uploads nothing of another account’s database if the key to a folder of 0.8 arrives during the backup', async () => {
+      const world = new World();
+      const { phone, folder } = await appOf(world, 'dana');
+      await phone.live(1);
+      const path = join(folder, '.holdfast-backups/record');
+      const { owner: _, ...record } = JSON.parse(readFileSync(path, 'utf8'));
+      writeFileSync(path, `${JSON.stringify(record)}\n`);
+      await leaveErinsDatabase(world, phone);
+      let unlocking: Promise<unknown> | undefined;
+      const account: BackupAccount = world.fleet.openBackupAccount('dana', {
+        fetch: (...request) => {
+          unlocking ??= account.unlock({ key: world.key });
+          return world.fleet.optionsFor('dana').fetch(...request);
+        },
+      });
+      const options = { ...phone.options, account, folder, stateFolder: newFolder() };
+      const result = await openBackups({ ...options, remote: world.bucket.storage() }).backUp();
+      await unlocking;
+      expect([result.kind, (await world.find('erin')).messages]).toEqual(['skipped', 0]);
+    });
+
+    it('ends the alert about another account when the database can no longer be read', async () => {
+      const world = new World();
+      const { phone } = await appOf(world, 'dana');
+      await phone.live(1);
+      await leaveErinsDatabase(world, phone);
+      await phone.backups.backUp();
+      phone.close();
+      writeFileSync(phone.path, readFileSync(phone.path).fill(7, 4096));
+      expect([(await phone.backups.backUp()).kind, phone.kinds]).toEqual(['failed', ['corrupt-database']]);
+    });
+
+    it('keeps its record of the folder when the person adopts a database', async () => {
+      const world = new World();
+      const { phone } = await appOf(world, 'dana');
+      await phone.live(1);
+      const { lastBackupAtMs } = phone.backups.state;
+      await leaveErinsDatabase(world, phone);
+      await phone.backups.backUp();
+      world.bucket.failAfter(0);
+      await phone.answer('other-account', 'adopt');
+      expect([phone.backups.state.lastBackupAtMs, phone.kinds]).toEqual([lastBackupAtMs ?? 'set', []]);
+    });
 
     it('keeps the folder its owner’s, and goes on once the app has deleted the other account’s database', async () => {
       const world = new World();

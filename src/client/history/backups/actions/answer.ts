@@ -4,7 +4,7 @@ import { formatDay } from '../../../account/state/messages.ts';
 import { union } from '../../device-state.ts';
 import type { Call } from '../call.ts';
 import { removeAside } from '../local/aside.ts';
-import { claimDatabase } from '../local/owner.ts';
+import { claimData } from '../local/owner.ts';
 import { removePartialFiles } from '../local/settle.ts';
 import { findSource } from '../remote/sources.ts';
 import { Space } from '../remote/space.ts';
@@ -192,7 +192,7 @@ const adopt: Handler = async (call, _, { accept }) => {
     'The data on this device will become part of this account’s backups. Continue only if it is your own.';
   requireConsent('other-account-data', message, accept);
   await call.update((record) => (isForeign(record, call.owner) ? clearedFor(record, call.owner) : {}));
-  await claimDatabase(call, true);
+  await claimData(call, true);
   await backUp(call);
   return DONE;
 };

@@ -10,10 +10,11 @@ import { unlessFailed } from '../../session.ts';
 import { BEYOND_LIMITS } from '../../writer/limits.ts';
 import type { Call } from '../call.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
-import { claimDatabase } from '../local/owner.ts';
+import { claimData } from '../local/owner.ts';
 import { namesOfSkipped } from '../local/skipped.ts';
 import { filesOf } from '../state/messages.ts';
 import { backupProblemOf, hasCode, OTHER_ACCOUNT, unlessUnavailable } from '../state/problems.ts';
+import { isForeign } from '../state/record.ts';
 import type { BackupResult } from '../state/types.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
 import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
@@ -49,13 +50,14 @@ const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error
 async function save(call: Call, onSaved: (saved: Saved) => void, maintains: boolean): Promise<void> {
   // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
   const remote = await call.remoteForBackup('always').catch(async (error) => {
-    // Note the owner even without a key, because the next account on this device may have one.
-    await claimDatabase(call).catch(unlessUnavailable);
+    // Note the database's owner even without a key, because the next account on this device may have one. In a folder
+    // of release 0.8, only a key can show who that is.
+    if (call.record.owner !== undefined) await claimData(call).catch(unlessUnavailable);
     throw error;
   });
   await markKey(call, remote);
   await adoptOldNote(call);
-  await claimDatabase(call);
+  await claimData(call);
   // Note the backup as interrupted until it ends.
   if (await hasData(call)) await call.update(({ problem = INTERRUPTED }) => ({ problem }));
   const snapshot = async (): Promise<Saved> => {
@@ -118,7 +120,8 @@ export async function backUp(call: Call, isScheduled = true): Promise<RunResult>
   expectReplaced(call);
   if (isScheduled) expectAwaited(call);
   await attempt(save(call, onSaved, isScheduled));
-  if (call.record.hasForeignDatabase) return FOREIGN_RESULT;
+  const isRefused = call.record.hasForeignDatabase || isForeign(call.record, call.owner);
+  if (isRefused && errors.length === 0) return FOREIGN_RESULT;
   // Replaced data and awaited files come after the backup, because they must not keep new messages out of the
   // storage.
   if (!errors.some(mayPass)) await attempt(saveReplaced(call));

@@ -6,7 +6,7 @@ import { keyIdOf } from '../../format/epoch.ts';
 import type { HistoryCallOptions } from '../../types.ts';
 import type { Call } from '../call.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
-import { claimDatabase } from '../local/owner.ts';
+import { claimData } from '../local/owner.ts';
 import type { Remote } from '../remote/remote.ts';
 import { listBackups } from '../remote/sources.ts';
 import { Space } from '../remote/space.ts';
@@ -89,7 +89,7 @@ async function makeRoom(call: Call, remote: Remote, latest: Saved): Promise<void
 export async function erase(call: Call, { accept, requirePerson }: Permission): Promise<ActionResult> {
   await adoptOldNote(call);
   if (!(await hasData(call))) refuse('no-data', 'This device has no data. Restore it first.');
-  await claimDatabase(call);
+  await claimData(call);
   requireNoQuestions(call);
   const message =
     'All earlier backups of this device’s data will be deleted for good. Only what is on it now stays, and is uploaded again. The backups of other devices stay.';

@@ -15,7 +15,7 @@ import { removeEmptyAside, swapMainFile } from '../local/aside.ts';
 import type { MarkedData } from '../local/database.ts';
 import { handOverKey, readKey, requireKeyOption, requireWayToKey, sealKey } from '../local/database-key.ts';
 import { lend } from '../local/lend.ts';
-import { claimDatabase } from '../local/owner.ts';
+import { claimData } from '../local/owner.ts';
 import type { Source } from '../remote/sources.ts';
 import { nameOf } from '../state/messages.ts';
 import { requireConsent, unlessUnavailable } from '../state/problems.ts';
@@ -41,7 +41,7 @@ export function requireReplacement(info: SnapshotInfo, accept: readonly Loss[] |
  * an unreadable one is.
  */
 export function requireOwnDatabase(call: Call, accept: readonly Loss[] | undefined): Promise<void> {
-  return claimDatabase(call).catch((error) => {
+  return claimData(call).catch((error) => {
     unlessUnavailable(error);
     const message =
       'The data on this device cannot be read, and may be another account’s. It will stay in your backups for 30 days. Continue only if it is your own.';

@@ -13,7 +13,7 @@ import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
 import { lend } from './lend.ts';
-import { addMark, claim, describe, type Marks, type TakesOver } from './marks.ts';
+import { addMark, claim, describe, type Marks } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
@@ -130,7 +130,7 @@ export class Database {
   }
 
   /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
-  claim(owner: string, takesOver: TakesOver): Promise<boolean> {
+  claim(owner: string, takesOver: boolean): Promise<boolean> {
     return this.#whenFree((connection) => claim(connection, owner, takesOver));
   }
 

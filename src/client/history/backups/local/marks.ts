@@ -39,18 +39,16 @@ function* ownerIn(connection: Connection): Steps<string | undefined> {
   return hasTable ? (yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`))[0] : undefined;
 }
 
-/** Tells from a database's marks whether to replace the owner that it names. */
-export type TakesOver = (marks: readonly string[]) => boolean;
-
 /**
  * Records the database's owner, unless another owner is already recorded.
  * @param owner in hex
+ * @param takesOver whether to replace another owner
  * @returns whether it names this owner afterwards
  */
-export function* claim(connection: Connection, owner: string, takesOver: TakesOver): Steps<boolean> {
+export function* claim(connection: Connection, owner: string, takesOver: boolean): Steps<boolean> {
   const found = yield* ownerIn(connection);
   if (found === owner) return true;
-  if (found !== undefined && !takesOver((yield* describe(connection)).marks)) return false;
+  if (found !== undefined && !takesOver) return false;
   yield* connection.transaction(writeOwner(connection, owner));
   return true;
 }

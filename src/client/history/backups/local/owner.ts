@@ -6,7 +6,7 @@ import { secretOf } from '../../../account/vault/account.ts';
 import { Epoch, keyIdOf } from '../../format/epoch.ts';
 import type { Call } from '../call.ts';
 import { refuseForeign } from '../state/problems.ts';
-import { asOwnedBy, clearedFor } from '../state/record.ts';
+import { asOwnedBy, clearedFor, isForeign } from '../state/record.ts';
 import { hasAnything, hasData } from './app-data.ts';
 
 /**
@@ -36,23 +36,22 @@ export async function claimFolder(call: Call): Promise<void> {
   await claimFolder(call);
 }
 
-/** Notes the owner in a database that is outside the folder. @returns false if it names another account */
-async function ownsDatabase(call: Call, isAdopted: boolean): Promise<boolean> {
-  const { layout, database, record } = call;
-  // A folder of release 0.8 has no owner until a key has shown whose it is.
-  if (!database || !layout.isMainOutside || record.owner === undefined || !(await hasData(call))) return true;
-  // A database that this account has just restored may name the person's former user id.
-  const restoredMark = record.restoredFrom && record.mark;
-  return database.claim(call.owner, (marks) => isAdopted || marks.some((mark) => mark === restoredMark));
-}
-
 /**
- * Makes sure that the database is this account's. Call it before anything of the database is uploaded.
- * @param isAdopted whether the person has said that it is theirs
- * @throws the result `refused` if it is another's; as `Database.markAndCopy` if its owner cannot be read
+ * Makes sure that the folder and the database are this account's. Call it before anything of them is uploaded.
+ * @param isAdopted whether the person has said that the database is theirs, whichever owner it names
+ * @throws the result `refused` if either is another's; as `Database.markAndCopy` if the database cannot be read
  */
-export async function claimDatabase(call: Call, isAdopted = false): Promise<void> {
-  const isOwn = await ownsDatabase(call, isAdopted);
-  await call.update(() => ({ hasForeignDatabase: isOwn ? undefined : true }), true);
-  if (!isOwn) refuseForeign();
+export async function claimData(call: Call, isAdopted = false): Promise<void> {
+  const { layout, database, owner } = call;
+  // Check the folder again, because the key that shows the owner of a folder of release 0.8 may have just arrived.
+  await claimFolder(call);
+  if (isForeign(call.record, owner)) refuseForeign();
+  let hasForeignDatabase: true | undefined;
+  try {
+    const hasOutside = database && layout.isMainOutside && (await hasData(call));
+    if (hasOutside && !(await database.claim(owner, isAdopted))) hasForeignDatabase = true;
+  } finally {
+    await call.update(() => ({ hasForeignDatabase }), true);
+  }
+  if (hasForeignDatabase) refuseForeign();
 }

@@ -296,7 +296,7 @@ export function afterCommit(
   }));
   return {
     ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: nowMs },
-    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined, hasForeignDatabase: undefined },
+    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined },
     onOffer: staysOnOffer ? [awaited.snapshot] : [],
     ...{ unreadable: [], changing: [], corruptSince: undefined, vacuumed: undefined },
     ...{ mark, change, databaseStamp, restoredFrom: awaited.snapshot, proposed: undefined },
