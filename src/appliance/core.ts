@@ -1,4 +1,7 @@
-/** The entry of a core in TPM custody: the ordinary core, with counters that report to the host's agent. */
+/**
+ * The entry point of a node's core in TPM custody: the ordinary core, with counters that report to the host's
+ * agent.
+ */
 import { type HostAgent, type NodeOptions, runCore, syncTokens } from '#node/host-agent';
 import { agentAt } from './counters/agent-client.ts';
 import { anchorCounters } from './counters/anchored-counters.ts';

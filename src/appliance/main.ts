@@ -76,7 +76,7 @@ const { server, quotes, anchor } = await createListener(agent, tpm, {
 await once(createServer(anchor).listen(ANCHOR_SOCKET), 'listening');
 chownSync(ANCHOR_SOCKET, USERS.core, USERS.group);
 await agent.boot();
-// A seal opens only at a boot, so trying again takes a restart.
+// Restart the host later to try again, because seals can be opened only during boot.
 if (agent.statement.state === 'lost') setTimeout(() => process.exit(), RETRY_MS);
 setInterval(() => agent.anchor.raise('0').catch(() => undefined), 86_400_000);
 createServer(quotes).listen(QUOTES_SOCKET, () => chmodSync(QUOTES_SOCKET, 0o666));

@@ -22,7 +22,7 @@ export function runTool(
       const why = error.code === 'ENOENT' ? 'it is not installed' : stderr.toString().trim().slice(-400);
       reject(new HoldfastError('system', `${program} failed: ${why}`));
     });
-    // A program that ends without reading says why by its exit code.
+    // Ignore write errors: if the program exits without reading its input, its exit code gives the reason.
     child.stdin?.on('error', () => undefined).end(input);
   });
 }

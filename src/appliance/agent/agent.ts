@@ -1,6 +1,6 @@
 /**
- * The rules by which an appliance gets its PIN, keeps it, and passes it to the next image. `Machine` does what
- * needs a real host. Under TPM custody, custody/machine.ts decides.
+ * The agent of an appliance: obtains the HSM token's PIN, keeps it sealed to the TPM, and passes it to the next
+ * image. `Machine` does the I/O that needs a real host. In TPM custody, custody/machine.ts makes the decisions.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ import { type Call, tokenCalls } from './token-calls.ts';
 export type NodeEvent = 'open' | 'ready' | 'refused';
 
 export interface Machine extends TokenMachine {
-  /** Of the running image. */
+  /** The serial number of the running image. */
   readonly serial: number;
   /** Puts the settings where the node reads them. */
   apply(settings: Settings, storage: Slot['storage'] | undefined): void;
@@ -43,7 +43,7 @@ export interface Machine extends TokenMachine {
   commitImage(): Promise<void>;
 }
 
-/** The node reads these by itself when they change. */
+/** The files that the node reloads when they change, without a restart. */
 const RELOADED = /^tls\.pem$|\.(succession|shares)\.json$/;
 
 const RENEWAL = 'renew-token-disk';
@@ -75,7 +75,7 @@ export class Agent {
   /** Whether a seal or token failed to open, and custodians cannot help. The host then changes nothing. */
   #isLost = false;
   #isOpen = false;
-  /** Whether the node was ready in this boot, and all earlier seals are invalid. */
+  /** Whether the node has become ready in this boot, and all earlier seals have been invalidated. */
   #isSettled = false;
   #isStaged = false;
 
@@ -113,7 +113,7 @@ export class Agent {
       const stored = this.#read('settings');
       if (stored !== undefined)
         await this.#use(this.#permitted(parseSettings(v.parse(filesSchema, JSON.parse(stored)))));
-      // A spare runs no node. So its upgrade settles as soon as its token answers.
+      // A spare runs no node that could become ready. So its upgrade is committed as soon as its token answers.
       else if (this.#custody.state?.images)
         await this.#custody.use((token) => token.describe()).then(() => this.#settle());
     } catch (error) {
@@ -150,7 +150,10 @@ export class Agent {
     }
   }
 
-  /** At the next boot, a token on the disk gets a new partition from its copy, and loses its counters. */
+  /**
+   * Requests that the next boot recreates the on-disk token's partition from its copy. The token loses its
+   * counters.
+   */
   requestTokenRepair(): void {
     if (this.#problem?.cause !== 'token-disk')
       fail('not-allowed', "this host has found no fault in its token's partition");
@@ -242,7 +245,7 @@ export class Agent {
     });
   }
 
-  /** A call of a ceremony (token-calls.ts). @param approval what the custodians' cards hold */
+  /** Handles a call from a ceremony (token-calls.ts). @param approval the secret that the custodians' cards hold */
   call(name: string, argument: unknown, approval: string): Promise<unknown> {
     return this.#request(async () => {
       if (name === 'readSlot') return this.#readSlot(v.decodeJson(slotSchema, argument, 'the slot'));
@@ -253,7 +256,7 @@ export class Agent {
     });
   }
 
-  /** A call of the operator alone (custody-calls.ts). */
+  /** Handles a call that the operator may make without custodians (custody-calls.ts). */
   ask(name: string, argument: unknown): Promise<unknown> {
     return this.#request(async () => callNamed(custodyCalls(this.#custody, this.anchor), name)(argument));
   }
@@ -319,7 +322,7 @@ export class Agent {
           'release-refused',
           `image ${serial} is not newer than image ${this.#machine.serial}, which runs`,
         );
-      // Staging overwrites the other partition, which now has the only image that is known to work.
+      // Staging overwrites the other partition, which during a trial holds the only image that is known to work.
       if (this.#isOnTrial)
         fail('not-allowed', 'the running image is on trial itself, until its node is ready');
       await this.#machine.stageImage(kernel, root);
@@ -369,7 +372,8 @@ export class Agent {
   }
 
   async #settle(): Promise<void> {
-    // In this order: the old image needs its seal for as long as the firmware may start it.
+    // Commit the image before invalidating seals: the old image needs its seal while the firmware may still boot
+    // it.
     if (this.#isOnTrial) await this.#machine.commitImage();
     rmSync(this.#path('trial'), { force: true });
     if (this.#custody.state) await this.#custody.apply({ kind: 'settle' });

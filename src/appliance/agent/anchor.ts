@@ -1,4 +1,8 @@
-/** The agent's side of counters/anchored-counters.ts. Its state is sealed, so an old disk cannot roll it back. */
+/**
+ * Keeps the rollback anchor (a recent commit sequence of the guess counters) for counters/anchored-counters.ts, and
+ * limits how often a host may start with counters that may be stale. The state is sealed to the TPM, so an old disk
+ * cannot roll it back.
+ */
 import { type Clock, DAY_MS, fail, isoSeconds } from '#protocol/base';
 import { ALLOWANCES } from '#protocol/trust';
 import type { AnchorPort } from '../counters/anchored-counters.ts';
@@ -6,15 +10,15 @@ import type { AnchorPort } from '../counters/anchored-counters.ts';
 export interface AnchorState {
   readonly anchor: string;
   readonly stopped?: string | undefined;
-  /** For how long the agent has run, over all boots. Nobody can set this clock. */
+  /** The agent's total running time, over all boots. Unlike the wall clock, nobody can set it. */
   readonly ranMs: number;
   readonly unverifiedStarts: number;
-  /** The latest unverified starts. */
+  /** The latest starts at which the node voted on without checking its counters against other nodes. */
   readonly unverified: readonly { readonly ranMs: number; readonly at: string }[];
-  /** The running times of the last unclean starts, and of all resets. Release 0.4 kept neither. */
+  /** The value of `ranMs` at each recent unclean start, and at each counter reset. Release 0.4 kept neither. */
   readonly unclean?: readonly number[];
   readonly resets?: readonly number[];
-  /** The running times of all extra starts. */
+  /** The value of `ranMs` at each extra start: a start beyond the usual limits that the witness approved. */
   readonly extra?: readonly number[];
 }
 
@@ -23,14 +27,14 @@ export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts:
 const LISTED_MAX = 48;
 
 /**
- * Invariant 3 of docs/spec/custody.md lets an approval of the witness count for an hour. Its nonce may have used ten
- * minutes of that.
+ * How long an approved extra start stays usable. An approval of the witness is valid for an hour (invariant 3 of
+ * docs/spec/custody.md), and up to ten minutes of that may have passed since its nonce was issued.
  */
 const GRANT_MS = 50 * 60_000;
 
 export type Allowance = keyof typeof ALLOWANCES;
 
-/** `days` is how long the host must run until it has one more. */
+/** Returns how many uses of an allowance are left, and for how many days the host must run to regain one. */
 function allowanceOf(what: Allowance, state: AnchorState, ranMs: number): { left: number; days: number } {
   const { unclean = [], unverified, resets = [], extra = [] } = state;
   const usedAt: Record<Allowance, readonly number[]> = {
@@ -74,10 +78,10 @@ export class Anchor implements AnchorPort {
   readonly #clock: Clock;
   #offsetMs: number | undefined;
   #grant: Grant | undefined;
-  /** The allowance for which the core waits. */
+  /** The used-up allowance that keeps the core from starting, if any. */
   #refused: Allowance | undefined;
 
-  /** @param update stores the result durably, unless it is the same object */
+  /** @param update applies a change to the state, and stores the result durably unless it is the same object */
   constructor(
     update: (change: (state: AnchorState) => AnchorState) => Promise<unknown>,
     monotonicMs: () => number,
@@ -88,7 +92,7 @@ export class Anchor implements AnchorPort {
     this.#clock = clock;
   }
 
-  /** For the operator's tools. */
+  /** Reports what is left of each allowance, for the operator's tools. */
   allowances(state: AnchorState): { what: Allowance; left: number; days: number; isAwaited: boolean }[] {
     return (Object.keys(ALLOWANCES) as Allowance[]).map((what) => ({
       what,
@@ -128,7 +132,7 @@ export class Anchor implements AnchorPort {
     return { anchor: found.anchor, stopped: found.stopped };
   }
 
-  /** Call it daily too, with 0: a power cut loses the running time since the last write. */
+  /** Raises the anchor. Also call it daily with 0, to save the running time, which a power cut would lose. */
   raise(sequence: string): Promise<unknown> {
     return this.#change(({ anchor }) => ({ anchor: BigInt(sequence) > BigInt(anchor) ? sequence : anchor }));
   }
@@ -168,7 +172,9 @@ export class Anchor implements AnchorPort {
     });
   }
 
-  /** @returns the times of all extra starts, with this one; undefined if nothing is granted */
+  /**
+   * Uses up the grant. @returns the times of all extra starts, including this one; undefined without a valid grant
+   */
   #useGrant(what: Allowance, { extra = [] }: AnchorState, ranMs: number): readonly number[] | undefined {
     const grant = this.#grant;
     if (grant === undefined || ranMs > grant.untilMs || !grant.unused.delete(what)) return undefined;

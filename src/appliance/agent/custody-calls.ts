@@ -1,4 +1,7 @@
-/** What the operator may ask of a host in TPM custody without custodians. Each call brings its own proof. */
+/**
+ * The calls that the operator may make to a host in TPM custody without custodians. Each carries the proof it
+ * needs.
+ */
 import { NODE_KEYS } from '#hsm/config';
 import { firmwareDigests } from '#protocol/attestation';
 import { fail, toBase64url, toId } from '#protocol/base';
@@ -31,9 +34,9 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
       custody.apply({ kind: 'replace-witness', statements }),
     ),
     /**
-     * Seals twice, so that the state stops being the image's own before the new firmware can read it. Otherwise the
-     * operator could cut the power midway, read the secrets under the new firmware, and then boot the old one, whose
-     * quotes would still say that no other software could have read them.
+     * Seals twice, so that `isOwn` (no other software could have read the state) is cleared before the new firmware
+     * can unseal the state. Otherwise the operator could cut the power midway, read the secrets under the new
+     * firmware, and then boot the old one, whose quotes would still claim `isOwn`.
      */
     admitFirmware: callWith(
       v.strictObject({ firmware: firmwareDigests, proof: waitProofSchema }),
@@ -43,8 +46,8 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
       },
     ),
     /**
-     * Finishes or cancels a firmware update: only the running firmware stays. First checks that the token works
-     * under it.
+     * Finishes or cancels a firmware update: afterwards only the running firmware can unseal the state. First
+     * checks that the token works under that firmware.
      */
     settleFirmware: callWith(v.string(), async (firmware) => {
       await custody.readContents();

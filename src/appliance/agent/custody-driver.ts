@@ -22,13 +22,13 @@ import type { Tpm } from '../tpm/tpm.ts';
 export interface TokenMachine {
   /** The agent's folder on the state disk. */
   readonly folder: string;
-  /** SoftHSM's folder of tokens, on the disk of a token. */
+  /** SoftHSM's token directory, on the token's encrypted partition. */
   readonly tokens: string;
   log(line: string): void;
   token(slot: Slot, pin: string): CeremonyToken;
-  /** Mounts the disk of a token. @param isNew whether to erase it first */
+  /** Mounts the token's encrypted partition. @param isNew whether to erase it first */
   openDisk(key: string, isNew: boolean): Promise<void>;
-  /** SoftHSM does not sync its files. */
+  /** Flushes the token's files to the disk, because SoftHSM does not. */
   sync(): Promise<unknown>;
 }
 
@@ -40,7 +40,7 @@ export interface CustodyPorts {
   readonly monotonicMs: () => number;
 }
 
-/** Opens the token in a process of its own, because a module reads its environment once. */
+/** Opens the token in a child process, because a PKCS#11 module reads its environment only once. */
 export function tokenIn(
   image: Image,
   where: Slot,
@@ -93,7 +93,7 @@ export class Custody {
     this.#host = { ...this.#host, sealed };
   }
 
-  /** Changes nothing. @throws as `transition` */
+  /** Checks that the event would be accepted, without applying it. @throws as `transition` */
   check(event: Event): void {
     transition(this.#host, event, this.#ports.monotonicMs());
   }
@@ -116,7 +116,7 @@ export class Custody {
     if (stops || event.kind === 'bind') this.#updateCopy();
   }
 
-  /** @returns also the size of the log that the gate has seen */
+  /** Issues a nonce. @returns the nonce, and the log's size when this host last accepted a change from it */
   async newNonce(): Promise<{ nonce: Id; size: number }> {
     const nonce = idFromBytes(systemRandom(32));
     await this.apply({ kind: 'nonce', nonce });
@@ -171,8 +171,8 @@ export class Custody {
   }
 
   /**
-   * Makes the token usable, and finishes what `take` began. It may be interrupted and repeated.
-   * @param mayRenew whether to make the token's partition anew from its copy, if it does not open
+   * Makes the token usable, and finishes the PIN change that `take` began. It may be interrupted and repeated.
+   * @param mayRenew whether to recreate the token's partition from its copy, if the partition does not open
    */
   async open(mayRenew = false): Promise<void> {
     const { slot, pin, pending } = this.required;
@@ -229,7 +229,10 @@ export class Custody {
     return new TokenCopy(folder, tokens, this.required.diskKey);
   }
 
-  /** A token on the disk has a second copy from when it is bound until its keys are to be destroyed. */
+  /**
+   * Whether to keep a second copy of an on-disk token: from its binding to a fleet until its keys are to be
+   * destroyed.
+   */
   get #keepsCopy(): boolean {
     const { slot, bound, isRetired, isRedundant } = this.required;
     return slot.storage === 'disk' && bound !== undefined && !isRetired && !isRedundant;

@@ -1,6 +1,7 @@
 /**
- * The only way into an appliance (docs/spec/node.md, "Agent of an appliance"). Its TLS key is made at each boot,
- * and every quote names the certificate. So whoever has checked a quote speaks to this image on this host.
+ * The agent's HTTPS API, the only way into an appliance (docs/spec/node.md, "Agent of an appliance"). Its TLS key
+ * is generated at each boot, and every quote names the certificate. So a caller that has verified a quote knows
+ * that it is talking to this image on this host.
  */
 import { createPublicKey, generateKeyPairSync, sign, timingSafeEqual, verify } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
@@ -20,15 +21,15 @@ import type { Tpm } from '../tpm/tpm.ts';
 import type { Agent } from './agent.ts';
 import { batchQuotes } from './quotes.ts';
 
-/** What the operator may ask of the host itself. */
+/** The operator's controls for the host, as opposed to its token. */
 export interface Controls {
   /** The operator's public key in PEM. Without one, all of the operator's routes refuse. */
   readonly operatorKey: string | undefined;
-  /** Of the machine, as its SMBIOS says. */
+  /** The machine's vendor, according to SMBIOS. */
   readonly vendor?: string | undefined;
   logs(): readonly string[];
   doctor(): Promise<unknown>;
-  /** Takes the files of a SoftHSM token, unless there is one. */
+  /** Installs the files of SoftHSM tokens, skipping tokens that exist. */
   addTokens(files: Readonly<Record<string, string>>): void;
   restart(repair: 'heal' | 'resync' | undefined): void;
   /** Resolves when the node has stopped. The host powers off after that. */
@@ -43,7 +44,7 @@ const IEEE = 'ieee-p1363';
 const text = (bytesMax: number) => v.strictObject({ text: v.text(bytesMax) });
 const custodyCall = v.strictObject({ name: v.text(32), argument: v.optional(v.unknown()) });
 const tokenCall = v.strictObject({ ...custodyCall.entries, approval: v.text(64) });
-/** Large, because the proof for the gate contains every fleet entry since the change was listed. */
+/** Large, because the proof that a change has waited in the log contains every fleet entry since it was listed. */
 const CALL_BYTES_MAX = 16 * MIB;
 const installation = v.strictObject({
   files: filesSchema,
@@ -58,7 +59,7 @@ async function bodyOf<T>(request: IncomingMessage, schema: v.Schema<T>, bytesMax
   return v.decodeJson(schema, parseJsonText(await readBody(request, bytesMax), 'the body'), 'the body');
 }
 
-/** @returns the server for everybody, and the handlers for the node's server and for its core */
+/** @returns the public HTTPS server, and the handlers for the node's server (`quotes`) and its core (`anchor`) */
 export async function createListener(
   agent: Agent,
   tpm: Tpm,
@@ -101,7 +102,7 @@ export async function createListener(
       Object.entries(operatorRoutes(agent, controls)).map(([name, route]) => [name, asOperator(route)]),
     ),
   };
-  // An image may take long to upload, but no connection may be silent for long.
+  // No limit on a request's duration, because an image may take long to upload. Only idle connections time out.
   const options = {
     key,
     cert: certificate,

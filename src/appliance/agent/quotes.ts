@@ -1,4 +1,7 @@
-/** Answers all nonces that have arrived with one quote, and then lets the TPM rest. So strangers cannot keep it busy. */
+/**
+ * Batches quote requests: one quote answers all waiting nonces, and a pause follows, so that strangers cannot keep
+ * the TPM busy.
+ */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { oneAtATime } from '#platform/system';

@@ -3,7 +3,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { HttpClient } from '#platform/http';
 import type { NodeEvent } from './agent.ts';
 
-/** Keeps reporting `ready` once a minute, so that the agent retries if it failed to settle an upgrade or a seal. */
+/**
+ * Polls the node, and repeats `ready` once a minute, so that the agent retries if it failed to commit an upgrade or
+ * to invalidate old seals.
+ */
 export async function watchReadiness(
   port: number,
   report: (event: NodeEvent) => void,

@@ -1,6 +1,6 @@
 /**
- * What a ceremony may ask of a token in TPM custody. The operator sends each call, with the custodians' approval.
- * Neither is trusted: no call gives away a PIN, or signs what the caller chooses with the identity key.
+ * The calls that a ceremony may make to a token in TPM custody. The operator sends each call with the custodians'
+ * approval. Neither is trusted: no call reveals a PIN, or signs the caller's own data with the identity key.
  */
 import { type KeySpec, NODE_KEYS } from '#hsm/config';
 import { type CeremonyToken, certifySpare, requestWithdrawal } from '#hsm/provisioning';
@@ -23,7 +23,9 @@ const key = v.pipe(
   v.picklist(Object.values(NODE_KEYS).map(({ label }) => label)),
   v.transform((label) => Object.values(NODE_KEYS).find((spec) => spec.label === label) as KeySpec),
 );
-/** A spare of the first ceremony needs only its quote. A later one also needs the proof for the gate. */
+/**
+ * A spare from the first ceremony needs only its quote. A later one also needs proof that it has waited in the log.
+ */
 const acceptance = v.union([
   v.pipe(
     v.string(),
@@ -36,7 +38,7 @@ const certification = v.strictObject({
   succession: v.optional(v.string()),
   sealing: v.picklist(SEALING_SUITES),
   token: tokenKind,
-  /** If the spare replaces the last token of that file. */
+  /** The nodes' votes to withdraw the last token of the succession file, if the spare replaces that token. */
   withdrawal: v.optional(votes),
 });
 const DER_SEQUENCE = 0x30;
@@ -83,7 +85,10 @@ export function tokenCalls(custody: Custody) {
       if (fromBase64url(text)[0] !== DER_SEQUENCE) fail('not-allowed', 'this is no certificate request');
       return toBase64url(await custody.use((token) => token.sign(NODE_KEYS.tls, fromBase64url(text))));
     }),
-    /** The ceremony carries the result to the spare's TPM, and uses what that decrypts as the nonce of a quote. */
+    /**
+     * Makes a challenge for the spare's TPM. The ceremony has that TPM decrypt it, and uses the secret as a quote's
+     * nonce.
+     */
     challenge: callWith(
       v.object({ ...endorsementSchema.entries, makers: v.string() }),
       async ({ makers: vendors, ...spare }) => {

@@ -1,11 +1,14 @@
-/** On an appliance, the core asks the host's agent for all that needs the TPM. It speaks HTTP on a Unix socket. */
+/**
+ * The core's client for the host's agent, which does all TPM operations on an appliance. Uses HTTP on a Unix
+ * socket.
+ */
 import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { TakeoverPort } from '#node/host-agent';
 import { type Code, fail } from '#protocol/base';
 import type { AnchorPort } from './anchored-counters.ts';
 
-/** Its calls throw what the agent refuses, and errors of its socket. */
+/** Returns the client. Its calls throw the agent's refusals, and socket errors. */
 export function agentAt(socketPath: string): AnchorPort & TakeoverPort {
   const ask = (name: keyof AnchorPort | keyof TakeoverPort) => async (sequence?: string) => {
     const answer = await new Promise<unknown>((resolve, reject) =>

@@ -1,7 +1,7 @@
 /**
- * Binds counters that are files to the TPM of an appliance (docs/spec/resync.md, "Counters on an appliance"). After
- * a power cut nobody can tell whether the files are current, so the member is in quarantine. But the TPM knows a
- * recent sequence, the anchor, and no slot has counted more than three guesses since.
+ * Protects file-based guess counters against rollback with an appliance's TPM (docs/spec/resync.md, "Counters on an
+ * appliance"). After a power cut nobody can tell whether the files are current, so the node is in quarantine. But
+ * the TPM protects a recent commit sequence, the anchor, and no slot has counted more than three guesses since.
  */
 import type { TokenCounters } from '#hsm/token';
 import { RESTORE_SLOTS } from '#node/host-agent';
@@ -20,15 +20,15 @@ import {
 import { ForwardingCounters } from './forwarding-counters.ts';
 import { TpmWriteLimit } from './tpm-write-limit.ts';
 
-/** What the agent keeps under the TPM's counter (agent/anchor.ts). Sequences are decimal. */
+/** Access to the anchor, which the agent protects with a TPM counter (agent/anchor.ts). Sequences are decimal. */
 export interface AnchorPort extends AllowancePort {
-  /** @returns the anchor, and where the last process stopped, which counts for one start only */
+  /** @returns the anchor, and the sequence of the last clean stop. That stop is reported to one start only. */
   start(): Promise<{ readonly anchor: string; readonly stopped?: string | undefined }>;
   raise(sequence: string): Promise<unknown>;
   stop(sequence: string): Promise<unknown>;
 }
 
-/** Bounds the memory for the slots that have counted since the anchor. */
+/** The most slots to track since the anchor was last raised. It bounds memory use. */
 const SLOTS_MAX = 100_000;
 
 interface Dependencies {
@@ -46,8 +46,8 @@ export async function anchorCounters(
 ): Promise<AnchoredCounters> {
   const started = await port.start();
   const anchor = BigInt(started.anchor);
-  // Begin an epoch above the anchor's. Otherwise an operator could keep two copies of the files that are both above
-  // the anchor, and each would look current.
+  // Begin an epoch (the high bits of a sequence) above the anchor's. Otherwise an operator could keep two copies of
+  // the files that are both above the anchor, and each would look current.
   if (epochOf(counters.sequence) <= epochOf(anchor)) await counters.restart(anchor);
   const dependencies = { port, syncToken, writeLimit: new TpmWriteLimit(monotonicMs) };
   return new AnchoredCounters(new FileCounters(counters, anchor, started.stopped, dependencies), port);
@@ -79,10 +79,13 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
   /** Whether the files were no older than the anchor at the start. */
   readonly #wasAtAnchor: boolean;
   readonly #mayGoOnUnverified: boolean;
-  /** By slot: the sequences of its last counts. */
+  /** For each slot, the commit sequences of its most recently counted guesses. */
   readonly #counted = new Map<Id, readonly bigint[]>();
   #anchor: bigint;
-  /** This quarantine is only in memory, because the token's own mark means that it may have lost all counts. */
+  /**
+   * Quarantine after an unclean stop. Kept only in memory, because the token's stored flag means that it may have
+   * lost all counts.
+   */
   #isUnverified: boolean;
   #phase: 'starting' | 'voting' | 'stopped' = 'starting';
   #raising: Promise<void> | undefined;
@@ -103,9 +106,9 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
     // `foundSequence` is ahead of `vouchedSequence` if a start opened the token, and failed before it asked the
     // agent. Such a start gave no vote, so either sequence may match the clean stop.
     const isAtStop = `${counters.foundSequence}` === stopped || `${counters.vouchedSequence}` === stopped;
-    // The sequence alone proves nothing. An operator could start an old copy again and again, until it happens to have
-    // the sequence at which the host will stop, and so roll back unnoticed. Nobody has vouched for those starts, so
-    // that copy fails `#wasAtAnchor`.
+    // A matching sequence alone proves nothing. An operator could start an old copy repeatedly, until it has the
+    // sequence at which the host will stop, and so roll back unnoticed. `vouch` was never called for those starts,
+    // so that copy fails `#wasAtAnchor`.
     this.#isUnverified = this.hasVoted && !(this.#wasAtAnchor && isAtStop);
   }
 
@@ -126,7 +129,7 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
     if (this.#phase === 'stopped' || (this.#phase === 'starting' && votes)) refuseGuess();
     const attemptsBefore = next.active === before.active ? before.tried : 0;
     const countsGuess = votes || (this.#phase === 'voting' && next.tried > attemptsBefore);
-    // The clock of a restore counts seconds, and losing some only makes owner keys wait longer.
+    // The restore clock's slot counts seconds, not guesses. Losing some only makes owner keys wait longer.
     if (!countsGuess || slot === RESTORE_SLOTS.clock) return super.commit(slot, next);
 
     // Raise the anchor before the commit. In the other order, if raising failed, a client could repeat the guess
@@ -141,7 +144,7 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
   }
 
   override async restart(above: bigint): Promise<bigint> {
-    // Once the files are vouched for, a new epoch could lift them above the anchors of the next starts. An operator
+    // After `vouch`, a new epoch could lift the files' sequence above the anchors of the next starts. An operator
     // could keep a copy, and later roll back to it: it would pass as recent, however many guesses it lacks.
     if (this.#phase !== 'starting')
       fail('not-allowed', 'the others know a later start of this token: restart the node');
@@ -149,8 +152,8 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
   }
 
   override async vouch(): Promise<void> {
-    // Raise the anchor first, so that all copies which were vouched for earlier are below the anchor before this
-    // one votes.
+    // Raise the anchor first, so that every copy of the files that was accepted as current before is below the
+    // anchor by the time this copy votes.
     await this.#raise();
     await super.vouch();
     this.#phase = 'voting';

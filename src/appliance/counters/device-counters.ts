@@ -1,6 +1,6 @@
 /**
- * The counters of a token of class `device` on an appliance. Such a token cannot be rolled back, so its anchor only
- * says that it has voted. But the operator can delete its counter tree, and so make it forget all votes.
+ * Guards the counters of a token of class `device` on an appliance. Such a token cannot be rolled back, so its
+ * anchor only records that it has voted. But the operator can delete its counter tree, which erases all votes.
  */
 import type { TokenCounters } from '#hsm/token';
 import type { Id } from '#protocol/base';

@@ -1,30 +1,32 @@
 /**
- * In TPM custody, a token that may have forgotten votes gives no more until its host has recorded that, and the host
- * limits how often. This also holds if it resynchronises, because the operator chooses whom it asks. So the bound on
- * guesses follows from each token alone (docs/spec/custody.md, "The bound on guesses").
+ * In TPM custody, a token that may have lost votes does not vote again until its host has recorded the loss, and
+ * the host limits how often it does so. This applies even after a resynchronisation, because the operator chooses
+ * which nodes are asked. So each token bounds guesses by itself (docs/spec/custody.md, "The bound on guesses").
  */
 import type { TokenCounters } from '#hsm/token';
 import { fail, type Id } from '#protocol/base';
 import { ALL_SKIPPED, type Counters } from '#protocol/votes';
 import { ForwardingCounters } from './forwarding-counters.ts';
 
-/** Each records a start. @throws `rate-limited` if the host has used up its allowance of such starts */
+/**
+ * Each method records one kind of start. @throws `rate-limited` if the host has used up its allowance of that kind
+ */
 export interface AllowancePort {
-  /** The token may lack three votes for each slot. */
+  /** Records a start at which the token may have lost up to three votes per slot. */
   allowUnclean(): Promise<unknown>;
-  /** It may lack all of them. */
+  /** Records a start at which the token may have lost all votes. */
   allowReset(): Promise<unknown>;
-  /** It goes on without the counts of the others. */
+  /** Records that the token resumes voting without fetching the counts of the other nodes. */
   allowUnverified(): Promise<unknown>;
 }
 
-/** How much a token may have forgotten, in ascending order. */
+/** How many votes a token may have lost, in ascending order. */
 export const LOSS = { none: 0, sinceAnchor: 1, all: 2 } as const;
 export type Loss = (typeof LOSS)[keyof typeof LOSS];
 
 /**
- * Tells whether a commit is this member's own vote for a guess. Only such a commit sets a new guess mark for an attempt.
- * The reserved slots of a restore keep other numbers in that field, and count no attempt.
+ * Tells whether a commit is this node's own vote for a guess: only a vote sets a new `guess` value for an attempt.
+ * The slots reserved for a restore store other numbers in that field, and count no attempts.
  */
 export const isVote = (before: Counters, next: Counters): boolean =>
   next.tried > 0 && next.guess !== before.guess && next.guess > ALL_SKIPPED;
@@ -32,7 +34,7 @@ export const isVote = (before: Counters, next: Counters): boolean =>
 export const refuseGuess = (): never =>
   fail('quarantined', 'this node counts no guess until its counters are known to be current');
 
-/** Counters that know how much they may have forgotten. */
+/** Counters that report how many votes they may have lost. */
 export interface FallibleCounters extends TokenCounters {
   readonly loss: Loss;
   /** False for a new token, such as a spare that takes over, which has nothing to forget. */

@@ -7,7 +7,7 @@ const INTERVAL_MS = 20 * 60_000;
 
 export class TpmWriteLimit {
   readonly #monotonicMs: () => number;
-  /** When a whole burst is allowed again. */
+  /** The time at which a full burst is allowed again. */
   #refilledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(monotonicMs: () => number) {

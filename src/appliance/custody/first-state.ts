@@ -15,7 +15,9 @@ export const takingSchema = v.renamed(
     slot: slotSchema,
     /** The PINs of a token that is not blank. */
     old: v.optional(v.strictObject({ user: v.string(), officer: v.optional(v.string()) })),
-    /** Only for a handover, in which the token has its keys already. */
+    /**
+     * The fleet and policy to bind to. Only set in a handover, which takes over a token that already has its keys.
+     */
     terms: v.optional(bindingSchema),
   }),
 );
@@ -28,11 +30,13 @@ export interface NewToken extends Taking {
   readonly random: Random;
 }
 
-/** A PIN with fewer bits can be guessed, if the HSM does not lock itself. */
+/** The minimum entropy of a PIN. A weaker one can be guessed if the HSM has no lockout. */
 const PIN_BITS_MIN = 64;
-/** A long PIN of few characters would be weak in an HSM that reads only its beginning. */
+/**
+ * The minimum alphabet size. A long PIN from a small alphabet is weak in an HSM that reads only a PIN's beginning.
+ */
 const CHARACTERS_MIN = 10;
-/** AES-256-XTS and HMAC-SHA-256. */
+/** The size of the keys for AES-256-XTS and HMAC-SHA-256 together. */
 const DISK_KEY_BYTES = 96;
 
 /**

@@ -1,6 +1,7 @@
 /**
- * The one check through which an image, a firmware, a spare or a policy must pass (docs/spec/custody.md, "The gate"). The caller
- * brings all evidence, and the host checks it against its sealed policy. Pure.
+ * The gate: checks that a new image, firmware, spare or policy has been listed in the public log for the waiting
+ * time (docs/spec/custody.md, "The gate"). The caller supplies all evidence, and the host checks it against its
+ * sealed policy. Pure.
  */
 import {
   type Change,
@@ -39,7 +40,7 @@ export type Approval = v.Output<typeof approvalSchema>;
 
 export const waitProofSchema = v.strictObject({
   ...approvalSchema.entries,
-  /** From the host's position to the head. */
+  /** The consistency proof from the last tree head that the host accepted to the current one. */
   consistency: hashes,
   /** The last entries of the log, oldest first. */
   entries: v.list(v.strictObject({ text: v.string(), inclusion: hashes }), 1, 1024),
@@ -61,7 +62,10 @@ export interface Gate {
   readonly nonce: Id;
 }
 
-/** @returns the new position @throws as `refuseUnless`; `malformed`, `not-signed` */
+/**
+ * Verifies that the change has waited in the log.
+ * @returns the log position to seal @throws as `refuseUnless`; `malformed`, `not-signed`
+ */
 export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosition {
   const { fixedPolicy, policy, position } = gate;
   const id = changeId(fleetOf(fixedPolicy).id, change);
@@ -87,8 +91,8 @@ export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosit
   const cosigned = proof.checkpoints.map(({ text, consistency }) => {
     const note = parseNote(text);
     const checkpoint = parseCheckpoint(note.text);
-    // Cosigners sign other logs too. Without this check, operator and witness could let the change wait in one
-    // where nobody looks for it.
+    // Cosigners sign other logs too. Without this check, operator and witness could let the change wait in another
+    // log, which nobody monitors.
     refuseUnless(checkpoint.origin === policy.origin, 'otherLog');
     refuseUnless(checkpoint.size > firstIndex, 'beforeListing');
     refuseUnless(extendsTree(head, checkpoint, consistency), 'otherHistory');
@@ -117,8 +121,8 @@ export function openApproval(
 }
 
 /**
- * The operator controls a host's network, and could make the witness look unreachable. So the host believes only
- * the sealed cosigners that the witness is gone.
+ * Checks the cosigners' statements that the witness is gone. The host trusts only the cosigners in its sealed
+ * policy for this, because the operator controls its network and could make the witness look unreachable.
  * @returns the policy with the standby witness as the witness
  */
 export function replaceWitness(
@@ -151,7 +155,7 @@ function extendsTree({ size, root }: TreeHead, old: TreeHead, proof: readonly st
   });
 }
 
-/** The operator sets the host's clock. So only the cosigners' clocks count, each compared with itself. */
+/** Measures the wait between timestamps from the same signer, because the operator controls the host's clock. */
 function requireWaited(notes: readonly Note[], witness: Vkey, { fixedPolicy, policy }: Gate): void {
   const secondsLeft = (cosigner: Vkey): number => {
     const times = notes.flatMap((note) => cosignatureTime(note, cosigner) ?? []);

@@ -51,7 +51,7 @@ import { afterWithdrawal, requireNoneWithdrawn, requireReplaceable } from './wit
 export interface Host extends BootTarget {
   readonly sealed?: CustodyState;
   readonly nonce?: Expiring | undefined;
-  /** The image that has passed the gate. */
+  /** The image that has passed the gate (gate.ts), and may be staged until it expires. */
   readonly admitted?: Expiring | undefined;
   readonly admittedFirmware?: Firmware | undefined;
   /** The challenge to a spare's TPM. Its value is the secret that only that TPM can decrypt. */
@@ -68,10 +68,13 @@ interface Expiring {
  * withdrawn, and use the signature when nobody watches any more.
  */
 export const NONCE_MS = 10 * 60_000;
-/** Long enough to upload an image. */
+/** How long an image may be staged after it has passed the gate. Long enough to upload it. */
 export const ADMISSION_MS = 50 * 60_000;
 
-/** What the driver has read from the token. `spare` has the keys of a spare that it certified before a handover. */
+/**
+ * The public keys that the driver read from the token. `spare` holds the keys of a spare that this token certified
+ * before it was handed over to TPM custody.
+ */
 export type TokenContents = PublicKeys & { readonly spare: string | undefined };
 
 export type Event =
@@ -109,7 +112,7 @@ export type Event =
   | { readonly kind: 'destroy-data' };
 type EventOf<Kind> = Extract<Event, { kind: Kind }>;
 
-/** What an event changes in the sealed state, and in the agent's memory. */
+/** The changes that an event makes to the sealed state, and to the agent's in-memory state. */
 type Update = Partial<CustodyState> & { readonly memory?: Omit<Host, keyof BootTarget | 'sealed'> };
 
 interface Context extends Host {
@@ -122,9 +125,10 @@ export const sealedOf = ({ sealed }: Host): CustodyState =>
   sealed ?? fail('missing', 'this appliance holds no token, or its TPM does not release it');
 
 /**
+ * Applies an event to the host's state.
  * @param nowMs monotonic time, because the operator can set the wall clock
- * @returns the next host. Its `sealed` is the same object if nothing has to be sealed.
- * @throws why the event is refused. Nothing changes then.
+ * @returns the next state. Its `sealed` is the same object if nothing has to be sealed.
+ * @throws if the event is refused. Nothing changes then.
  */
 export function transition(host: Host, event: Event, nowMs: number): Host {
   if (event.kind === 'take') {
@@ -149,7 +153,8 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
     case 'approve':
       return { approval: event.approval };
     case 'create':
-      // Otherwise operator and custodians could create empty counters in a bound token, and so refill all guesses.
+      // Refuse for a token that is bound to a fleet: operator and custodians could create empty counters, and so
+      // reset all guess counts.
       refuseUnless(sealed.bound === undefined, 'complete');
       return {};
     case 'bind':
@@ -252,7 +257,7 @@ function bind(sealed: CustodyState, { binding, contents }: EventOf<'bind'>): Upd
 function adopt(sealed: CustodyState, { root }: EventOf<'adopt'>): Update {
   const fixedPolicy = fixedPolicyOf(sealed);
   refuseUnless(sealed.policy === undefined, 'adopted');
-  // The image of release 0.4 could still read the state, and would ignore the policy.
+  // Refuse during an upgrade: the image of release 0.4 could still read the state, and would ignore the policy.
   refuseUnless(sealed.images === undefined, 'onTrial');
   const policy = adoptedPolicy(fixedPolicy, openWitnessedRoot(root, fixedPolicy));
   requireUsable(policy);
@@ -295,8 +300,8 @@ function gateFor({ sealed, nonce, nowMs }: Context, change: Change): Gate {
 }
 
 /**
- * An image or firmware that passes the gate may later read the secrets. So after any change has passed, the state
- * no longer counts as this image's own.
+ * Checks a change against the gate, and clears `isOwn`. An image or firmware that has passed may later read the
+ * secrets, so after any change the host no longer claims that only this image could have read them.
  */
 function throughGate(host: Context, change: Change, proof: WaitProof | undefined): Update {
   const position = passGate(gateFor(host, change), change, proof ?? refuseWithoutProof(change));
@@ -304,8 +309,8 @@ function throughGate(host: Context, change: Change, proof: WaitProof | undefined
 }
 
 /**
- * Checks the witness's approval, but does not move the sealed position, because no cosigner has signed this head.
- * Otherwise whoever has the log's key could move the host to a fork, and no real change would pass the gate again.
+ * Checks the witness's approval, but does not advance the sealed log position, because no cosigner has signed this
+ * head. Otherwise whoever has the log's key could move the host to a fork, and no real change would pass again.
  */
 function approveExtraStart(host: Context, { number, approval }: EventOf<'extra-start'>): Update {
   const change: Change = { kind: 'extra-start', sealingKey: boundOf(host.sealed).sealingKey, number };

@@ -1,7 +1,7 @@
 /**
- * Writes and reads the string that is sealed. Anybody can seal a string for an image, so an operator could plant a
- * state with a PIN that it knows. A state that the image made itself (`isOwn`) therefore carries an HMAC of all its
- * members, under a key that the TPM gives only to this image. Pure.
+ * Encodes and decodes the custody state for sealing. Anybody can seal a string for an image, so an operator could
+ * plant a state with a PIN that it knows. A state that the image made itself (`isOwn`) therefore carries an HMAC of
+ * all its fields, under a key that the TPM gives only to this image. Pure.
  */
 import { createHmac } from 'node:crypto';
 import type { CustodyState } from './state.ts';

@@ -1,4 +1,4 @@
-/** Every reason for which the state machine refuses an event. Each has a test that fails without it. */
+/** The reasons for which the state machine refuses an event. Each check has a test that fails if it is removed. */
 import { type Evidence, fail } from '#protocol/base';
 
 export const REFUSALS = {
@@ -61,7 +61,7 @@ export const REFUSALS = {
 } as const;
 export type Refusal = keyof typeof REFUSALS;
 
-/** These concern an image, and have the code `release-refused`. */
+/** The refusals that concern an image. They have the code `release-refused`. */
 const OF_RELEASE: readonly Refusal[] = [
   'notListed',
   'witnessWait',

@@ -1,6 +1,7 @@
 /**
- * The sealed policy to which a token in TPM custody is bound, and which settings stay within it. Its `FixedPolicy`
- * never changes, and formats call it `terms`. Its `CustodyPolicy` can change through the gate. Pure.
+ * The sealed policy to which a token in TPM custody is bound, and the check of settings against it. Its
+ * `FixedPolicy` (`terms` in stored formats) never changes. Its `CustodyPolicy` can change after a wait in the log
+ * (gate.ts). Pure.
  */
 
 import { parseReleaseKey } from '#node/release';
@@ -16,21 +17,21 @@ import { type Settings, withoutHosts } from '../settings/settings.ts';
 import { refuseUnless } from './refusals.ts';
 
 const fixedPolicySchema = v.strictObject({
-  /** The line of the fleet's first entry, `withoutHosts`. */
+  /** The fleet's first entry as a line of JSON, after `withoutHosts`. */
   entry: v.string(),
   /** In base64url. */
   witnessRootKey: v.string(),
   waitSeconds: v.int(0),
   /**
-   * The release key and the digests of the TPM vendors' roots, as at the first ceremony. They count only until the
-   * token has a `CustodyPolicy`.
+   * The release key and the digests of the TPM vendors' root certificates, as of the first ceremony. They apply
+   * only until the token has a `CustodyPolicy`.
    */
   releaseKey: v.string(),
   makers: v.array(v.string()),
 });
 export type FixedPolicy = v.Output<typeof fixedPolicySchema>;
 
-/** What a ceremony binds a token to. A ceremony of release 0.4 sends only the fixed policy. */
+/** The policies to which a ceremony binds a token. A ceremony of release 0.4 sends only the fixed policy. */
 export const bindingSchema = v.strictObject({
   ...fixedPolicySchema.entries,
   policy: v.optional(custodyPolicy),
@@ -56,7 +57,7 @@ export const witnessOf = ({ witnessRootKey }: FixedPolicy): Id =>
 export const activeWitness = (fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Id =>
   policy?.successors?.at(-1) ?? witnessOf(fixedPolicy);
 
-/** @param policy without it, the root must be one of the first witness */
+/** Opens a root, and checks that it names the active witness. @param policy if omitted, the original witness */
 export function openWitnessedRoot(text: string, fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Root {
   const root = openRoot(text);
   refuseUnless(hasWitness(root, activeWitness(fixedPolicy, policy)), 'otherWitness');
@@ -100,7 +101,7 @@ export function requireUsable({
 
 /**
  * @throws `not-allowed` if these settings would make the node trust another witness or fleet than the sealed ones,
- *   or need no cosigner
+ *   or would require no cosigner
  */
 export function requireWithin({ files, config, entry }: Settings, fixedPolicy: FixedPolicy): void {
   const transparency =

@@ -6,7 +6,7 @@ import type { Attested, HeldToken, SpareChange } from '#protocol/attestation';
 import { fail, type Id } from '#protocol/base';
 import { refuseUnless } from './refusals.ts';
 
-/** @param own what this host's quotes say @param image the measurement of the running image */
+/** @param own this host's token, as its quotes describe it @param image the measurement of the running image */
 export function requireFitSpare(
   { image: booted, custody: spare }: Attested,
   own: HeldToken,
@@ -19,8 +19,8 @@ export function requireFitSpare(
   refuseUnless(spare.gate?.policy === own.gate?.policy, 'sparePolicy');
   const { phase, spare: next, awaitsFirstSpare } = spare.gate ?? {};
   refuseUnless(phase === 'active' && next === undefined && !awaitsFirstSpare, 'spareUsed');
-  // Whoever had the PIN before a handover may have put keys of their own into the token. A security officer could
-  // do the same, so a handover counts as that kind of residual access.
+  // Whoever had the PIN before a handover to TPM custody may have put their own keys into the token. A security
+  // officer could do the same, so a handover counts as the residual access `officer`.
   const residualAccess = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
   const further = residualAccess.filter((access) => !own.waysBack.includes(access));
   refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });
@@ -28,7 +28,9 @@ export function requireFitSpare(
 
 type Machine = Pick<SpareChange, 'attestationKey' | 'endorsement' | 'firmware' | 'firmwarePrograms'>;
 
-/** The spare as the log must list it. @param certifier the identity key of the site's token */
+/**
+ * Describes the spare as the change that the log must list. @param certifier the identity key of the site's token
+ */
 export function spareChangeOf(
   certifier: string,
   { attestationKey, endorsement, firmware, firmwarePrograms = [] }: Machine,

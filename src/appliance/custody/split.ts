@@ -1,4 +1,7 @@
-/** Divides the state into what rarely changes, and the anchor of the counters (docs/spec/seals.md). Pure. */
+/**
+ * Splits the custody state into the secrets, which rarely change, and the counters' rollback anchor, which changes
+ * often (docs/spec/seals.md). Pure.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnchorState } from '../agent/anchor.ts';
 import type { CustodyState } from './state.ts';
@@ -10,9 +13,14 @@ export interface SecretsPart extends CustodyState {
   readonly anchorKey?: string | undefined;
 }
 
-/** 256 starts of the core: a commit sequence counts starts above its low 32 bits. */
+/**
+ * How far the anchor's sealed upper bound is raised at a time: 256 starts of the core. A commit sequence counts
+ * starts above its low 32 bits.
+ */
 const CEILING_STEP = 256n << 32n;
-/** The secrets are sealed again after this much running time. So a lost anchor file sets that time back by no more. */
+/**
+ * The secrets are resealed after this much running time, so losing the anchor file loses at most this much of it.
+ */
 const RUNNING_STEP_MS = 30 * 86_400_000;
 
 export const anchorPartOf = ({ counters: { anchor, stopped, ranMs } }: CustodyState): AnchorPart => ({
@@ -47,8 +55,8 @@ export function secretsPartOf(
 }
 
 /**
- * If the anchor file is lost or stale, the sealed ceiling becomes the anchor. The operator gains nothing by deleting
- * the file, because every copy of the token then counts as rolled back.
+ * Recombines the two parts. If the anchor file is lost or stale, the sealed upper bound becomes the anchor. The
+ * operator gains nothing by deleting the file, because every copy of the token then counts as rolled back.
  */
 export function joinParts(
   { anchorKey: _, ...state }: SecretsPart,

@@ -1,6 +1,6 @@
 /**
- * The sealed state of a host in TPM custody, and what its quotes say of it (docs/spec/custody.md). An image of
- * release 0.4 reads it too while an upgrade is on trial, so members are only added. Pure.
+ * The sealed state of a host in TPM custody, and its summary in quotes (docs/spec/custody.md). An image of release
+ * 0.4 also reads the state while an upgrade is on trial, so fields may only be added. Pure.
  */
 import { hsmLocation } from '#hsm/config';
 import {
@@ -30,7 +30,7 @@ export const slotSchema = v.strictObject({
 });
 export type Slot = v.Output<typeof slotSchema>;
 
-/** In base64url. */
+/** A token's public keys, in base64url. */
 export interface PublicKeys {
   readonly identityKey: string;
   readonly sealingKey: string;
@@ -41,20 +41,22 @@ export interface OldPins {
   readonly officer?: string | undefined;
 }
 
-/** Stored as JSON under these names. `waysBack` is the residual access. */
+/**
+ * Stored as JSON with these field names. `waysBack` lists the ways in which somebody may still access the token.
+ */
 export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver' | 'isOwn'> {
   readonly slot: Slot;
   /** The PIN and the key of the token's partition are empty once the host has erased them. */
   readonly pin: string;
   readonly diskKey: string;
   /**
-   * What the custodians' cards hold in place of the PIN. It does not open the token, and only shows that they agree
-   * to a call.
+   * The secret that the custodians' cards hold instead of the PIN. It does not open the token, and only shows that
+   * they agree to a call.
    */
   readonly approval: string;
   /**
-   * Set until the token has its new PINs. Removing it discards the security officer's PIN for good.
-   * `terms` is the binding that a token with keys then gets.
+   * Set until the token has its new PINs. Removing it discards the security officer's PIN for good. `terms` is the
+   * binding to apply afterwards, if the token already has its keys.
    */
   readonly pending?:
     | { readonly officer: string; readonly old?: OldPins | undefined; readonly terms?: Binding | undefined }
@@ -65,24 +67,29 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
   readonly awaitsFirstSpare?: boolean | undefined;
   /** The identity key and the sealing key of the token's only spare, in base64url. */
   readonly spare?: string | undefined;
-  /** The same keys of a spare that has passed the gate to replace `spare`, and of the withdrawn spares. */
+  /**
+   * The keys of a spare that has passed the gate to replace `spare`, and of withdrawn spares. Encoded like `spare`.
+   */
   readonly replacement?: string | undefined;
   readonly withdrawn?: readonly string[];
   /** During an upgrade: the PCRs of both images, in base64url. */
   readonly images?: readonly string[] | undefined;
-  /** What each of these images adds to PCR 4. Release 0.4 kept none, and a firmware with the standard events needs none. */
+  /**
+   * For each of `images`, the digests that it adds to PCR 4. Release 0.4 kept none, and a firmware with the
+   * standard boot events needs none.
+   */
   readonly programs?: readonly (readonly Id[])[] | undefined;
-  /** During a firmware update: the old and the new one. */
+  /** During a firmware update: the old and the new firmware. */
   readonly firmwares?: readonly Firmware[] | undefined;
   readonly formerImages?: readonly Id[];
   readonly login?: { readonly digest: Id; readonly changes: number; readonly since: string };
   readonly counters: AnchorState;
-  /** For a successor that votes: how many shares of earlier tokens it cannot open. */
+  /** Set once this token votes as a successor: how many shares of the node's earlier tokens it cannot decrypt. */
   readonly lacking?: number;
   readonly isStopped?: boolean;
   /** Whether the ceremony that retires its fleet has begun to destroy its keys. */
   readonly isRetired?: boolean;
-  /** Whether a successor has proven that it opens every share. */
+  /** Whether a successor has proven that it can decrypt every share. */
   readonly isRedundant?: boolean;
   /** The signature over `node/destroyed`, in base64url. */
   readonly destroyed?: string;
@@ -106,7 +113,7 @@ export const policyOf = ({ policy }: CustodyState): CustodyPolicy =>
 
 const POINT_BYTES = 33;
 
-/** The only keys for which the token signs a link. @throws `not-allowed` */
+/** Returns the accepted spare's keys, the only ones that the token will certify. @throws `not-allowed` */
 export function spareOf({ spare }: Pick<CustodyState, 'spare'>): {
   identityKey: Uint8Array;
   sealingKey: Uint8Array;

@@ -1,4 +1,6 @@
-/** A token's place among the tokens of its node, and what it signs about a takeover. Pure. */
+/**
+ * Finds a token in its node's chain of successive tokens, and encodes and checks statements about a takeover. Pure.
+ */
 import { fail, fromBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import {
@@ -22,7 +24,7 @@ export const takeoverSchema = v.strictObject({
 });
 export type Takeover = v.Output<typeof takeoverSchema>;
 
-/** All tokens of a node, from its first to its newest spare, and which of them this host has. */
+/** All tokens of a node, from its first to its newest spare. `own` is this host's token. */
 export interface TokenLineage extends Succession {
   readonly own: Incarnation;
 }

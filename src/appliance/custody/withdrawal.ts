@@ -10,7 +10,11 @@ import type { TokenLineage } from './succession.ts';
 const nameOf = ({ identityKey, sealingKey }: ReturnType<typeof spareOf>): string =>
   toBase64url(concatBytes(identityKey, sealingKey));
 
-/** @param replaces the sealing key of the spare to withdraw @param replacement as the sealed state will name it */
+/**
+ * Checks that the spare may be replaced.
+ * @param replaces the sealing key of the spare to withdraw
+ * @param replacement the new spare's keys, encoded like `CustodyState.spare`
+ */
 export function requireReplaceable(state: CustodyState, replaces: string, replacement: string): void {
   const { spare, withdrawn = [], isStopped } = state;
   refuseUnless(!isStopped, 'stopped');

@@ -1,4 +1,4 @@
-/** The agent of an appliance, for hosts that are simulated. */
+/** Exports the appliance's agent, for simulated hosts. */
 
 export { Agent, type Machine, type NodeEvent } from '../agent/agent.ts';
 export { tokenIn } from '../agent/custody-driver.ts';

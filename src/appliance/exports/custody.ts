@@ -1,4 +1,4 @@
-/** The rules of TPM custody that the operator's tools apply before a host does. */
+/** Exports the rules of TPM custody, so that the operator's tools can check a request before a host does. */
 
 export { type Approval, passGate, type WaitProof } from '../custody/gate.ts';
 export { adoptedPolicy, type Binding, fixedPolicyDigest, requireUsable } from '../custody/sealed-policy.ts';

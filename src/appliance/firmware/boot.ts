@@ -1,4 +1,7 @@
-/** What a host has booted, from its PCRs and its event log, and which PCRs another firmware or image would give. Pure. */
+/**
+ * Derives a host's firmware and image from its PCRs and event log, and predicts the PCRs of other combinations.
+ * Pure.
+ */
 import {
   BOOT_EVENTS_MAX,
   BOOT_PCR,
@@ -18,13 +21,13 @@ import { tryVerify } from '#protocol/statements';
 import { describeEvent } from './event-data.ts';
 import { eventsIn, parseEventLog, replay } from './event-log.ts';
 
-/** The firmware's events in words. They only explain a difference. */
+/** Readable descriptions of the firmware's boot events. They are used only to explain a mismatch. */
 export const firmwareEvents = v.array(v.object({ digest: v.text(64), what: v.text(255) }));
 export type FirmwareEvents = v.Output<typeof firmwareEvents>;
 
-/** A firmware with an image. */
+/** A combination of a firmware and an image that a host can boot. */
 export interface BootTarget extends Booted {
-  /** What the image adds to PCR 4. A host whose log does not explain that PCR does not know its own. */
+  /** The digests that the image adds to PCR 4. Undefined for a host whose event log does not match that PCR. */
   readonly programs?: readonly Id[] | undefined;
 }
 
@@ -33,8 +36,8 @@ export interface Boot extends BootTarget {
 }
 
 /**
- * If no event log explains PCR 4, this assumes the standard boot events. If the firmware made others, the resulting
- * measurement matches no real image.
+ * Works out what was booted. Without an event log that matches PCR 4, it assumes the standard boot events. If the
+ * firmware logged other events, the resulting measurement matches no real image.
  */
 export function bootOf(pcrs: Buffer, eventLog?: Buffer): Boot {
   const log = eventLog && tryVerify(() => parseEventLog(eventLog));

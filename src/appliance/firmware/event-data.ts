@@ -1,4 +1,7 @@
-/** What the events of a log say that they are. Device paths are those of the UEFI specification, chapter 10. Pure. */
+/**
+ * Decodes and describes the data of TPM event log entries. Device paths follow chapter 10 of the UEFI
+ * specification. Pure.
+ */
 import { tryVerify } from '#protocol/statements';
 import { EVENT_TYPES, type LoggedEvent } from './event-log.ts';
 import { UefiReader } from './uefi-reader.ts';
@@ -23,7 +26,7 @@ interface PathNode {
 
 export interface Program {
   readonly source: 'the network' | 'a disk' | 'an option ROM' | 'the firmware' | undefined;
-  /** Either may be empty. */
+  /** The program's file path, and its device's PCI path. Either may be empty. */
   readonly file: string;
   readonly pciPath: string;
 }
@@ -51,7 +54,7 @@ function devicePathIn(event: Buffer): PathNode[] {
   return nodes;
 }
 
-/** For the event of an application or a driver. */
+/** Tells where a program was loaded from, given the event of a UEFI application or driver. */
 export function programOf({ event }: LoggedEvent): Program {
   const nodes = tryVerify(() => devicePathIn(event)) ?? [];
   const all = (wanted: number): Buffer[] =>
@@ -94,7 +97,7 @@ function describeProgram(what: string, logged: LoggedEvent): string {
   return `${file ? `the ${what} ${file}` : `a ${what}`}${source ? ` from ${source}` : ''}${pciPath && ` at PCI ${pciPath}`}`;
 }
 
-/** In printable ASCII, of at most 255 characters. */
+/** Describes an event in at most 255 printable ASCII characters. */
 export function describeEvent(logged: LoggedEvent): string {
   const { eventType, event } = logged;
   if (isFailedBootAttempt(logged)) return 'a boot option that was tried first, and failed';

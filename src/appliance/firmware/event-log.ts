@@ -8,7 +8,7 @@ import { sha256 } from '../tpm/objects.ts';
 import { UefiReader } from './uefi-reader.ts';
 
 export const EVENT_LOG_FILE = '/sys/kernel/security/tpm0/binary_bios_measurements';
-/** Servers write less than a tenth of this. */
+/** The largest accepted event log. The logs of servers are less than a tenth of this size. */
 export const EVENT_LOG_BYTES_MAX = 4 << 20;
 
 export const EVENT_TYPES = {
@@ -36,14 +36,14 @@ export interface LoggedEvent {
   readonly pcrIndex: number;
   readonly eventType: number;
   readonly digest: Buffer;
-  /** What the firmware says that it has measured. The digest need not cover this, so it may be false. */
+  /** The firmware's description of what it measured. The digest need not cover it, so it may be false. */
   readonly event: Buffer;
 }
 
 export interface EventLog {
   /** The locality from which the TPM was started. It is the initial value of PCR 0. */
   readonly locality: number;
-  /** Those that extended a PCR. */
+  /** The events that extended a PCR. */
   readonly events: readonly LoggedEvent[];
 }
 
@@ -59,7 +59,7 @@ export function parseEventLog(bytes: Buffer): EventLog {
     fail('too-large', `an event log has at most ${EVENT_LOG_BYTES_MAX} bytes`);
   const read = new UefiReader(bytes);
   const digestSizes = readSpecId(read);
-  // A copy of the firmware's whole buffer ends with its unused part.
+  // If the bytes are a copy of the firmware's whole buffer, they end with unused padding.
   const filler = bytes.at(-1) === 0xff ? 0xff : 0;
   const unusedBytes = bytes.length - 1 - bytes.findLastIndex((byte) => byte !== filler);
   const events: LoggedEvent[] = [];
@@ -109,7 +109,7 @@ function readEvent(
 export const eventsIn = ({ events }: Pick<EventLog, 'events'>, pcr: number): LoggedEvent[] =>
   events.filter(({ pcrIndex }) => pcrIndex === pcr);
 
-/** The value that the PCR has if the log is true. */
+/** Computes the value that the PCR must have if the log is accurate. */
 export function replay(log: EventLog, pcr: number): Buffer {
   const initial: Buffer = Buffer.alloc(SHA256_DIGEST_SIZE);
   if (pcr === 0) initial[SHA256_DIGEST_SIZE - 1] = log.locality;

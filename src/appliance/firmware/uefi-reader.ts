@@ -1,7 +1,7 @@
 /** Reads the fields of a firmware's structure in turn. Unlike the TPM's, its integers are little-endian. */
 import { fail } from '#protocol/base';
 
-/** Each method throws `malformed` at the end of the bytes. */
+/** Each method throws `malformed` if it would read past the end. */
 export class UefiReader {
   #rest: Buffer;
 
@@ -32,7 +32,7 @@ export class UefiReader {
     return this.bytes(4).readUInt32LE();
   }
 
-  /** For lengths, which are refused long before they lose precision. */
+  /** Reads a length. Values that would lose precision as a number are far too large, so they are refused anyway. */
   uint64(): number {
     return Number(this.bytes(8).readBigUInt64LE());
   }

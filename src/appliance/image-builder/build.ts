@@ -36,30 +36,32 @@ export const IMAGE = {
   kernel: 'kernel.efi',
   root: 'root.img',
   lock: 'packages.lock',
-  /** Copies of what it was built from, so that others can build it again. */
+  /** Copies of the build's inputs, so that others can reproduce the image. */
   release: 'release.tar',
   add: 'add.tar',
 } as const;
-/** Begins the name of the folder that is in an image's folder during its build. */
+/** The name prefix of the temporary folder inside an image's folder during a build. */
 export const WORK = 'work-';
-/** In a release. The image builders of all releases refuse one without it, so this path never changes. */
+/** The agent's path in a release. Every release's image builder requires this file, so the path never changes. */
 export const AGENT_FILE = 'src/node/appliance/main.js';
-/** In the folder that `--add` names. */
+/** The PKCS#11 module's settings, relative to the folder passed with `--add`. */
 const MODULE_FILE = 'etc/holdfast-module.json';
 
 const facts = v.object({ version: v.string(), platform: v.string(), measurement: v.string() });
 export type ImageFacts = v.Output<typeof facts>;
 
 export interface BuildOptions {
-  /** Absolute paths, as are `lock`, `add` and `cache`. */
+  /** `release` and `out` are absolute paths, as are `lock`, `add` and `cache`. */
   readonly release: string;
   readonly out: string;
   readonly serial: number;
-  /** Without it, today's versions of `kernel`, `packages` and those that every image needs. */
+  /**
+   * The lock file. If omitted, the build uses the current versions of `kernel`, `packages` and the base packages.
+   */
   readonly lock?: string | undefined;
   readonly kernel?: string | undefined;
   readonly packages?: readonly string[] | undefined;
-  /** A folder to lay over the root. */
+  /** A folder whose files are copied over the root file system. */
   readonly add?: string | undefined;
   readonly cache?: string | undefined;
   readonly mirror?: string | undefined;
@@ -68,15 +70,15 @@ export interface BuildOptions {
 const COMMAND_LINE = [
   // A panic restarts the machine, which ends the trial of a new image.
   'quiet panic=5 oops=panic',
-  // Not even root reads the kernel's memory, loads unsigned code, or writes memory to a disk.
+  // Even root must not read kernel memory, load unsigned code, or write memory to a disk.
   'lockdown=confidentiality module.sig_enforce=1 nohibernate',
   'intel_iommu=on iommu.strict=1 init_on_free=1',
 ];
-/** Where the sections are loaded, clear of the stub's own. */
+/** The load addresses of the sections. They do not overlap the EFI stub's own sections. */
 const ADDRESSES = { '.osrel': 0x20000, '.cmdline': 0x30000, '.linux': 0x2000000, '.initrd': 0x3000000 };
 const BLOCK_BYTES = 4096;
 
-/** @throws `release-refused` if the files of the folder do not fit its measurement */
+/** Reads an image's metadata. @throws `release-refused` if the kernel image does not match its measurement */
 export function readImage(folder: string): ImageFacts {
   const { value } = readConfiguration(join(folder, IMAGE.facts), facts);
   if (measurementOf(imagePcrsOf(readFileSync(join(folder, IMAGE.kernel)))) !== value.measurement)
@@ -140,7 +142,7 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
   }
   if (release !== join(out, IMAGE.release)) copyFileSync(release, join(out, IMAGE.release));
   if (add) await runTool('tar', ['-cf', join(out, IMAGE.add), '-C', add, '.']);
-  // The next file says that the image is complete, also after a power cut.
+  // Sync the files first: image.json, written next, marks the image as complete, even after a power cut.
   for (const name of [IMAGE.kernel, IMAGE.root, IMAGE.lock, IMAGE.release]) sync(join(out, name));
   const measurement = measurementOf(imagePcrsOf(readFileSync(join(out, IMAGE.kernel))));
   const made = { version: manifest.version, platform: platformOf(serial), measurement };
@@ -148,7 +150,7 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
   return made;
 }
 
-/** @returns the arguments by which the initrd finds and checks this root */
+/** Packs the root file system. @returns the kernel arguments with which the initrd finds and verifies it */
 async function packRoot(root: string, file: string): Promise<string> {
   normalise(root);
   rmSync(file, { force: true });

@@ -1,13 +1,16 @@
-/** What an image takes from Debian. It depends on the release, so that an earlier image rebuilds to its measurement. */
+/**
+ * The Debian programs and kernel modules in an image. They are chosen per release, so that rebuilding an earlier
+ * image gives the same measurement.
+ */
 
 export interface Contents {
-  /** Of Debian's programs only these stay. Packages bring others along, such as passwd and perl. */
+  /** The only Debian programs to keep. Packages also install others, such as passwd and perl. */
   readonly programs: readonly string[];
-  /** What finds and checks the root, where the kernel has it as modules. */
+  /** The kernel modules that the initrd needs to find and verify the root file system, unless they are built in. */
   readonly earlyModules: readonly string[];
-  /** Folders of modules. No server needs them, and a device that somebody plugs in would load them. */
+  /** Folders of kernel modules to remove. No server needs them, and plugging in a device would load them. */
   readonly unusedModules: readonly string[];
-  /** The kernel writes to all, and programs to the last. */
+  /** The kernel's `console=` arguments. The kernel writes to all consoles, and programs to the last one. */
   readonly consoles: string;
 }
 

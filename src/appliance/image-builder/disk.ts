@@ -13,7 +13,7 @@ export interface DiskOptions {
   /** PEM: the public key of whoever may install settings and upgrades, and read logs. */
   readonly operatorKey: string;
   readonly sizeGib: number;
-  /** Address with its prefix, router and name server. Without them the host asks by DHCP. */
+  /** The IP address with prefix length, the router and the name server. If omitted, the host uses DHCP. */
   readonly network?: readonly string[] | undefined;
 }
 

@@ -11,7 +11,10 @@ const WITH_DEPENDENCIES = [
   ...['libsofthsm2', 'libstdc++6', 'libatomic1', 'libcap2', 'libgnutls30', 'libseccomp2'],
   ...['fdisk', 'libcap-ng0'],
 ];
-/** What these depend on serves only their installation scripts, which never run, or programs that are left out. */
+/**
+ * Packages installed without their dependencies, which only installation scripts (never run) or removed programs
+ * need.
+ */
 const ALONE = ['systemd-boot-efi', 'chrony', 'util-linux'];
 
 const apt = async (...args: readonly string[]): Promise<string> =>
@@ -19,7 +22,10 @@ const apt = async (...args: readonly string[]): Promise<string> =>
     await runTool('apt-get', ['-o', 'Dir::State::status=/dev/null', '--no-install-recommends', ...args]),
   );
 
-/** Takes today's versions from this machine's apt, which has checked Debian's signature. @returns the lock file */
+/**
+ * Resolves the current versions with this machine's apt, which has checked Debian's signature. @returns the lock
+ * file
+ */
 export async function lockPackages(
   kernel = 'linux-image-amd64',
   more: readonly string[] = [],
@@ -46,8 +52,8 @@ const linesOf = (lock: string): string[] => lock.match(/.+/g) ?? [];
 const digestIn = (line: string): string => line.slice(0, 64);
 
 /**
- * Attack: the operator lists a package of their own, or one of Debian's with a known flaw. Each rebuild from
- * that list has the same measurement.
+ * Checks that an image's lock file has the same packages as ours. (Attack: the operator lists a package of their
+ * own, or one of Debian's with a known flaw. Every rebuild from that list would have the same measurement.)
  * @returns `own` in the order of `claimed`, which depends on the builder's mirrors
  * @throws `release-refused` naming the packages that only one of the two lock files has
  */

@@ -1,4 +1,4 @@
-/** Builds an image unless it is there, or once more to check somebody else's. */
+/** Builds an image unless it already exists, or rebuilds somebody else's image to verify it. */
 import {
   createReadStream,
   existsSync,
@@ -27,7 +27,9 @@ export function serialOf({ platform }: Pick<ImageFacts, 'platform'>): number {
   );
 }
 
-/** @throws `configuration` if this image has a vendor's client, and the next build would not */
+/**
+ * @throws `configuration` if this image was built with `--add` (an HSM vendor's client), and the next build is not
+ */
 export function requireAdditions(folder: string, { add }: Pick<BuildOptions, 'add'>): void {
   if (add === undefined && existsSync(join(folder, IMAGE.add)))
     fail('configuration', `${folder} was built with --add: pass your own copy of that folder`);
@@ -39,7 +41,7 @@ async function requireBuiltFrom(folder: string, release: string): Promise<void> 
     fail('release-refused', `${folder} was built from another release than ${release}`);
 }
 
-/** Two builds in one folder could leave the kernel of one with the root of the other. */
+/** Builds under a folder lock. Two concurrent builds could leave the kernel of one with the root of the other. */
 function buildAlone(options: BuildOptions, say: Say): Promise<ImageFacts> {
   const { out } = options;
   mkdirSync(out, { recursive: true });
@@ -62,8 +64,8 @@ export async function ensureImage(options: BuildOptions, say: Say): Promise<Imag
 }
 
 /**
- * Takes only the serial number and the order of the packages from the folder.
- * @throws `release-refused` unless that gives the same measurement
+ * Rebuilds the image in `folder` from our own inputs, taking only its serial number and its order of packages.
+ * @throws `release-refused` if the measurements differ
  */
 export async function reproduceImage(
   folder: string,

@@ -16,7 +16,7 @@ import { IMAGE_FILE, type Image, TOKEN_CONFIG, TOKEN_FOLDER, USERS } from '../im
 import { runTool } from '../run-tool.ts';
 import type { Contents } from './contents.ts';
 
-/** What deploy/appliance and the agent use of busybox. */
+/** The busybox applets that deploy/appliance and the agent use. */
 const APPLETS =
   `basename cat chmod cmp env false find head ip ln mkdir modprobe mount readlink reboot setpriv sh sleep
   sort sync sysctl udhcpc umount xargs`.split(/\s+/);
@@ -36,7 +36,10 @@ const EARLY_FILES = [
   '{,usr/}lib/x86_64-linux-gnu/{ld-linux-x86-64,lib{c,m,resolv,devmapper,selinux,udev,pcre2-8}}.so.*',
 ];
 
-/** The release must be in opt/holdfast. Its scripts are used, so that the image depends on no other checkout. */
+/**
+ * Completes the root file system. The release must be in opt/holdfast: its own scripts are used, so that the image
+ * does not depend on the builder's checkout.
+ */
 export function finishRoot(root: string, image: Image, contents: Contents): void {
   const programs = globSync('{,usr/}{,s}bin/*', { cwd: root }).filter(
     (program) => !contents.programs.includes(basename(program)),
@@ -74,7 +77,7 @@ export function removeUnusedModules(root: string, { unusedModules }: Contents): 
       rmSync(join(root, path), { recursive: true });
 }
 
-/** @returns a cpio archive of what finds and checks the root */
+/** @returns the initrd as a cpio archive. It finds and verifies the root file system. */
 export async function makeInitrd(
   root: string,
   folder: string,
@@ -113,7 +116,10 @@ export async function makeInitrd(
   });
 }
 
-/** Removes what depends on the builder: times, and modes by its umask. No setuid bit stays. @returns all paths */
+/**
+ * Resets file times and modes, which depend on the builder's clock and umask. Clears setuid bits. @returns all
+ * paths
+ */
 export function normalise(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
   const paths = [

@@ -1,11 +1,11 @@
-/** What an image says about itself, and how the release key signs it. */
+/** An image's fixed paths, ports and metadata, and the check of its signature by the release key. */
 
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { NOTE_FILE, openNote, parseReleaseKey } from '#node/release';
 import { fail, type Id } from '#protocol/base';
 import * as v from '#protocol/schema';
 
-/** In the image's root. */
+/** The image's metadata file, relative to its root file system. */
 export const IMAGE_FILE = 'etc/holdfast-image.json';
 /** Where the node's settings are while it runs. A vendor's client may read its credentials there. */
 export const SETTINGS_FOLDER = '/run/settings';
@@ -27,10 +27,13 @@ export const moduleSchema = v.strictObject({
 export const imageSchema = v.strictObject({ serial: v.int(1), ...moduleSchema.entries });
 export type Image = v.Output<typeof imageSchema>;
 
-/** In the image's root. It names the folder `tokens` in TOKEN_FOLDER. */
+/** SoftHSM's configuration, relative to the image's root. It points to the folder `tokens` in TOKEN_FOLDER. */
 export const TOKEN_CONFIG = 'etc/softhsm2-token.conf';
 
-/** Every image has SoftHSM for a token on its disk, so that a site can move from there to a vendor's module. */
+/**
+ * Chooses the PKCS#11 module. Every image includes SoftHSM for an on-disk token, so that a site can move from such
+ * a token to a vendor's module.
+ */
 export const moduleFor = (image: Image, storage?: 'hsm' | 'disk'): Image =>
   storage === 'disk'
     ? { serial: image.serial, module: SOFTHSM_MODULE, environment: { SOFTHSM2_CONF: `/${TOKEN_CONFIG}` } }
@@ -39,7 +42,9 @@ export const moduleFor = (image: Image, storage?: 'hsm' | 'disk'): Image =>
 /** An image is signed like a release, with this as its platform. Its serial number orders the images. */
 export const platformOf = (serial: number): string => `appliance.${serial}`;
 
-/** @param releaseKeys one in each line; all must have signed @throws `release-refused` */
+/**
+ * Verifies an image's signed note. @param releaseKeys one per line; all must have signed @throws `release-refused`
+ */
 export function signedImage(note: string, releaseKeys: string): { serial: number; measurement: Id } {
   const text = openNote(note, (releaseKeys.match(/.+/g) ?? []).map(parseReleaseKey));
   const [, serial, measurement] =

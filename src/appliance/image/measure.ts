@@ -1,9 +1,9 @@
-/** Predicts from a unified kernel image what the TPM holds once it has booted (protocol/trust/quote.ts). */
+/** Predicts the PCR values after a unified kernel image has booted (protocol/trust/quote.ts). */
 import { extended, IMAGE_PROGRAMS, standardBoot } from '#protocol/attestation';
 import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
 import { sha256 } from '../tpm/objects.ts';
 
-/** In the order in which systemd-stub measures them. */
+/** The kernel image's sections, in the order in which systemd-stub measures them. */
 export const SECTIONS = ['.linux', '.osrel', '.cmdline', '.initrd'] as const;
 
 // The offsets of fields in a PE32+ file, by their names in Microsoft's PE format.
@@ -36,7 +36,7 @@ export function eventsOf(image: Buffer): Buffer[][] {
 export const imagePcrsOf = (image: Buffer): Buffer =>
   Buffer.concat(eventsOf(image).map((digests) => idToBytes(extended(digests.map(idFromBytes)))));
 
-/** What the image adds to PCR 4, under any firmware. @throws `malformed` */
+/** The digests that the image adds to PCR 4, under any firmware. @throws `malformed` */
 export function programsOf(image: Buffer): Id[] {
   const [started = []] = eventsOf(image);
   return started.slice(-IMAGE_PROGRAMS).map(idFromBytes);
@@ -67,7 +67,7 @@ function sectionOf(file: Buffer, wanted: string): Buffer {
   return file.subarray(found.start, found.start + found.size);
 }
 
-/** The digest by which firmware measures a program: all but its checksum and signatures. */
+/** The Authenticode digest, by which firmware measures a program. It omits the checksum and the signatures. */
 function authenticode(file: Buffer): Buffer {
   const { optional, sections } = headersOf(file);
   const signatures = optional + OPTIONAL_HEADER.certificateTable;

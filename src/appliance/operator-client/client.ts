@@ -33,13 +33,15 @@ export type AgentStatus = v.Output<typeof agentStatus>;
 
 export interface AgentAccess {
   readonly url: string;
-  /** From a quote. Without it the other end is unknown, so send no secret. */
+  /** The agent's TLS certificate, from a quote. Without it the peer is not authenticated, so send no secret. */
   readonly certificate?: string;
   readonly authorization?: string;
   readonly silenceMs?: number;
 }
 
-/** Sends a body by POST, and otherwise GET. @throws `unreachable`, `malformed`, or the agent's error */
+/**
+ * Sends a POST if there is a body, and otherwise a GET. @throws `unreachable`, `malformed`, or the agent's error
+ */
 export async function callAgent<T>(
   { url, certificate, authorization, silenceMs = 300_000 }: AgentAccess,
   path: string,
@@ -49,7 +51,7 @@ export async function callAgent<T>(
   // Over plain HTTP, a share would go to whoever listens.
   if (URL.parse(url)?.protocol !== 'https:')
     fail('unreachable', `no appliance answers at ${url}: its address must begin with https://`);
-  // The certificate is no authority, so only its own key passes.
+  // The pinned certificate is not a CA, so only its own key is accepted.
   const tls = {
     rejectUnauthorized: certificate !== undefined,
     ca: certificate,
@@ -73,11 +75,11 @@ export async function callAgent<T>(
   throw new HoldfastError(code, message, evidence);
 }
 
-/** Nobody signs it. */
+/** Fetches the agent's status. The answer is not signed. */
 export const fetchStatus = (url: string): Promise<AgentStatus> =>
   callAgent({ url }, '/v1/status', agentStatus);
 
-/** The errors of a connection that a host without power causes. */
+/** The connection errors that a powered-off host causes. */
 const OFF = ['ECONNREFUSED', 'EHOSTDOWN', 'EHOSTUNREACH', 'ETIMEDOUT'];
 
 /** Whether `callAgent` failed as it does for a host that is switched off. */
@@ -86,14 +88,16 @@ export const isSwitchedOff = (error: unknown): boolean =>
 
 const firmwareReport = v.object({ vendor: v.optional(v.text(255)), events: firmwareEvents });
 
-/** Nobody signs it. It is empty for a host of release 0.4. */
+/**
+ * Fetches the firmware's vendor and boot events. The answer is not signed, and is empty for a host of release 0.4.
+ */
 export function fetchFirmware(url: string): Promise<v.Output<typeof firmwareReport>> {
   return callAgent({ url }, '/v1/firmware', firmwareReport).catch((error: HoldfastError) =>
     error.code === 'not-found' ? { events: [] } : Promise.reject(error),
   );
 }
 
-/** The caller must verify it. */
+/** Fetches a quote, which the caller must verify. */
 export async function fetchQuote(
   url: string,
   nonce = idFromBytes(systemRandom(32)),

@@ -1,6 +1,6 @@
 /**
- * Enrols a host: checks the endorsement certificate of its TPM, and that this TPM holds the attestation key.
- * The second convinces only whoever made the challenge, so observers watch it in a ceremony.
+ * Enrols a host: checks the endorsement certificate of its TPM, and that this TPM holds the attestation key. The
+ * second check convinces only whoever made the challenge, so observers watch it in a ceremony.
  */
 import { randomBytes } from 'node:crypto';
 import { programsIn, verifyQuote } from '#protocol/attestation';
@@ -17,16 +17,16 @@ import {
 import { callAgent, fetchFirmware, fetchQuote } from './client.ts';
 
 export const enrolment = v.object({
-  /** DER, in base64url. */
+  /** The TPM's endorsement certificate: DER, in base64url. */
   certificate: v.string(),
   intermediates: v.exactOptional(v.string()),
   attestationKey: v.string(),
   firmware: v.string(),
-  /** The digests of what that runs before the image. */
+  /** The digests of the programs that the firmware runs before the image. */
   firmwarePrograms: v.exactOptional(v.array(v.string())),
-  /** Of the machine, by its own word. */
+  /** The machine's vendor, as the host reports it (unverified). */
   vendor: v.exactOptional(v.string()),
-  /** The measurement of what ran. */
+  /** The measurement of the image that ran during enrolment. */
   image: v.string(),
 });
 export type Enrolment = v.Output<typeof enrolment>;
@@ -40,7 +40,7 @@ export async function fetchEndorsement(url: string, given?: string): Promise<End
   };
 }
 
-/** Has the TPM decrypt a credential. Both are in base64url. */
+/** Has the TPM decrypt a credential. The credential and the result are in base64url. */
 export const activate = async (url: string, text: string): Promise<string> =>
   (await callAgent({ url }, '/v1/challenge', v.object({ text: v.string() }), { text })).text;
 
@@ -90,10 +90,10 @@ export async function requireApprovedPrograms(
   );
 }
 
-/** What the fleet entry says of an enrolled host. */
+/** Describes an enrolled host for the fleet entry. */
 export function entryHost(url: string, { certificate, attestationKey, firmware }: Enrolment) {
   const { raw } = parseCertificate(fromBase64url(certificate));
-  // The certificate names the TPM's model.
+  // A software TPM is recognised by its certificate, which names the TPM's model.
   return {
     url,
     attestationKey,

@@ -9,15 +9,15 @@ import { certificatesInDer } from '../tpm/endorsement.ts';
 
 export interface VendorCertificates {
   readonly pem: string;
-  /** For each one that is left out: where it is, and why. */
+  /** The location of each skipped certificate, and the reason for skipping it. */
   readonly unreadable: readonly string[];
 }
 
 const BEGIN = '-----BEGIN CERTIFICATE-----';
-/** From a first line to a last one, or to the next first line if the last is lost. Or a last line alone. */
+/** Matches a PEM block, a block whose END line is missing, or an END line by itself. */
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?|-----END CERTIFICATE-----/g;
 
-/** @param key the setting that names it @throws `configuration` if none can be read */
+/** @param key the name of the setting with this path @throws `configuration` if no certificate can be read */
 export function readVendorCertificates(path: string, key: string): VendorCertificates {
   const all = statSync(path, { throwIfNoEntry: false })?.isDirectory() ? filesUnder(path) : [path];
   const read = all.map((file) => readFile(file, key));
@@ -57,12 +57,12 @@ function readFile(file: string, key: string): VendorCertificates {
   const lineOf = (i: number): number => text.slice(0, matches[i]?.index).split('\n').length;
   const blocks = matches.map(([block]) => block.replace(/\s*[\r\n]\s*/g, '\n'));
   const read = parseEach(blocks, (i) => `the certificate at line ${lineOf(i)} of ${file}`);
-  // An interrupted ceremony goes on only with the same text, also if an earlier release began it.
+  // Return a clean file unchanged: an interrupted ceremony resumes only with the same text, even across releases.
   const isPlain = matches.every(([block], i) => block.replaceAll('\r\n', '\n') === blocks[i]);
   return isPlain && read.unreadable.length === 0 ? { ...read, pem: text } : read;
 }
 
-/** @returns the error for a file that is no text, so that the other files of a folder are still read */
+/** @returns the file's text, or the error if it is not text, so that the other files of a folder are still read */
 function textOf(file: string): string | HoldfastError {
   try {
     return readText(file);
@@ -80,7 +80,7 @@ function parseEach(
   const texts = encoded.map((source, i) => {
     try {
       const certificate = new X509Certificate(source);
-      // OpenSSL decodes the key only when it is used.
+      // Use the key once to detect a damaged one, because OpenSSL decodes it lazily.
       certificate.verify(certificate.publicKey);
       return certificate.toString();
     } catch {

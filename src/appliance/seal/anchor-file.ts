@@ -1,7 +1,7 @@
 /**
- * Keeps the anchor under a TPM counter of its own. It is no secret, so an HMAC under a sealed key is enough.
- *
- *   HMAC  limit  JSON
+ * Stores the rollback anchor in a file that is bound to its own TPM counter. The anchor is not secret, so an HMAC
+ * under a sealed key is enough. The file has three space-separated fields: the HMAC, the highest counter value at
+ * which the file is valid (`limit`), and the anchor as JSON.
  */
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Stores the state of TPM custody as two seals, so that daily writes never touch the PIN (docs/spec/seals.md). */
+/**
+ * Stores the state of TPM custody in two parts, the secrets and the rollback anchor, so that daily writes never
+ * touch the PIN (docs/spec/seals.md).
+ */
 import { randomBytes } from 'node:crypto';
 import { fail, Secret } from '#protocol/base';
 import { decodeState, encodeState } from '../custody/origin.ts';
@@ -13,7 +16,7 @@ export class CustodyStore {
   readonly #seal: SealedPin;
   readonly #anchorFile: AnchorFile;
   #secrets: SecretsPart | undefined;
-  /** For each seal: whether it is known that both copies are good, and that no other content opens. */
+  /** For each part: whether both copies are known to be intact, and all other versions are known to be invalid. */
   readonly #isSound = { secrets: false, anchor: false };
 
   constructor(tpm: Tpm, folder: string) {
@@ -27,8 +30,8 @@ export class CustodyStore {
     { pin, isCommitted, isMirrored }: OpenedPin,
     onUnmended: (error: Error) => void,
   ): Promise<CustodyState> {
-    // Without the image's key, the state's HMAC cannot be checked or renewed. The next write would then drop it,
-    // and the state would never be the image's own again.
+    // Without the image's key, the state's HMAC cannot be checked or renewed. The next write would then drop the
+    // HMAC, and the state would lose `isOwn` for good.
     const imageKey = this.#tpm.imageKey ?? fail('system', 'the TPM did not give this image its key');
     const secrets: SecretsPart = decodeState(pin.reveal(), imageKey);
     const fresh =
@@ -41,8 +44,8 @@ export class CustodyStore {
   }
 
   /**
-   * Resolves when no state but `next` opens any more. Call it for an unchanged state too: an earlier save may have
-   * failed midway, and left a seal that must be invalidated.
+   * Resolves when `next` is the only state that can be unsealed. Call it for an unchanged state too: an earlier
+   * save may have failed midway, and left a seal that must be invalidated.
    */
   async save(current: CustodyState | undefined, next: CustodyState): Promise<void> {
     if (next === current && this.#isSound.secrets) return;

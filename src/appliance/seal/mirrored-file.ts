@@ -1,6 +1,6 @@
 /**
- * Stores a string that must survive any one fault of the disk. Its first copy is replaced by a rename, so no power
- * cut tears it. Its mirror is overwritten in place, so it does not depend on the same write of their folder.
+ * Stores a string in two files, to survive any single disk fault. The first is replaced by a rename, so a power cut
+ * cannot leave it half written. The mirror is overwritten in place, so it does not depend on that directory write.
  */
 import { closeSync, constants, fsyncSync, ftruncateSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -50,7 +50,7 @@ function requireOnDisk(file: string, text: string): void {
 /** O_DIRECT needs an aligned buffer, and in Node only the memory of WebAssembly is one. */
 let aligned: Buffer | undefined;
 
-/** From the disk itself, and not from the kernel's cache. */
+/** Reads a copy from the disk itself, bypassing the kernel's cache. */
 export function readCopy(file: string): string {
   aligned ??= Buffer.from(new WebAssembly.Memory({ initial: 1, maximum: 1 }).buffer);
   const handle = openUncached(file);
@@ -68,7 +68,7 @@ function openUncached(file: string): number {
   try {
     return openSync(file, constants.O_RDONLY | constants.O_DIRECT);
   } catch (error) {
-    // A file system in memory has nothing but its cache.
+    // An in-memory file system rejects O_DIRECT, and has no disk to read from anyway.
     if ((error as NodeJS.ErrnoException).code === 'EINVAL') return openSync(file, 'r');
     throw error;
   }

@@ -1,7 +1,7 @@
 /**
- * The text of one seal. Release 0.4 writes and reads the first five fields. All but the limit are in base64. Pure.
- *
- *   limit  TPM2B_PUBLIC  TPM2B_PRIVATE  ciphertext  tag  label
+ * Encodes and parses a seal file, without I/O. Its fields are separated by spaces: `limit` (a TPM counter value, in
+ * decimal), then TPM2B_PUBLIC, TPM2B_PRIVATE, ciphertext, tag and label in base64. Release 0.4 writes and reads
+ * only the first five.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { firmwareDigests } from '#protocol/attestation';
@@ -13,7 +13,9 @@ import type { Sealed } from '../tpm/tpm.ts';
 
 export interface HeldPin {
   readonly pin: Secret<string>;
-  /** The digest of the sealed policy that custodians agreed to. With `custody`, `pin` is the state of custody-store.ts. */
+  /**
+   * The digest of the policy that custodians agreed to. If it is `custody`, `pin` holds the encoded custody state.
+   */
   readonly sealedFor: Id | 'custody';
 }
 
@@ -27,7 +29,9 @@ export interface SealFile extends Sealed {
   readonly label: Label | undefined;
 }
 
-/** A TPM seals 128 bytes at most. So it seals a key, which encrypts one text only. */
+/**
+ * A TPM seals at most 128 bytes, so it seals a key. Each key encrypts only one message, so the nonce can be fixed.
+ */
 const CIPHER = 'aes-256-gcm';
 const NONCE = Buffer.alloc(12);
 const DAMAGED = 'the seal is damaged';

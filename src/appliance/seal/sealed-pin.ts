@@ -1,10 +1,9 @@
 /**
- * Keeps the token's PIN across restarts, sealed to this TPM, firmware and image (docs/spec/seals.md). The files are on
- * the state disk, so the operator may keep old copies. The TPM's counter makes those useless.
- *
- * The agent tries each operation of the TPM three times. It reads a counter before each try to raise it,
- * because a command that timed out may have run. It makes a counter only if the TPM does not list that index,
- * or twice shows another kind of index there.
+ * Keeps the token's PIN across restarts, sealed to this TPM, firmware and image (docs/spec/seals.md). The files are
+ * on the state disk, so the operator may keep old copies. Raising a TPM counter invalidates those.
+ * The agent tries each TPM operation three times. It reads a counter before each attempt to raise it, because a
+ * command that timed out may have run. It creates a counter only if the TPM does not list that NV index, or twice
+ * shows another kind of index there.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -20,13 +19,13 @@ import { whyNoneOpens } from './problem.ts';
 import { decryptSeal, encodeSeal, type HeldPin, type Label, parseSeal } from './seal-file.ts';
 
 export interface OpenedPin extends HeldPin {
-  /** Whether its change was finished, so that no seal with another content opens. */
+  /** Whether the change that wrote this seal was finished, so that no seal with other content opens. */
   readonly isCommitted: boolean;
   /** Whether both of its copies open. */
   readonly isMirrored: boolean;
 }
 
-/** A PIN, and what may unseal it. */
+/** A PIN, and the combinations of firmware and image that may unseal it. */
 export interface Sealing {
   readonly held: HeldPin;
   readonly targets: readonly BootTarget[];
@@ -54,7 +53,9 @@ export class SealedPin {
     return this.#files().map(labelOf);
   }
 
-  /** Call it at each boot, before anything from outside is read. @throws why there is no PIN */
+  /**
+   * Unseals the PIN. Call it at each boot, before reading any outside input. @throws the reason if no seal opens
+   */
   async open(): Promise<OpenedPin> {
     let copies: [Copy, ...Copy[]];
     try {
@@ -81,8 +82,8 @@ export class SealedPin {
   }
 
   /**
-   * Invalidates all seals but those of `next`. That takes two steps of the TPM's counter, because an interrupted
-   * change may have left a seal that survives one step. The first step seals `current` again, and so invalidates
+   * Invalidates all seals but those of `next`. That takes two increments of the TPM's counter, because an
+   * interrupted change may have left a seal that survives one. The first step reseals `current`, which invalidates
    * its commit mark before any seal of `next` exists. A boot in between therefore sees that a change is unfinished.
    */
   async replace(current: Sealing | undefined, next: Sealing | undefined): Promise<void> {
@@ -99,7 +100,7 @@ export class SealedPin {
     for (const file of this.#files()) if (!kept.includes(file)) rmSync(file);
   }
 
-  /** @returns newest first */
+  /** @returns the running image's seals that open, newest first */
   async #openCopies(): Promise<[Copy, ...Copy[]]> {
     const { boot } = this.#tpm;
     const files = this.#files(measurementOf(boot.imagePcrs));
@@ -121,7 +122,7 @@ export class SealedPin {
     );
   }
 
-  /** @returns the limit of the new seals, which outlast one step of the counter */
+  /** @returns the highest counter value at which the new seals open, which is one above the current value */
   async #write(sealing: Sealing | undefined): Promise<bigint> {
     const limit = (await this.#tpm.readCounter('secrets')) + 1n;
     if (sealing === undefined) return limit;
@@ -129,7 +130,7 @@ export class SealedPin {
     // file that another target is about to overwrite.
     const running = sealing.targets.filter((target) => pcrsOf(target).equals(pcrsOf(this.#tpm.boot)));
     for (const target of new Set([...running, ...sealing.targets])) {
-      // Each copy is sealed by itself, so that one error on the TPM's bus cannot spoil both.
+      // Seal each copy separately, so that one error on the TPM's bus cannot corrupt both.
       const seal = (): Promise<string> => this.#seal(sealing.held, target, limit);
       writeMirrored(this.#fileOf(target, sealing), [await seal(), await seal()]);
     }
@@ -161,12 +162,12 @@ export class SealedPin {
     try {
       return readFileSync(join(this.#folder, COMMIT_FILE), 'utf8') === this.#markOf(copy);
     } catch {
-      // Committing again is always safe.
+      // Treat an unreadable mark as missing, because committing again is always safe.
       return false;
     }
   }
 
-  /** An image's first seal has the name that release 0.4 reads. */
+  /** Returns the path of a target's seal. An image's first seal has the file name that release 0.4 reads. */
   #fileOf(target: BootTarget, { targets }: Sealing): string {
     const image = measurementOf(target.imagePcrs);
     const isFirst = target === targets.find(({ imagePcrs }) => measurementOf(imagePcrs) === image);

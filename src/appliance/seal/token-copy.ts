@@ -1,7 +1,7 @@
 /**
- * The second copy of a token that is on the disk: its files as they once were, encrypted on the state partition.
- * Keys never change, so the copy's key files stay current. Its counters are old. If they are put back, the core
- * finds them below the anchor, as after any rollback.
+ * A backup of an on-disk token's files, taken once and kept encrypted on the state partition. Keys never change, so
+ * the copy's key files stay current. Its counters become stale. If they are restored, the core finds them below the
+ * rollback anchor, as after any rollback.
  */
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { chownSync, existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -15,9 +15,14 @@ const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** SoftHSM's file with the key that encrypts all others. Each login rewrites it, so a power cut can tear it. */
+/**
+ * SoftHSM's file with the key that encrypts all other keys. Each login rewrites it, so a power cut can corrupt it.
+ */
 const TOKEN_OBJECT = 'token.object';
-/** SoftHSM's ObjectFile.cpp: a generation, and then the attributes by number, each with a tag. CKA_CLASS is the first. */
+/**
+ * Offsets in SoftHSM's object files (ObjectFile.cpp): a generation comes first, and then the tagged attributes in
+ * numerical order, starting with CKA_CLASS.
+ */
 const OBJECT_FILE = { attributes: 8, classValue: 24, classEnd: 32 };
 const CKO_DATA = 0n;
 
@@ -54,7 +59,7 @@ export class TokenCopy {
     return this.#read() !== undefined;
   }
 
-  /** Makes the copy unless it is intact. Nothing may use the token meanwhile. */
+  /** Creates the copy unless an intact one exists. Nothing may use the token meanwhile. */
   keep(): void {
     const paths = globSync('*/*', { cwd: this.#tokens });
     if (this.isIntact || !paths.some((path) => basename(path) === TOKEN_OBJECT)) return;
@@ -78,8 +83,8 @@ export class TokenCopy {
     });
     const keys = files.filter(({ isKey }) => isKey);
     const isEmpty = !keys.some(({ file }) => existsSync(file));
-    // Write the keys last. If this is interrupted among the counters, the next call still finds no key, and starts
-    // over.
+    // Write the keys last. If this is interrupted while writing the counters, the next call still finds no key, and
+    // starts over.
     const due = [
       ...files.filter(({ isKey }) => isEmpty && !isKey),
       ...keys.filter(({ file, content }) => !isIntact(file, content)),
@@ -98,7 +103,7 @@ export class TokenCopy {
     for (const path of [dirname(file), file]) if (statSync(path).uid !== uid) chownSync(path, uid, gid);
   }
 
-  /** @returns undefined if it is missing, unreadable or damaged */
+  /** @returns the copy's files; undefined if the copy is missing, unreadable or damaged */
   #read(): TokenFiles | undefined {
     try {
       const bytes = readFileSync(this.#file);

@@ -1,4 +1,4 @@
-/** What an appliance's quotes say of who may log in. Pure. */
+/** Summarises the tenants' login settings for an appliance's quotes. Pure. */
 
 import type { TenantConfig } from '#node/config';
 import type { LoginSettings } from '#protocol/attestation';
@@ -8,7 +8,7 @@ import { hash } from '#protocol/statements';
 /** A quote's statement has at most 32 KiB, of which its nonces may take 17 KiB. */
 const SUMMARY_LENGTH_MAX = 8 * 1024;
 
-/** @param files the settings' texts by their names */
+/** @param files the contents of the settings files, by file name */
 export function loginSettingsOf(
   tenants: readonly TenantConfig[],
   files: Readonly<Record<string, string>>,
@@ -40,7 +40,7 @@ function summaryOf(
     name: tenant.name,
     issuers,
     guessDelaysMs: tenant.guessDelaysMs,
-    // The path of a webhook is often its password.
+    // Show only the origin, because the path of a webhook is often its password.
     notices: tenant.eventsUrl && new URL(tenant.eventsUrl).origin,
     coolingOffSeconds: tenant.coolingOff.minSeconds,
     erasureKeys: tenant.erasureKeys.length,

@@ -1,7 +1,7 @@
 /**
- * Upgrades on the disk. The firmware starts the kernel image itself, without a boot loader: the current one from
- * its default path, and a new one once, by BootNext. If that one fails, the next boot is the old one's. Each
- * kernel finds the root partition that fits its hash. mtools reads the EFI partition, so it is never mounted.
+ * Installs upgrades on the disk. The firmware starts kernel images without a boot loader: the current one from its
+ * default path, and a new one once, through BootNext. If the new one fails, the next boot uses the old one. Each
+ * kernel finds the root partition that matches its hash. mtools accesses the EFI partition, so it is never mounted.
  */
 import { createWriteStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
@@ -35,7 +35,7 @@ export async function stageImage(kernel: Buffer, root: AsyncIterable<Uint8Array>
 }
 
 /**
- * Makes the staged kernel the default. A power cut can tear the file at the default path. So the staged kernel's
+ * Makes the staged kernel the default. A power cut can corrupt the file at the default path, so the staged kernel's
  * boot entry comes first in the boot order while that file is written.
  */
 export async function commitImage(): Promise<void> {

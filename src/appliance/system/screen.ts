@@ -1,4 +1,4 @@
-/** What somebody sees who stands at an appliance, or at its remote console. Pure. */
+/** The status text on an appliance's screen or remote console. Pure. */
 import type { NetworkInterfaceInfo } from 'node:os';
 import type { Agent } from '../agent/agent.ts';
 import { PORTS } from '../image/image.ts';
@@ -13,7 +13,7 @@ const STATES: Readonly<Record<Status['state'], string>> = {
   lost: 'cannot open its token; do not overwrite this disk',
 };
 
-/** @returns lines without any text that the operator or the disk chose */
+/** @returns the screen's lines, which contain no text from the operator or the disk */
 export function screenLines(
   { image, serial, state, problem, custody }: Status,
   cards: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, 'address' | 'internal' | 'mac'>[]>,

@@ -34,7 +34,7 @@ const LINES_MAX = 5_000;
 const AGAIN_MS = 5_000;
 const EXIT_PIN_REFUSED = 7;
 
-/** `process.stdout` would stop the agent until the port has sent each line. */
+/** Writing to `process.stdout` would block the agent until the serial port has sent each line. */
 const serialPort = new Terminal('/proc/self/fd/1');
 
 type Part = 'core' | 'server';
@@ -43,7 +43,7 @@ export class Services {
   readonly lines: string[] = [];
   readonly #image: Image;
   readonly #measurement: Id;
-  /** Of a token in TPM custody. */
+  /** Where the token is stored, if it is in TPM custody. */
   #storage: Slot['storage'] | undefined;
   #running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | undefined;
   #clock: ChildProcess | undefined;
@@ -65,7 +65,7 @@ export class Services {
     serialPort.write(`${entry}\n`);
   }
 
-  /** The files are in memory, so the disk cannot change them after they were checked. */
+  /** Writes the settings to an in-memory folder, so that the disk cannot change them after they were checked. */
   apply(settings: Settings, storage: Slot['storage'] | undefined): void {
     this.#storage = storage;
     const config = confinedConfig(settings, moduleFor(this.#image, storage));
@@ -116,7 +116,7 @@ export class Services {
     rmSync(staged, { recursive: true, force: true });
   }
 
-  /** Leaves the file by which a service is asked for a repair at its next start. */
+  /** Creates the marker file that makes the server or the core run a repair at its next start. */
   requestRepair(repair: 'heal' | 'resync', settings: Settings): void {
     const { core, server } = foldersOf(settings);
     const [folder, name, user] =

@@ -1,7 +1,7 @@
 /** Writes to a serial port or a screen that may be slow, stopped or absent. It never waits and never throws. */
 import { constants, openSync, writeSync } from 'node:fs';
 
-/** Six seconds of a serial port at 115,200 baud. */
+/** The most output to queue: six seconds' worth for a serial port at 115,200 baud. */
 const BACKLOG_BYTES_MAX = 64 << 10;
 const RETRY_MS = 100;
 
@@ -14,7 +14,7 @@ export class Terminal {
     this.#path = path;
   }
 
-  /** Drops the whole text if too much is waiting. */
+  /** Queues the text, or drops all of it if the backlog is full. */
   write(text: string): void {
     const waitingBytes = this.#backlog.length;
     if (waitingBytes >= BACKLOG_BYTES_MAX) return;

@@ -1,6 +1,6 @@
 /**
- * The partition of a token without an HSM: dm-crypt with authenticated encryption, whose tags dm-integrity stores.
- * It has no LUKS header, because the operator could change the cipher in that.
+ * Opens the encrypted partition for a token without an HSM: dm-crypt with authenticated encryption, whose tags
+ * dm-integrity stores. It has no LUKS header, because the operator could change the cipher there.
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import { TOKEN_FOLDER } from '../image/image.ts';

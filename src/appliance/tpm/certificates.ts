@@ -2,17 +2,20 @@
 import { toBase64url } from '#protocol/base';
 import { nvHandle, nvIndices, type Tpm2 } from './tools.ts';
 
-/** For RSA 2048 and ECC NIST P-256. RSA comes first, because hosts of release 0.4 were enrolled by it. */
+/**
+ * The NV indices of the endorsement certificates for RSA 2048 and ECC NIST P-256. RSA comes first, because hosts of
+ * release 0.4 were enrolled with it.
+ */
 const EK_CERTIFICATES = [0x01c00002, 0x01c0000a];
 const EK_CHAIN = { first: 0x01c00100, last: 0x01c001ff };
 
-/** DER, in base64url. */
+/** The certificates in a TPM, as DER in base64url. */
 export interface TpmCertificates {
-  /** Empty if the TPM has none. */
+  /** The endorsement certificate. Empty if the TPM has none. */
   readonly certificate: string;
-  /** Authorities between it and the vendor's, one after the other. */
+  /** The intermediate CA certificates between it and the vendor's root, concatenated. */
   readonly intermediates?: string | undefined;
-  /** The indices that could not be read. The deployment's files may make up for them. */
+  /** The NV indices that could not be read. The deployment's files may supply those certificates instead. */
   readonly unreadable?: readonly string[];
 }
 
@@ -30,7 +33,7 @@ export async function readEndorsement(tpm2: Tpm2): Promise<TpmCertificates> {
     return toBase64url(Buffer.concat(parts));
   };
   const certificate = await readAll(EK_CERTIFICATES.filter((index) => defined.includes(index)).slice(0, 1));
-  // A certificate may go on in the next index.
+  // Concatenate the indices, because a certificate may continue in the next one.
   const intermediates = await readAll(
     defined.filter((index) => EK_CHAIN.first <= index && index <= EK_CHAIN.last),
   );

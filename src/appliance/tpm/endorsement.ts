@@ -1,4 +1,7 @@
-/** Checks that a TPM is genuine, and holds an attestation key. Ceremonies do that, and an agent for its spare. */
+/**
+ * Checks that a TPM is genuine, and holds an attestation key. Ceremonies use it, as does an agent to check its
+ * spare.
+ */
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +15,7 @@ import { runTool } from '../run-tool.ts';
 import type { TpmCertificates } from './certificates.ts';
 import { attestationKeyName } from './objects.ts';
 
-/** `TpmCertificates`, and x || y in base64url. */
+/** A host's `TpmCertificates`, and its attestation key as x || y in base64url. */
 export const endorsementSchema = v.object({
   certificate: v.string(),
   intermediates: v.optional(v.text(1 << 15)),
@@ -28,10 +31,14 @@ const certificatesIn = (pem: string): X509Certificate[] =>
     (block) => new X509Certificate(block),
   );
 
-/** A SEQUENCE whose length has two bytes. Every certificate of 256 bytes to 64 KiB begins so. */
+/**
+ * The header of a DER SEQUENCE with a two-byte length, with which every certificate of 256 bytes to 64 KiB begins.
+ */
 const DER_HEADER = { start: Buffer.of(0x30, 0x82), end: 4 };
 
-/** Splits certificates that follow each other. Padding is dropped, and anything else at the end is the last piece. */
+/**
+ * Splits concatenated DER certificates. Trailing padding is dropped; other trailing bytes become the last piece.
+ */
 export function certificatesInDer(bytes: Uint8Array): Buffer[] {
   const pieces: Buffer[] = [];
   let rest = Buffer.from(bytes);
@@ -52,10 +59,10 @@ export const rootsOf = (vendors: string): string[] =>
     certificate.verify(certificate.publicKey) ? hash(certificate.raw) : [],
   );
 
-/** From the TCG's EK Credential Profile: the extended key usage, and an attribute of the alternative name. */
+/** OIDs from the TCG's EK Credential Profile: the extended key usage, and an attribute of the alternative name. */
 const TCG_KP_EK_CERTIFICATE = '2.23.133.8.1';
 const TCG_AT_TPM_MANUFACTURER = '2.23.133.2.1';
-/** Google's newer certificates have neither, and name the virtual machine in this extension. */
+/** Google's newer certificates have neither OID above, and name the virtual machine in this extension instead. */
 const GCE_INSTANCE_INFO = '1.3.6.1.4.1.11129.2.1.21';
 
 /**
@@ -65,7 +72,7 @@ const GCE_INSTANCE_INFO = '1.3.6.1.4.1.11129.2.1.21';
 function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certificate): boolean {
   if (ca) return false;
   if (extendedKeyUsage !== undefined) return extendedKeyUsage.includes(TCG_KP_EK_CERTIFICATE);
-  // The profile makes the extended key usage optional.
+  // The TCG's profile makes the extended key usage optional, so fall back on the key usage and the names.
   const x509 = loadX509();
   const parsed = new x509.X509Certificate(raw);
   const usages = parsed.getExtension(x509.KeyUsagesExtension)?.usages;
@@ -79,11 +86,13 @@ function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certif
 }
 
 interface PathOptions extends Pick<TpmCertificates, 'intermediates'> {
-  /** By default all those in `vendors`, and never one that the TPM brings. */
+  /** The digests of the trusted roots. By default all roots in `vendors`, and never one that the TPM supplies. */
   readonly roots?: readonly string[];
 }
 
-/** @param vendors PEM: roots, and the authorities between them and TPMs */
+/**
+ * Checks an endorsement certificate's chain and purpose. @param vendors root and intermediate certificates, in PEM
+ */
 export function isEndorsed(certificate: string, vendors: string, options?: PathOptions): boolean {
   return (
     hasVendorRoot(certificate, vendors, options) &&
@@ -107,7 +116,7 @@ export function hasVendorRoot(
   // Validity dates are not checked: a TPM outlives its certificate, and a transcript must verify for good.
   const issuersOf = (below: X509Certificate): X509Certificate[] =>
     authorities.filter((authority) => below.checkIssued(authority) && below.verify(authority.publicKey));
-  // All paths count, because vendors cross-sign. The loop also visits what it adds.
+  // Follow all paths, because vendors cross-sign. The loop also visits the issuers that it adds to the set.
   const above = new Set(issuersOf(parseCertificate(fromBase64url(certificate))));
   for (const authority of above) for (const issuer of issuersOf(authority)) above.add(issuer);
   return [...above].some(({ raw }) => roots.includes(hash(raw)));
@@ -135,7 +144,9 @@ function algorithmOf({ asymmetricKeyDetails: details }: KeyObject): 'rsa' | 'ecc
   );
 }
 
-/** Encrypts a secret, which only a TPM with both keys can decrypt. */
+/**
+ * Encrypts a secret for a TPM, which can decrypt it only if it has both the endorsement and the attestation key.
+ */
 export async function makeCredential(
   { certificate, attestationKey }: Endorsement,
   input: Uint8Array,

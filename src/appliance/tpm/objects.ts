@@ -56,7 +56,7 @@ export function uint64(value: bigint): Buffer {
   return bytes;
 }
 
-/** A Name is the algorithm and the digest of the public area. So it covers all attributes. */
+/** Computes an object's Name: the hash algorithm and the digest of the public area. So it covers all attributes. */
 const nameOf = (...publicArea: readonly Uint8Array[]): Buffer =>
   Buffer.concat([uint16(TPM_ALG_SHA256), sha256(...publicArea)]);
 
@@ -65,7 +65,7 @@ export const COUNTERS = { secrets: 0x01484600, anchor: 0x01484601 } as const;
 export type Counter = keyof typeof COUNTERS;
 export const COUNTER_BYTES = 8;
 
-/** From TPMS_NV_PUBLIC. */
+/** Computes a counter's Name from its TPMS_NV_PUBLIC. */
 export const counterName = (counter: Counter): Buffer =>
   nameOf(
     uint32(COUNTERS[counter]),
@@ -97,7 +97,8 @@ const ATTESTATION_KEY_TEMPLATE = Buffer.concat([
 ]);
 
 /**
- * A TPM activates a credential for this Name only if its key has the template's attributes.
+ * Computes an attestation key's Name. A TPM activates a credential for it only if its key has the template's
+ * attributes.
  * @param point x || y
  */
 export function attestationKeyName(point: Uint8Array): Buffer {
@@ -142,7 +143,7 @@ export function policyCounter(policyDigest: Uint8Array, limit: bigint): Buffer {
 
 const RSA_2048_BYTES = 256;
 
-/** Tells for which endorsement key a file of tpm2_makecredential is. */
+/** Tells which kind of endorsement key an output file of tpm2_makecredential is for. */
 export function algorithmOfCredential(file: Uint8Array): 'rsa' | 'ecc' {
   const read = new TpmReader(file);
   read.uint32(); // the file's magic

@@ -1,4 +1,4 @@
-/** How tpm2-tools is called. */
+/** Helpers for calling tpm2-tools and reading its errors. */
 
 /** Runs `tpm2` with these arguments in the TPM's folder, and returns its standard output. */
 export type Tpm2 = (args: readonly string[], input?: Uint8Array) => Promise<Buffer>;
@@ -11,10 +11,12 @@ export async function nvIndices(tpm2: Tpm2): Promise<number[]> {
   return (listed.match(/0x[\da-f]+/gi) ?? []).map(Number);
 }
 
-/** The last two codes include the bits by which the TPM blames the first session and the first parameter. */
+/** The last two codes include the bits that attribute the error to the first session and to the first parameter. */
 const RESPONSE_CODES = { TPM_RC_POLICY: 0x126, TPM_RC_POLICY_FAIL: 0x99d, TPM_RC_INTEGRITY: 0x1df } as const;
 
-/** The tools print a code after the function that got it: "Esys_Unseal(0x99D)". */
+/**
+ * Tells whether an error has this TPM response code. The tools print it after the function: "Esys_Unseal(0x99D)".
+ */
 export function hasResponseCode(error: unknown, name: keyof typeof RESPONSE_CODES): boolean {
   return [...String(error).matchAll(/\((0x[\da-f]+)\)/gi)].some(
     ([, code]) => Number(code) === RESPONSE_CODES[name],

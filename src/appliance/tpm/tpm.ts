@@ -27,7 +27,7 @@ import {
 import { hasResponseCode, nvHandle, nvIndices, type Tpm2 } from './tools.ts';
 
 export interface Sealed {
-  /** It opens while the counter is at most this. */
+  /** The highest value of the TPM's counter at which this object can be unsealed. */
   readonly limit: bigint;
   readonly public: Buffer;
   readonly private: Buffer;
@@ -51,7 +51,9 @@ const KEY = `${FIXED}|sensitivedataorigin|userwithauth|restricted`;
 /** Real TPMs time out now and then, and an unsealing fails if any PCR changes meanwhile. */
 const TRIES = 3;
 
-/** Holds while the quoted PCRs have these values, until `endUnsealing`. */
+/**
+ * Returns the digest of a policy that is satisfied while the quoted PCRs have these values, until `endUnsealing`.
+ */
 const policyOf = (pcrs: Uint8Array): Buffer => policyPcr(POLICY_PCRS, Buffer.concat([pcrs, ZERO_DIGEST]));
 
 /** Turns the TPM's final refusals into `Unopened`, which is not retried. Other errors may be temporary. */
@@ -68,7 +70,7 @@ export class Tpm {
   readonly #folder: string;
   readonly #tpm2: Tpm2;
   readonly #inTurn = oneAtATime();
-  /** The algorithms whose endorsement key is derived already. A TPM may take a minute for each. */
+  /** The algorithms whose endorsement key has been derived. Cached, because a TPM may take a minute for each. */
   readonly #endorsementKeys = new Set<string>();
   /** The counters whose Name was checked in this boot. */
   readonly #counters = new Set<Counter>();
@@ -84,7 +86,10 @@ export class Tpm {
     this.#tpm2 = tpm2;
   }
 
-  /** Both keys are primary, so the TPM derives the same ones at each boot. @param folder private, in memory */
+  /**
+   * Creates the attestation and storage keys. Both are primary keys, so the TPM derives the same ones at each boot.
+   * @param folder a private folder on an in-memory file system
+   */
   static async open(folder: string, tpm2: Tpm2, eventLog?: Buffer): Promise<Tpm> {
     const tpm = new Tpm(folder, tpm2, eventLog);
     await tpm.#retrying(async () => {
@@ -107,7 +112,7 @@ export class Tpm {
     return this.#boot;
   }
 
-  /** x || y. */
+  /** The attestation key's public point, as x || y. */
   get attestationKey(): Buffer {
     return parseAttestationKey(this.#read('ak.pub'));
   }
@@ -141,7 +146,10 @@ export class Tpm {
     });
   }
 
-  /** Makes the counter if there is none. A counter that is made again never begins below an earlier one. */
+  /**
+   * Reads a counter, and creates it if it is missing. A recreated counter never starts below an earlier one's
+   * value.
+   */
   readCounter(counter: Counter): Promise<bigint> {
     return this.#retrying(() => this.#readCounter(counter));
   }
@@ -159,7 +167,9 @@ export class Tpm {
     });
   }
 
-  /** Seals at most 128 bytes for these values of the quoted PCRs. Loading the result shows that it is intact. */
+  /**
+   * Seals at most 128 bytes to these values of the quoted PCRs, and loads the result to check that it is intact.
+   */
   seal(secret: Uint8Array, pcrs: Uint8Array, limit: bigint): Promise<Sealed> {
     return this.#retrying(async () => {
       this.#write('policy', policyCounter(policyOf(pcrs), limit));
@@ -217,8 +227,8 @@ export class Tpm {
   }
 
   /**
-   * The TPM derives a primary key from its template, which includes the PCR policy. So another system cannot get
-   * this key: with the policy it may not use the key, and without it the key is a different one.
+   * Derives `imageKey`. A primary key is derived from its template, which includes the PCR policy. So another
+   * system cannot get this key: with that policy it may not use the key, and with another it gets a different key.
    */
   async #deriveImageKey(): Promise<Buffer> {
     this.#write('policy', policyOf(this.pcrs));
