@@ -1,6 +1,7 @@
 /**
- * An observer's signed statement that they have built a release themselves (docs/spec/formats.md, "Build attestation").
- * It lets them take part in signing it, without bringing their key to the operator's machine.
+ * An observer's signed statement that they have built a release themselves (docs/spec/formats.md, "Build
+ * attestation"). With it they can take part in signing the release without bringing their key to the operator's
+ * machine.
  */
 import { concatBytes, fromBase64url, toBase64url, toId, utf8 } from '#protocol/base';
 import { id, struct, text } from '#protocol/fields';

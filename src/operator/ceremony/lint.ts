@@ -1,6 +1,6 @@
 /**
- * Checks a plan without executing it. A plan that fails has a bug, or comes from parameters that should have
- * been refused. Nothing runs then.
+ * Checks a plan without executing it. A plan that fails the check has a bug, or comes from parameters that should
+ * have been refused, and is not executed.
  */
 import { assert } from '#protocol/base';
 import { withRole } from './participants.ts';
@@ -73,8 +73,8 @@ function stepProblems(
 }
 
 /**
- * Checks that nothing is made twice, that every key is read back fully, and that misuse is tried on every
- * token with keys.
+ * Checks that nothing is created twice, that all required attributes of each key are read back, and that every
+ * token with keys gets a misuse test.
  */
 function creationProblems(steps: readonly Step<never>[]): string[] {
   const problems: string[] = [];

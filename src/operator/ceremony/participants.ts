@@ -59,7 +59,7 @@ const custodian = v.strictObject({
 const custodyRole = v.strictObject({
   name: personName,
   tokens: v.list(v.nonEmptyText(), 1),
-  /** The public keys of cards from an earlier ceremony, by custodian. These people get no new card. */
+  /** The public keys of cards from an earlier ceremony, by custodian. These custodians get no new card. */
   recipients: v.optional(v.dictionary(v.string(), ageRecipient)),
 });
 export type CustodyRole = v.Output<typeof custodyRole>;
@@ -67,7 +67,7 @@ export type CustodyRole = v.Output<typeof custodyRole>;
 /** The custody of PINs. Any `threshold` of the custodians can restore one. */
 const custody = v.pipe(
   v.strictObject({
-    /** The ceremony that the cards name, if the tokens were made in an earlier one. */
+    /** The ceremony that is named on the cards, if the tokens were made in an earlier one. */
     ceremony: v.optional(v.nonEmptyText(128)),
     threshold: v.int(2),
     custodians: v.list(custodian, 0, 128),
@@ -85,7 +85,7 @@ const custody = v.pipe(
 export const attendedParameters = {
   /** The ceremony's name, for cards and paper. */
   ceremony: v.nonEmptyText(128),
-  /** What the machine must be connected to, such as "the network of the HSMs". By default nothing. */
+  /** The network that the machine must be connected to, such as "the network of the HSMs". By default none. */
   network: v.optional(v.nonEmptyText(128)),
   people: signersParameters,
   custody,
@@ -123,7 +123,7 @@ export function hasEnoughCustodians(params: AttendedParameters, tokens: readonly
 
 export const DISTINCT_PARTICIPANTS = 'everyone has one role and one name, and each signer a key of their own';
 
-/** Whether nobody has two roles, unless that is on record. Such a person would observe themselves. */
+/** Whether nobody has two roles, except as `signersHoldCards` allows. Such a person would be their own observer. */
 export function hasDistinctParticipants({
   people: { operator, observers, signersHoldCards },
   custody: { custodians },

@@ -1,8 +1,8 @@
 /**
- * A ceremony as data (docs/operate/ceremonies.md): steps with roles, what must be done before, and what must hold
- * afterwards. run/execute.ts executes a plan, lint.ts checks it, `describePlan` and script/script.ts print it, and
- * transcript/verify.ts checks its transcript. So a step's conditions are pure functions of what was read back, which
- * anybody with the transcript can repeat.
+ * A ceremony as data (docs/operate/ceremonies.md): steps with roles, dependencies and postconditions.
+ * run/execute.ts executes a plan, lint.ts checks it, `describePlan` and script/script.ts print it, and
+ * transcript/verify.ts checks its transcript. Postconditions are pure functions of a step's facts (the values that
+ * it read back), so anybody with the transcript can check them again.
  */
 
 import type { KeySpec } from '#hsm/config';
@@ -35,8 +35,8 @@ export interface Confirmation extends ScriptTopic {
   readonly by: Role;
   readonly statement: string;
   /**
-   * Returns what the step read, for people to compare. If this is set, they confirm after the program has
-   * shown it. Otherwise they confirm before the step.
+   * Formats the step's facts for people to compare. If this is set, they confirm after the program has shown that
+   * text. Otherwise they confirm before the step.
    * @param exceptions descriptions of the exceptions recorded so far
    */
   readonly shows?: (facts: Facts, exceptions: readonly string[]) => string;
@@ -47,8 +47,8 @@ export interface SpokenDigest extends ScriptTopic {
   readonly what: string;
   readonly digest: (facts: Facts) => Id;
   /**
-   * Observers compare with words that they brought on paper. A wrong program or release would still match the
-   * screen.
+   * Observers compare with words that they brought on paper, because a wrong program or release would still match
+   * its own words on the screen.
    */
   readonly onPaper?: true;
 }
@@ -57,7 +57,7 @@ export interface SpokenDigest extends ScriptTopic {
 export const digestConfirmation = ({ what, onPaper }: SpokenDigest): string =>
   `the 24 words of ${what} that were read aloud are the ones shown${onPaper ? ', and the ones on the paper that I brought' : ''}`;
 
-/** @typeParam Workspace what the steps work on: folders and tokens */
+/** @typeParam Workspace the folders and tokens that the steps work on */
 export interface Step<Workspace> {
   /** The step's id, unique in its plan. */
   readonly id: string;
@@ -72,20 +72,20 @@ export interface Step<Workspace> {
   readonly dependsOn: readonly string[];
   readonly confirm?: readonly Confirmation[];
   /**
-   * What the step creates, such as "node-1: holdfast-identity" or "fleet-entry.json". No two steps of a plan
-   * create the same.
+   * The things that the step creates, such as "node-1: holdfast-identity" or "fleet-entry.json". No two steps of a
+   * plan create the same thing.
    */
   readonly creates?: readonly string[];
   /**
-   * The name of a token, if the step needs nothing but that token. The check before the ceremony then tries
-   * the step on a new token.
+   * The token that this step uses, set only if the step needs nothing else. The check before the ceremony tries
+   * such steps on a new token.
    */
   readonly worksOn?: string;
-  /** The key that the step makes in that token. */
+  /** The key that the step generates in the token `worksOn`. */
   readonly makesKey?: KeySpec;
   /** Describes the step's result, if that depends on the token and is not fixed by the plan. */
   readonly outcome?: (facts: Facts) => string;
-  /** The token on which this step tries misuse. */
+  /** The token on which this step tries operations that must be refused. */
   readonly misuseTarget?: string;
   /** If the step gives a node a spare: the names of the node and of the two tokens. */
   readonly certifies?: { readonly node: string; readonly certifier: string; readonly spare: string };
@@ -93,25 +93,23 @@ export interface Step<Workspace> {
   readonly preview?: () => Promise<Facts>;
   /** Performs the step. It is absent if the step only reads. */
   readonly execute?: (workspace: Workspace, recorded: RecordedFacts) => Promise<void>;
-  /** Returns what really exists; undefined if the step was not done. It changes nothing. */
+  /** Reads the step's actual result, without changing anything. Returns undefined if the step has not been done. */
   readonly readBack: (workspace: Workspace, recorded: RecordedFacts) => Promise<Facts | undefined>;
   readonly postconditions: readonly Condition[];
   readonly readAloud?: readonly SpokenDigest[];
-  /** Operator and observers sign the transcript up to here. They always sign its end. */
+  /** Operator and observers sign the transcript after this step. They always sign it at the end. */
   readonly sign?: true;
 }
 
 export interface Plan<Workspace> {
   readonly name: string;
   readonly title: string;
-  /**
-   * Absent in a plan for development, which runs unattended and nobody signs.
-   */
+  /** Absent in a development plan, which runs unattended and is not signed. */
   readonly participants?: Participants;
-  /** Every choice that was made beforehand, so that the plan can be made again from its transcript. */
+  /** The ceremony's input parameters, from which a verifier of the transcript rebuilds the plan. */
   readonly parameters: Facts;
   readonly steps: readonly Step<Workspace>[];
-  /** What to do with the results, file by file. */
+  /** Instructions on what to do with each resulting file. */
   readonly nextSteps?: readonly string[];
 }
 

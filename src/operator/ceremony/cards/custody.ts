@@ -28,7 +28,7 @@ export const HANDOVER = 'custody/handover';
 const nameOf = ({ token, pin }: Pick<PinId, 'token' | 'pin'>): string => `${token} ${pin}`;
 
 interface CustodyParameters extends AttendedParameters {
-  /** Maps an existing token to the earlier ceremony that its cards name, if they name one of their own. */
+  /** For each existing token whose cards come from an earlier ceremony: that ceremony's name. */
   readonly earlier: Readonly<Record<string, string>>;
   /**
    * Returns the recorded facts of the step that hands out the cards, or undefined if it is not recorded yet.
@@ -36,7 +36,7 @@ interface CustodyParameters extends AttendedParameters {
   readonly handover: () => Facts | undefined;
   /** Folders with the encrypted shares of existing tokens (share-files.ts). */
   readonly shares?: readonly string[] | undefined;
-  /** Where custodians who attend remotely give their cards. */
+  /** The socket at which custodians who attend remotely give their cards. */
   readonly socket?: string | undefined;
 }
 
@@ -78,10 +78,10 @@ export class Custody {
   }
 
   /**
-   * Generates the PINs, splits them, and hands out the cards. An interruption loses nothing, because no token
-   * has these PINs yet, and new ones are made.
-   * @param unchangeable the user's PINs that cannot be replaced, by token
-   * @param officers the same for the security officer's
+   * Generates the PINs, splits them, and hands out the cards. An interruption loses nothing, because no token has
+   * these PINs yet, and the next run makes new ones.
+   * @param unchangeable the user PINs that cannot be replaced, by token
+   * @param officers the security officer PINs that cannot be replaced, by token
    */
   async distribute(
     unchangeable: ReadonlyMap<string, Secret<string>> = new Map(),
@@ -111,7 +111,7 @@ export class Custody {
     };
   }
 
-  /** Returns the facts of `distribute`, if it ran in this process. */
+  /** Returns what `distribute` recorded (such as the threshold), or undefined if it has not run in this process. */
   distribution(): Facts | undefined {
     return this.#distribution;
   }
@@ -148,7 +148,7 @@ export class Custody {
 
   /**
    * Restores the PINs of tokens from their cards.
-   * @param tokens those of one role, or else of one ceremony
+   * @param tokens must all belong to one role or, if they have none, to one ceremony
    */
   async #restore(tokens: readonly string[]): Promise<string[]> {
     const { threshold } = this.#params.custody;
@@ -189,7 +189,7 @@ export class Custody {
     return [...collected.keys()];
   }
 
-  /** Returns a PIN from memory. Asks the custodians if an earlier process made it. */
+  /** Returns a PIN from memory, or asks the custodians for their cards if an earlier process generated it. */
   async pin(token: string, pin: PinKind): Promise<Secret<string>> {
     if (!this.#pins.has(nameOf({ token, pin }))) {
       const brought = await this.restorePins(
@@ -216,7 +216,9 @@ export class Custody {
     return tokens.flatMap((token) => KINDS.map((pin) => ({ ceremony: this.#ceremonyOf(token), token, pin })));
   }
 
-  /** Writes the files of the roles' shares, and gives out all cards. @returns who took what */
+  /**
+   * Writes the roles' share files, and hands out all cards. @returns the record of which custodian took which cards
+   */
   async #handOut(shares: readonly Share[]): Promise<Facts> {
     const { custodians, roles = [], inOneTurn } = this.#params.custody;
     const made = await Promise.all(roles.map((role) => custodyOfRole(role, shares, this.#random)));
@@ -263,7 +265,7 @@ export class Custody {
 
   /**
    * Hands one custodian their cards, and has them read their copy back before the files are removed.
-   * @returns what they took, by the key of each file
+   * @returns the record of each file that they took, by `CardsFile.key`
    */
   async #handOver(
     { name, recipient }: Custodian,
@@ -295,9 +297,9 @@ export class Custody {
   }
 
   /**
-   * Reads the cards of tokens that are opened here. A custodian has one file for all tokens of a ceremony.
-   * @throws `malformed` for a card from another split of the PIN, which would open nothing, or from somebody
-   *   who never got one
+   * Parses the cards for the given tokens. A custodian has one file for all tokens of a ceremony.
+   * @throws `malformed` for a card from another split of the PIN, which would open nothing, or from somebody who is
+   *   not a custodian
    */
   #read(text: string, tokens: readonly string[]): Share[] {
     const shares = readCards(text).filter(({ token }) => tokens.includes(token));
@@ -333,10 +335,10 @@ export class Custody {
   }
 }
 
-// Turns the shares of a ceremony into one card for each custodian and role, and a file for each token.
+// The shares of one role, packaged as one card for each custodian and one share file for each token.
 
 interface RoleCustody {
-  /** The new cards. A custodian whom the role names with a recipient has one already. */
+  /** The new cards. A custodian who is listed in the role's `recipients` has a card already, and gets none. */
   readonly cards: readonly {
     readonly custodian: string;
     readonly role: string;

@@ -1,6 +1,6 @@
 /**
- * Gives a token of an unfinished ceremony other PINs. The card for a role only decrypts shares, so the custodians
- * keep their cards, and only TOKEN.shares.json changes.
+ * Replaces the PINs of a token during an unfinished ceremony. A role's card only holds a key that decrypts shares,
+ * so the custodians keep their cards, and only TOKEN.shares.json changes.
  */
 import { identityToRecipient } from 'age-encryption';
 import type { PinId, Share } from '#hsm/config';
@@ -19,14 +19,14 @@ import { splitPin } from './split.ts';
 export type Pins = Readonly<Record<PinId['pin'], Secret<string>>>;
 
 /**
- * Returns the path of one version of a share file. All versions are kept, because an earlier one opens a token that
- * was given up.
+ * Returns the path of one version of a share file. All versions are kept, because an earlier one still opens a
+ * token that was abandoned.
  */
 const versionPath = (digest: string): string[] => ['share-versions', `${digest}.json`];
 
 /**
  * Splits the PINs, and stores their shares beside the active ones. `useShareFiles` activates them.
- * @returns the facts of the handover that change
+ * @returns the updated fields of the card handover's record
  */
 export async function prepareShares(
   pinsByToken: ReadonlyMap<string, Pins>,
@@ -63,7 +63,7 @@ function keepVersion(folder: Folder, text: string): string {
 
 /**
  * Activates the recorded versions of the share files. It is safe to repeat.
- * @param digests those on record, by token
+ * @param digests the share files' digests from the transcript, by token
  */
 export function useShareFiles(folder: Folder, digests: Facts): void {
   for (const [token, digest] of Object.entries(digests)) {
@@ -74,8 +74,8 @@ export function useShareFiles(folder: Folder, digests: Facts): void {
 }
 
 /**
- * Reads each custodian's recipient from their card. The share files are not signed yet, so an operator who put keys
- * of their own into them would otherwise get the new PINs.
+ * Derives each custodian's age recipient from their card, instead of trusting the share files. Those are not signed
+ * yet, so an operator could put their own keys into them, and would get the new PINs.
  */
 async function recipientsOnCards(
   role: CustodyRole,

@@ -7,15 +7,15 @@ import { codeOf } from './split.ts';
 
 /** One file of a handover, which its custodian must read back. */
 export interface ReadBack {
-  /** The role of the card, if it is one for a role. */
+  /** The role's name, if the file is a card for a role. */
   readonly role: string | undefined;
-  /** The PINs whose cards the file has. A card for a role stands for all of them. */
+  /** The PINs whose cards are in the file. A single card for a role covers all of them. */
   readonly wanted: readonly PinId[];
   /** @throws `malformed` unless the text has every card of the file */
   readonly accept: (text: string) => Promise<void>;
 }
 
-/** Returns what identifies each card in a text, whether that was typed, scanned or read from a file. */
+/** Extracts the secret of each card in a string, whether it was typed, scanned or read from a file. */
 const secretsOn = (text: string): string[] =>
   splitCards(text).flatMap((card) => identityOn(card)?.reveal() ?? readCards(card).map(codeOf));
 

@@ -6,9 +6,9 @@ import { openUnlockSocket, type PinId, ShareCollector, type UnlockState } from '
 import type { HoldfastError, Secret } from '#protocol/base';
 
 /**
- * Collects shares at a socket until they give the PIN.
- * @param custodians in the order of their shares. A typed code has no name, so its number says whose it is.
- * @returns the PIN, and whose cards gave it
+ * Collects shares at a socket until there are enough to restore the PIN.
+ * @param custodians in the order of their shares. A typed code has no name, so its index identifies its owner.
+ * @returns the PIN, and the custodians whose shares were used
  */
 export async function collectRemotely(
   wanted: PinId,

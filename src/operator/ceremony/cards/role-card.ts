@@ -1,7 +1,7 @@
 /**
- * A custodian's card for a role (docs/spec/formats.md, "Card for a role"). It holds a private key, to which the
- * custodian's shares of all PINs of that role are encrypted (share-files.ts). So one card serves many tokens,
- * also later ones, and a node still gets shares of its own PIN only.
+ * A custodian's card for a role, which is a group of tokens (docs/spec/formats.md, "Card for a role"). It holds a
+ * private key, to which the custodian's shares of all PINs of that role are encrypted (share-files.ts). So one card
+ * serves many tokens, including later ones, and a node still gets only shares of its own PIN.
  */
 import { bech32, bech32m } from '@scure/base';
 import { codeOn, PREFIX } from '#hsm/config';

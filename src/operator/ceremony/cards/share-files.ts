@@ -37,7 +37,8 @@ export function readShareFiles(folders: readonly string[]): ShareFile[] {
 }
 
 /**
- * Replaces the cards for roles in a string by the cards of the shares that they open. Other cards stay.
+ * Decrypts the shares that any role cards in `text` open, and returns them as cards. Other cards are passed
+ * through.
  * @param text cards, or the code on one
  * @throws `missing` if no folder has the shares; `malformed` if the cards open none of them
  */

@@ -14,7 +14,7 @@ import {
 } from '#hsm/config';
 import { concatBytes, fail, type Random, Secret, utf8 } from '#protocol/base';
 
-/** The most shares of one PIN. It is more custodians than anybody brings into one room. */
+/** The maximum number of shares of one PIN: more custodians than anybody would bring into one room. */
 const SHARES_MAX = 16;
 
 /**

@@ -23,8 +23,8 @@ export const readUnlockState = (path: string): Promise<UnlockState> => exchange(
 
 /**
  * Gives a share.
- * @param announced how the custodian was told that the host will store the PIN, if at all
- * @returns the state of the unlock socket after it
+ * @param announced the way of storing the PIN on the host that the custodian was told about, if any
+ * @returns the unlock socket's state afterwards
  * @throws the reason why the share was refused, or as `readUnlockState`
  */
 export const giveShare = (

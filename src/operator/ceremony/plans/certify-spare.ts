@@ -1,4 +1,7 @@
-/** A site in TPM custody certifies the token that propose-spare.ts made, once that has waited in the log. */
+/**
+ * The ceremony in which a site in TPM custody certifies the spare that propose-spare.ts made, once the proposal has
+ * waited in the log.
+ */
 import { changeId, spareChange } from '#protocol/attestation';
 import { fromBase64url } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';

@@ -44,7 +44,7 @@ const shape = v.strictObject({
        * themselves after a few wrong tries at that PIN.
        */
       securityOfficer: v.picklist(['cards', 'elsewhere']),
-      /** The age recipient of a machine that gets the PIN, as in release-signing. */
+      /** The age recipient of a machine that also gets the PIN, to countersign from a timer. */
       machine: v.optional(ageRecipient),
     }),
     1,
@@ -85,8 +85,8 @@ function custodiansIn({ custody, former }: ChangeCustody): Custodian[] {
 }
 
 /**
- * Builds the steps that give a machine a token's PIN. No machine alone may sign code, entries or roots, or open
- * shares.
+ * Builds the steps that give a machine a token's PIN. Only the countersigning token qualifies: no machine alone may
+ * sign code, entries or roots, or decrypt shares.
  */
 function machineSteps(name: string, recipient: string): Step<CeremonyWorkspace>[] {
   const id = `${name}/countersigns`;

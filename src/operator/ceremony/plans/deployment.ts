@@ -86,8 +86,8 @@ const bindingOf = (params: DeploymentParameters, recorded: RecordedFacts): Bindi
 });
 
 /**
- * Returns the fleets for which the root demands TPM custody. It does so if the hosts attest that for every token
- * and spare.
+ * Returns the fleets for which the root is to require TPM custody. It does so if the hosts attest TPM custody for
+ * every token and spare, with no residual access and the full waiting time.
  */
 function demandedCustody(params: DeploymentParameters, recorded: RecordedFacts): string[] | undefined {
   const tokens = [...params.nodes, ...params.spares];
@@ -146,8 +146,8 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     closingStep(idsOf(making)),
   ];
   const checklists: Checklist[] = [
-    // No checklist includes the confirmation of the card handover, because after an interruption the handover
-    // takes place on another day.
+    // No checklist includes the confirmation of the card handover, because after an interruption the handover may
+    // be repeated on another day.
     {
       id: 'checklist/room',
       title: 'look at the room and the machine',
@@ -174,7 +174,7 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     title: `A release key, ${root ? 'a root, ' : ''}${nodes.length} nodes and ${spares.length} spares: ${params.ceremony}`,
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
-    // Use checklists only with a root. Without one, the plan must stay that of earlier releases, so that
+    // Use checklists only with a root. Without one, the plan must stay the same as in earlier releases, so that
     // their transcripts and scripted answers still match.
     steps: root ? checklists.reduce(withChecklist, steps) : steps,
   };

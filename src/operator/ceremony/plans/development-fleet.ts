@@ -48,8 +48,8 @@ export function developmentFleet(value: unknown): Plan<DevelopmentFolder & Token
 }
 
 /**
- * Builds the steps for a node's token. Other modules allow more misuse than SoftHSM, but nobody is here to record
- * an exception, and the entry claims nothing.
+ * Builds the steps for a node's token. Modules other than SoftHSM allow more misuse. That is only recorded, because
+ * nobody attends to approve an exception, and a development entry promises no security.
  */
 function tokenSteps({ name, module }: DevelopmentNode, pages: number): Step<TokenWorkspace>[] {
   const steps = [developmentTokenStep(name), ...nodeTokenSteps(name, { pages })];

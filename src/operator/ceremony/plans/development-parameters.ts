@@ -36,7 +36,9 @@ export const developmentParameters = v.strictObject({
   accountsPort: port,
   /** Port of the web client; older fleets have none. */
   vaultPagePort: v.exactOptional(port),
-  /** Ports of the log's witness and of the cosigner. Only if the fleet's keys come over the air. */
+  /**
+   * Ports of the log's witness and of the cosigner. Only set if clients fetch the fleet's keys from a public log.
+   */
   overTheAir: v.exactOptional(
     v.strictObject({ witnessPort: port, operatorPort: port, thirdPartyPort: port }),
   ),

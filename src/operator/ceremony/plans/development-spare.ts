@@ -1,6 +1,6 @@
 /**
- * The steps of prepare-spare and replace-node without people, for a development fleet, whose PINs are in
- * files. Each ceremony has the folder of the spare that it makes.
+ * Runs the steps of prepare-spare and replace-node unattended, for a development fleet, whose PINs are in files.
+ * Each ceremony uses the folder of the spare that it makes.
  */
 
 import { parseEntry } from '#protocol/fleet';

@@ -56,8 +56,8 @@ export const fleetParameters = {
   validFrom: second,
   validUntil: second,
   /**
-   * Measurements of the code that nodes may run. Without any, all code is allowed until an entry over the
-   * air names some.
+   * Measurements of the code that nodes may run. If there are none, any code is allowed until an entry in the
+   * public log lists some.
    */
   measurements: v.optional(
     v.list(
@@ -122,7 +122,7 @@ function firstFleet(value: unknown): Plan<CeremonyWorkspace> {
   };
 }
 
-/** Makes the keys in the nodes' tokens, the certificate requests and the entry. */
+/** Builds the steps that make the keys in the nodes' tokens, the certificate requests and the fleet entry. */
 export function fleetSteps(params: v.Output<typeof parameters>): Step<CeremonyWorkspace>[] {
   const names = namesIn(params.nodes);
   return [

@@ -1,7 +1,7 @@
 /**
- * Moves a site's tokens from custodians' cards to TPM custody (docs/operate/tpm-custody.md). An agent seals
- * the old and the new PINs before it changes one. So wherever this stops, the cards open the token, or the
- * agent does.
+ * Moves a site's tokens from custodians' cards to TPM custody (docs/operate/tpm-custody.md). An agent seals the old
+ * and the new PINs before it changes one. So after any interruption, either the cards or the agent can open the
+ * token.
  */
 import { applianceLocation, type PinId } from '#hsm/config';
 import { HoldfastError, propertiesOf } from '#protocol/base';

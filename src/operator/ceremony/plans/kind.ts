@@ -1,6 +1,4 @@
-/**
- * Defines a kind of ceremony: how to make its plan from parameters, and its outcome from what was read back.
- */
+/** Defines a kind of ceremony: how to build its plan from parameters, and its outcome from the recorded facts. */
 
 import type { TokenLocation } from '#hsm/config';
 import type { FleetEntry, PublishedSuccession } from '#protocol/fleet';
@@ -12,12 +10,12 @@ import type { TemplateOptions } from './templates.ts';
 
 /** The results that can be derived from a transcript alone. */
 export interface Outcome {
-  /** Texts by their file name in the ceremony's folder. */
+  /** The contents of the derived files, by their names in the ceremony's folder. */
   readonly files: Readonly<Record<string, string>>;
   readonly entry?: FleetEntry;
-  /** The succession for the next entry, if a node got a spare. */
+  /** The node's succession (its chain of tokens) for the next entry, if the node got a spare. */
   readonly succession?: PublishedSuccession;
-  /** The same, if the nodes of a new fleet got their spares with it, or several spares took over. */
+  /** Several successions, if the nodes of a new fleet got their spares with it, or several spares took over. */
   readonly successions?: readonly PublishedSuccession[];
   readonly custody?: readonly TpmCustody[];
   readonly proposedSpare?: ProposedSpare;
@@ -41,12 +39,9 @@ interface AttendedKind {
   readonly parse: (parameters: unknown) => AttendedParameters;
   /** Returns the locations of the ceremony's tokens, by label. */
   readonly locations: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
-  /**
-   * Maps the label of an existing token to the earlier ceremony that its cards name, if they name one of
-   * their own.
-   */
+  /** For each existing token whose cards come from an earlier ceremony: that ceremony's name, by token label. */
   readonly cards?: (parameters: unknown) => Readonly<Record<string, string>>;
-  /** Returns warnings about later options that these parameters rule out. */
+  /** Returns warnings about what these parameters will make impossible later. */
   readonly warnings?: (parameters: unknown) => string[];
   /**
    * Only for a ceremony that replaces PINs: returns who has the old cards, and by token label the ceremony
@@ -58,8 +53,8 @@ interface AttendedKind {
   /** A template for the parameters, unless they come from a deployment file. */
   readonly template?: (options: TemplateOptions) => unknown;
   /**
-   * For a rehearsal: makes what the ceremony expects to find in its folder. @returns the parameters that name
-   * it
+   * For a rehearsal: creates what the ceremony expects to find in its folder.
+   * @returns the parameters, updated to refer to those things
    */
   readonly prepare?: (
     folder: string,

@@ -14,10 +14,7 @@ export interface RootPlan {
   /** UTC with seconds: 2030-01-01T00:00:00Z. */
   readonly expires: string;
   readonly namespace: string;
-  /**
-   * The Ed25519 public keys of both sides, 32 bytes each. `threshold` is how many of them must sign the next
-   * root.
-   */
+  /** The Ed25519 root keys of operator and witness, 32 bytes each. `threshold` of them must sign the next root. */
   readonly operatorRootKeys: readonly Uint8Array[];
   readonly witnessRootKeys: readonly Uint8Array[];
   readonly threshold: number;
@@ -27,13 +24,15 @@ export interface RootPlan {
   readonly witness: string;
   readonly operator: string;
   readonly cosigners: readonly string[];
-  /** Whether a registration needs a majority of them. Roots of earlier releases have no such threshold. */
+  /** Whether a registration needs a majority of the cosigners. Roots of earlier releases have no such threshold. */
   readonly cosignerMajority?: boolean | undefined;
   readonly cosignerUrls?: Root['cosignerUrls'] | undefined;
   readonly operatorRunsLog?: boolean | undefined;
   /** By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
-  /** See `Root.custody`. */
+  /**
+   * If set, the ids of the only fleets that may take registrations. They must be in TPM custody (`Root.custody`).
+   */
   readonly custody?: readonly string[] | undefined;
   readonly standby?: StandbyWitness | undefined;
 }
@@ -88,7 +87,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
   return root.signedBytes;
 }
 
-/** Warns of a root for which one of several cosigners is enough, in parameters that people write by hand. */
+/** Warns if hand-written parameters give a root in which any one of several cosigners is enough. */
 export const thresholdWarnings = (cosigners: readonly unknown[], cosignerMajority = false): string[] =>
   cosigners.length > 1 && !cosignerMajority
     ? [

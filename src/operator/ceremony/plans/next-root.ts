@@ -135,7 +135,7 @@ function rootOf(params: NextRoot, recorded: RecordedFacts): string {
   ]);
 }
 
-/** Reads back a key that one of the two roots names. */
+/** Builds the step that reads back a token's root key, which the previous or the next root must name. */
 function existingKeyStep(name: string, { before }: NextRoot, next: Root): Step<CeremonyWorkspace> {
   const named = [...parseRoot(before).keys.values(), ...next.keys.values()].map(toBase64url);
   return {

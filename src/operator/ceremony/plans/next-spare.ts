@@ -1,4 +1,4 @@
-/** A successor that took over without a spare (take-over.ts) makes and certifies one. Its node keeps running. */
+/** The ceremony in which a token that took over without a spare (take-over.ts) gets one. Its node keeps running. */
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';

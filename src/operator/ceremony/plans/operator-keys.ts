@@ -55,7 +55,7 @@ const rootKeys = {
   standby: v.optional(standbyWitnessSchema),
 };
 
-/** What is known of the first root before there is a fleet. */
+/** The parameters of the first root that are known before there is a fleet. */
 export const firstRoot = v.strictObject({ ...rootSettings, ...rootKeys });
 export type FirstRoot = v.Output<typeof firstRoot>;
 
@@ -74,7 +74,9 @@ export const rootTokensIn = ({ tokens }: FirstRoot): NamedToken[] => [
   tokens.operator,
 ];
 
-/** Lists the partners' keys as their offers spell them, so that an observer can compare. */
+/**
+ * Lists the keys of the witness, cosigners and standby witness as in their offer files, for an observer to compare.
+ */
 export const partnerKeyLines = ({
   witness,
   log,
@@ -131,7 +133,10 @@ export function rootOf(params: FirstRoot, custodyOf: CustodyOf, recorded: Record
   ]);
 }
 
-/** Makes the three keys in tokens that are initialised, and signs. */
+/**
+ * Returns the steps that generate the root, entry and operator keys in already initialised tokens, and then sign
+ * and write the first root.
+ */
 export function firstRootSteps(params: FirstRoot, custodyOf: CustodyOf): Step<CeremonyWorkspace>[] {
   const { root, operator } = params.tokens;
   const names = namesIn(rootTokensIn(params));

@@ -1,5 +1,5 @@
 /**
- * A site makes the spare of its node's first token, which certifies it. The node keeps running, and then
+ * The ceremony that makes a spare for a node's first token, which certifies it. The node keeps running, and then
  * copies its shares for the spare. Later spares are made by replace-node.ts and next-spare.ts.
  */
 
@@ -75,7 +75,7 @@ function sparePlanOf({ entry, node, spare, pages, accounts }: v.Output<typeof pa
   };
 }
 
-/** Makes the spare's token with PINs of the custodians, and certifies it. */
+/** Builds the steps that initialise the spare's token with PINs that the custodians share, and certify it. */
 export function attendedSpareSteps(
   params: AttendedParameters & { readonly spare: NamedToken; readonly entry: string },
   plan: SparePlan,
@@ -84,7 +84,10 @@ export function attendedSpareSteps(
   return newTokenSteps(params, spareSteps(plan, binding));
 }
 
-/** Initialises the spare's token. `filling` runs once the custodians have shown that their cards open it. */
+/**
+ * Builds the steps that initialise the spare's token. The steps in `filling` run once the custodians have shown
+ * that their cards open it.
+ */
 export function newTokenSteps(
   params: AttendedParameters & { readonly spare: NamedToken },
   filling: readonly Step<CeremonyWorkspace>[],

@@ -23,7 +23,7 @@ const parse = parametersParser(
       ...spareParameters,
       /** The identity key of the site's active token. */
       certifier: v.string(),
-      /** The sealing key of the spare that it is to replace, if any. */
+      /** The sealing key of the spare that the new token is to replace, if any. */
       replaces: v.optional(v.string()),
     }),
     v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),

@@ -25,7 +25,7 @@ interface Purpose {
   /** The kind of the key, and its label in the token. */
   readonly spec: KeySpec;
   readonly vkeyType: VkeyType;
-  /** Completes "the key ...". */
+  /** The key's purpose, phrased to follow the words "the key". */
   readonly description: string;
 }
 

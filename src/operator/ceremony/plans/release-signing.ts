@@ -1,11 +1,10 @@
 /**
- * Makes signing keys in tokens of their own, and signs releases with them. It has three variants:
+ * Makes signing keys in dedicated tokens, and signs releases with them. It has three variants:
  * - make keys, for releases of the code, fleet entries, or the operator's countersignatures;
- * - make keys, and sign a release with those for code;
+ * - make keys, and sign a release with the code-signing keys among them;
  * - sign a later release, with keys of an earlier ceremony. Custodians open their tokens with their cards.
- *
- * It also makes a witness's token, for the custody of its PIN. "holdfast witness setup" then makes the keys
- * of log and witness in it, with their record.
+ * It can also initialise a witness's token, so that custodians share its PIN. "holdfast witness setup" then makes
+ * the keys of log and witness in that token, and records them.
  */
 
 import { join } from 'node:path';
@@ -237,7 +236,7 @@ export const releaseSigningKind: CeremonyKind = {
 };
 
 /**
- * Makes the keys in an earlier ceremony, whose tokens are next to the folder `before`.
+ * Rehearses the earlier ceremony that makes the keys. Its tokens are next to its folder, `before`.
  * @returns the tokens with their vkeys
  */
 async function rehearseEarlierKeys(

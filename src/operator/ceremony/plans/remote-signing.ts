@@ -1,7 +1,7 @@
 /**
- * Signs a release while nobody meets. Observers have signed that they built it, and custodians give their
- * cards over SSH. So the operator alone signs the transcript, and everything in it except the observers'
- * signatures rests on the operator's word.
+ * Signs a release without a meeting. Observers have signed statements that they built it, and custodians give their
+ * cards over SSH. So only the operator signs the transcript, and everything in it except the observers' signatures
+ * depends on trusting the operator.
  */
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';

@@ -1,6 +1,6 @@
 /**
- * A node's spare becomes its token, and makes and certifies its own spare. If the old token still works, the
- * ceremony first opens every share in the successor, and at the end destroys the old keys.
+ * The ceremony in which a node's spare becomes its active token, and certifies a new spare. If the old token still
+ * works, the ceremony first tests that the successor decrypts every share, and at the end destroys the old keys.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

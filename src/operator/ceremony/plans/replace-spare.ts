@@ -1,6 +1,6 @@
 /**
- * A site whose custodians have its PINs withdraws its spare, and makes another. The node keeps running. In TPM
- * custody, propose-spare.ts and certify-spare.ts do this.
+ * The ceremony that withdraws a site's spare and makes another, if custodians have the site's PINs. The node keeps
+ * running. In TPM custody, propose-spare.ts and certify-spare.ts do this.
  */
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';

@@ -42,7 +42,7 @@ const shape = v.strictObject({
   entry: entryLine,
   fleet: v.pipe(v.string(), v.check(isId, 'expected the id of the fleet, 64 hex digits')),
   nodes: v.list(v.strictObject({ ...existingNode.entries, spare: v.optional(existingToken) }), 1, 7),
-  /** For the next entry. */
+  /** `since` and `validUntil` are the start and end of the next entry's validity. */
   since: second,
   validUntil: second,
 });
@@ -160,8 +160,8 @@ function retireFleet(value: unknown): Plan<CeremonyWorkspace> {
 }
 
 /**
- * Makes a step refuse a token that has a spare. A pinned entry names no spares, so only the token knows of one that
- * the parameters leave out.
+ * Makes a step refuse a token that has a spare. A pinned entry lists no spares, so only the token itself can reveal
+ * a spare that the parameters leave out.
  */
 function refusingSpare(name: string, step: Step<TokenFolder>): Step<TokenFolder> {
   return {

@@ -1,6 +1,6 @@
 /**
- * The ceremony that retires a deployment's fleet. Unlike `retire-fleet`, it records how many keys were left,
- * skips lost tokens, and makes no entry: `holdfast deploy` derives those.
+ * The ceremony that retires a deployment's fleet. Unlike `retire-fleet`, it records how many users' keys were left
+ * in the fleet, skips lost tokens, and makes no fleet entry: `holdfast deploy` derives the entries.
  */
 import { fail } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';

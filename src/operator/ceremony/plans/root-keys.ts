@@ -1,8 +1,8 @@
 /**
  * Makes the root keys of operator and witness, and the first `root.json`, which both sides sign
- * (docs/spec/transparency.md, "Roots"). They share one ceremony and one room, but each side has its own
- * custodians, so neither can sign for the other. Each side has made the other keys in the root before
- * (release-signing), and they are compared here.
+ * (docs/spec/transparency.md, "Roots"). They share one ceremony and one room, but each side has its own custodians,
+ * so neither can sign for the other. The root's other keys were made earlier by each side (release-signing), and
+ * are compared here.
  */
 
 import { location } from '#hsm/config';

@@ -1,6 +1,6 @@
 /**
- * The spares of one or more sites become their nodes' tokens. That needs no blank token: next spares come later
- * (next-spare.ts, or in TPM custody propose-spare.ts).
+ * The ceremony in which the spares of one or more sites become their nodes' active tokens. It needs no blank token,
+ * because new spares are made later (next-spare.ts, or in TPM custody propose-spare.ts).
  */
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';

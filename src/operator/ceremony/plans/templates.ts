@@ -14,7 +14,7 @@ import { FILL_IN } from './parameters.ts';
 
 export interface TemplateOptions {
   readonly nodes: number;
-  /** Uses SoftHSM instead of HSMs. The tokens are then filled in, and protect nothing. */
+  /** Uses SoftHSM instead of HSMs. The token locations are then prefilled, and the tokens protect nothing. */
   readonly softhsm: boolean;
   /** The start of the validity, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -23,8 +23,8 @@ export interface TemplateOptions {
 export const placeholder = (what: string): string => `${FILL_IN}: ${what}`;
 
 /**
- * One operator, two observers, and three custodians of whom two are needed. This is the smallest group that
- * shows all parts.
+ * The participants in a template: one operator, two observers, and three custodians of whom two are needed. This is
+ * the smallest group that shows every option.
  */
 export function participantsTemplate(): Record<string, unknown> {
   const signer = {
@@ -236,7 +236,7 @@ function exampleRoot(): string {
   return serialiseRoot(bytes, []);
 }
 
-/** Builds an example succession: a spare for the first node of `exampleEntry`, whose identity key is 2. */
+/** Builds an example succession: a spare for the first node of `exampleEntry`, whose private identity key is 2. */
 function exampleSuccession({ fleets }: FleetEntry): string {
   const { fleet, nodes } = fleets[0] as EntryFleet;
   const { id: node, sealingKey, token } = nodes[0] as EntryNode;

@@ -1,4 +1,6 @@
-/** Corrects the settings of an unfinished ceremony's tokens, in front of everybody (transcript/correction.ts). */
+/**
+ * Corrects the token settings of an unfinished ceremony, with all participants present (transcript/correction.ts).
+ */
 import { adoptedPinFile, generatePin } from '#hsm/config';
 import { Secret, systemRandom } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
@@ -27,7 +29,7 @@ import { CeremonySession } from './session.ts';
 import type { CeremonyWorkspace } from './workspace.ts';
 
 interface Sitting {
-  /** The plan with the new settings, which the workspace has too. */
+  /** The plan with the corrected settings. `workspace` must use the same settings. */
   readonly plan: Plan<never>;
   readonly params: AttendedParameters;
   readonly workspace: CeremonyWorkspace;
@@ -103,7 +105,7 @@ async function makePins(
   for (const token of tokens) {
     const format = kept.has(token) ? undefined : await workspace.pinFormat(token);
     const generate = (): Secret<string> => new Secret(generatePin(systemRandom, format));
-    // Keep the security officer's PIN of a token that awaits a PIN: it has accepted that PIN, and then
+    // Keep the security officer's PIN of a half-initialised token (`awaitsPin`): it has accepted that PIN, and then
     // refused the user's.
     const hasOfficer = !adopted.includes(token) && inspected[token]?.['awaitsPin'] === true;
     const officer = hasOfficer ? await workspace.custody.pin(token, 'security officer') : generate();

@@ -60,7 +60,7 @@ async function runUnattended(
   }
 }
 
-/** Collects what was done, by step. */
+/** Collects the commands and calls of each step. */
 class ActionLog {
   readonly #actions = new Map<string, string[]>();
   #step = '';

@@ -1,8 +1,8 @@
 /**
- * Executes a plan. Each step is confirmed, read back, done if its result is missing, read back again,
- * checked, compared, recorded and signed. So a recorded step is never repeated. If a step was interrupted
- * before it was recorded, reading back finds its result, and it is recorded as found. A step that is half
- * done refuses in `execute` or `readBack`. Nothing is ever replaced.
+ * Executes a plan. For each step, people confirm, and the step runs unless its result already exists. The result is
+ * then read back, checked, compared, recorded and signed. A recorded step is never repeated. If a step was
+ * interrupted before it was recorded, reading back finds its result, and it is recorded as found. A step that is
+ * half done throws in `execute` or `readBack`. Nothing is ever overwritten.
  */
 import { assert, fail, HoldfastError } from '#protocol/base';
 import { assertValidPlan } from '../lint.ts';
@@ -22,11 +22,11 @@ export interface Progress {
   readonly step: string;
   readonly title: string;
   readonly instructions?: string | undefined;
-  /** How many conditions hold, if the step was recorded now. */
+  /** How many of the step's conditions hold. Only set if the step was recorded in this run. */
   readonly checked?: number;
   /**
-   * `begun`: only reported if steps run one after the other. `kept`: recorded earlier. `found`: done earlier,
-   * recorded now.
+   * `begun`: started (only reported if steps run sequentially). `done`: performed and recorded in this run.
+   * `found`: performed earlier, and recorded now. `kept`: recorded earlier.
    */
   readonly status: 'begun' | 'done' | 'found' | 'kept';
   readonly number: number;

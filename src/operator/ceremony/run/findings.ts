@@ -6,7 +6,7 @@ import { fail, HoldfastError } from '#protocol/base';
 import { describe } from '../../report.ts';
 
 export interface Finding {
-  /** `incomplete`: something could not be tried, so the ceremony may still fail there. */
+  /** `incomplete`: something could not be tested in advance, so the ceremony may still fail at it. */
   readonly level: 'ok' | 'note' | 'incomplete' | 'error';
   readonly subject: string;
   readonly message: string;

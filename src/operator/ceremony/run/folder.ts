@@ -7,7 +7,7 @@ import { writeAtomically } from '#platform/system';
 import { utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 
-/** Called in a dry run for everything except PKCS#11 calls. */
+/** Called in a dry run for every action except PKCS#11 calls. */
 export type ActionListener = (action: string) => void;
 
 export class Folder {
@@ -25,7 +25,7 @@ export class Folder {
     return join(this.folder, ...parts);
   }
 
-  /** Writes a file completely or not at all, and to the disk: a token may depend on it in the next step. */
+  /** Writes a file atomically, and syncs it to the disk, because a token may depend on it in the next step. */
   write(parts: readonly string[], text: string | Uint8Array): void {
     writeAtomically(this.path(...parts), text);
     this.onAction?.(`write ${parts.join('/')}`);

@@ -35,7 +35,7 @@ export async function checkNewToken(subject: NewToken): Promise<void> {
   if (!isFound) return;
   const pinFile = resolve(folder, adopt.pinFile);
   checkPinFile(subject, pinFile);
-  // Take a lock, because two checks at once would remove each other's objects.
+  // Take a lock, because two concurrent checks would remove each other's temporary objects from the token.
   await withLockFile(`${pinFile}.lock`, () => checkWithLogin(subject, impossible));
 }
 
@@ -44,7 +44,7 @@ export async function checkWithoutLogin(subject: NewToken): Promise<Step<never>[
   const { token, findings, configured } = subject;
   const { ignoresPin, unfitForNode, lacksEd25519, labels } = await token.findProblems();
   if (ignoresPin) findings.refuse(ignoresPin);
-  // An adopted token is skipped here, because the probe reports the same after the login.
+  // Skip an adopted token (one that its vendor's tool initialised): the probe after the login reports the same.
   if (unfitForNode && isForNode(subject) && configured.adopt === undefined) findings.refuse(unfitForNode);
   checkOwnFiles(subject, labels);
   const impossible = stepsOn(subject).filter(({ makesKey }) => lacksEd25519 && makesKey?.kind === 'ed25519');
@@ -98,7 +98,7 @@ function checkPinFile({ configured, findings }: NewToken, file: string): void {
 
 async function checkWithLogin(subject: NewToken, impossible: readonly Step<never>[]): Promise<void> {
   const { token, findings, triesWrongPin } = subject;
-  // This is the first login. If the PIN is refused, the check ends here, and so uses only one try.
+  // This is the first login. If the PIN is refused, the check ends here, and so uses up only one PIN attempt.
   const vendorKeys = await token.clear();
   if (vendorKeys.length > 0)
     findings.add(

@@ -20,17 +20,16 @@ interface FoundToken {
   /** Whether the token is simulated. Undefined for an HSM behind an appliance. */
   readonly isSimulated: boolean | undefined;
   readonly host?: Enrolment;
-  /**
-   * The values that must differ between any two tokens of a ceremony, keyed by the name that an error gives
-   * them.
-   */
+  /** Values that must differ between any two tokens of a ceremony, keyed by their name in the error message. */
   readonly unique?: Readonly<Record<string, string | undefined>>;
 }
 
 export interface CheckOptions {
   readonly report?: (finding: Finding) => void;
   readonly triesWrongPin?: boolean | undefined;
-  /** In a ceremony that has begun: the tokens that must still be untouched. The others get no login. */
+  /**
+   * For a ceremony that has begun: the tokens that must still be untouched. The check logs in to no other token.
+   */
   readonly only?: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Rehearses a ceremony without people and HSMs. Everybody confirms, people's keys are made up, and every
- * token is a SoftHSM in the rehearsal's folder. All other code runs as in a real ceremony, and the result is
+ * Rehearses a ceremony without people and HSMs. All confirmations are automatic, people's keys are generated, and
+ * every token is a SoftHSM in the rehearsal's folder. All other code runs as in a real ceremony, and the result is
  * a valid transcript.
  */
 import { generateKeyPairSync } from 'node:crypto';
@@ -20,7 +20,7 @@ export class RehearsalPrompter implements Prompter {
   readonly #signers = new Map<string, Signer>();
   /** The cards that custodians got, by name. */
   readonly cardsOf = new Map<string, string>();
-  /** All cards that they got, also in earlier ceremonies. */
+  /** All cards that custodians got, including those of earlier ceremonies. */
   readonly #kept: { readonly name: string; readonly cards: string }[] = [];
 
   print(): void {

@@ -26,14 +26,14 @@ export interface CeremonyOptions {
   readonly kind: string;
   /** An absolute path. The folder gets the transcript and all public files. */
   readonly folder: string;
-  /** If the ceremony has begun, they must be those in its transcript. */
+  /** The ceremony's parameters. If it has begun, they must match those in its transcript. */
   readonly parameters: unknown;
-  /** Whether they correct those of the ceremony that has begun (correct.ts). */
+  /** Whether `parameters` are a correction of those of the unfinished ceremony (correct.ts). */
   readonly corrects?: boolean;
   readonly prompter: Prompter;
-  /** Folders with the encrypted shares of existing tokens, for cards of roles. */
+  /** Folders with the encrypted shares of existing tokens, which role cards decrypt. */
   readonly shares?: readonly string[] | undefined;
-  /** Where custodians who attend remotely give their cards. */
+  /** The socket at which custodians who attend remotely give their cards. */
   readonly socket?: string | undefined;
   readonly report?: (progress: Progress) => void;
   readonly onAction?: ActionListener;

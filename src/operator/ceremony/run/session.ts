@@ -18,7 +18,7 @@ export interface Exception {
   readonly text: string;
 }
 
-/** `confirmed`: whether they said yes. `exceptions`: what they reported before. */
+/** A person's answer: whether they said yes, and the exceptions that they reported before answering. */
 export interface Reply {
   readonly confirmed: boolean;
   readonly exceptions: readonly Exception[];
@@ -36,9 +36,9 @@ export interface Prompter {
   /** Gives the custodian files with cards. Unless they are encrypted, they are removed afterwards. */
   handOver(to: Person, files: readonly string[], encrypted: boolean): Promise<Reply>;
   /**
-   * Asks the custodian for their copy of cards that they have just been given, until it is right. Simulated
-   * people need not, because they keep the files themselves.
-   * @param originals the files that are about to be removed, and so are no copy
+   * Asks the custodian for their copy of the cards that they have just been given, until it matches. Simulated
+   * participants omit this, because they keep the files themselves.
+   * @param originals the files that are about to be removed, and so do not count as a copy
    */
   readBack?(from: Person, cards: ReadBack, originals: readonly string[]): Promise<void>;
   /**
@@ -68,7 +68,7 @@ export class CeremonySession {
     this.#transcript = transcript;
   }
 
-  /** Returns the exceptions on record, in words. */
+  /** Returns a description of each exception in the transcript. */
   exceptions(): string[] {
     return this.#transcript.lines
       .filter(({ step }) => step === EXCEPTION)

@@ -1,6 +1,6 @@
 /**
- * Tries a plan's steps in advance on a token whose PIN is known. It runs the plan's own steps and conditions,
- * on temporary objects, so the check cannot ask for less than the ceremony.
+ * Tries a plan's steps in advance on a token whose PIN is known. It runs the plan's own steps and conditions, on
+ * temporary objects, so the check is as strict as the ceremony.
  */
 import { NODE_KEYS, type TokenLocation } from '#hsm/config';
 import type { RemoteToken } from '#hsm/provisioning';
@@ -63,7 +63,7 @@ export async function runTrial(trial: Trial, skipped: readonly Step<never>[]): P
   const isFit = await tryProbe(trial, recorded);
   for (const step of steps) {
     const lacksEarlier = steps.some(({ id }) => step.dependsOn.includes(id) && !recorded.has(id));
-    // If the probe has failed, also skip the steps that make nothing: they use what the probe found missing.
+    // If the probe has failed, also skip the read-only steps: they use the features that the probe found missing.
     if (skipped.includes(step) || lacksEarlier || (!isFit && step.execute === undefined)) continue;
     await findings.attempt(async () => {
       await step.execute?.(workspace, recorded);

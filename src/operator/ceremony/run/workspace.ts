@@ -55,7 +55,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     this.#formerCustody = former;
   }
 
-  /** The PINs that this ceremony replaces. */
+  /** The custody of the old PINs that this ceremony replaces. */
   get formerCustody(): Custody {
     return this.#formerCustody ?? fail('alarm', 'the ceremony changes no custody');
   }
@@ -101,9 +101,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     return fitPinFormat(configured.pins, pinLengths as [number, number]);
   }
 
-  /**
-   * Returns the PINs that vendors' tools set and the ceremony cannot replace, by token. @throws `pin-refused`
-   */
+  /** Returns the PINs that were set with a vendor's tool and cannot be replaced, by token. @throws `pin-refused` */
   async unchangeablePins(tokens = Object.keys(this.#locations)): Promise<Map<string, Secret<string>>> {
     const unchangeable = new Map<string, Secret<string>>();
     for (const [token, configured] of Object.entries(this.#locations)) {
@@ -117,8 +115,8 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   }
 
   /**
-   * Gives a token that its vendor's tool initialised the custodians' PIN. The file with the old PIN goes last,
-   * so that an interrupted ceremony can continue.
+   * Sets the custodians' PIN on a token that was initialised with its vendor's tool. The file with the old PIN is
+   * removed last, so that an interrupted ceremony can continue.
    */
   async adopt(token: string): Promise<void> {
     const file = this.#pinFile(token);
@@ -152,7 +150,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     return { brought, opened };
   }
 
-  /** Lists cards that are left in clear in the folder. */
+  /** Lists the unencrypted card files that are left in the folder. */
   cardsLeft(): string[] {
     const folder = this.path('custody');
     return existsSync(folder) ? readdirSync(folder).filter((name) => !name.endsWith('.age')) : [];

@@ -10,7 +10,7 @@ export type Block =
   | { readonly list: readonly string[] }
   /** The arguments after `holdfast ceremony`. */
   | { readonly command: string }
-  /** What somebody confirms. */
+  /** A statement that somebody confirms. */
   | { readonly quote: string }
   /** A table. People write into its empty cells. */
   | { readonly heads: readonly string[]; readonly rows: readonly (readonly string[])[] }
@@ -42,7 +42,7 @@ function textOf(part: Block): string {
 
 /**
  * Wraps a paragraph.
- * @param indent that of all lines but the first
+ * @param indent the indentation of all lines but the first
  */
 function wrap(text: string, indent = ''): string {
   const lines: string[] = [];

@@ -144,7 +144,10 @@ const backPage = ({ nextSteps = [] }: Plan<never>): Page => ({
   ],
 });
 
-/** Estimates: nobody has timed people and HSMs (docs/operate/ceremonies.md, "How long it takes"). */
+/**
+ * Estimated durations. They have not been measured with real people and HSMs (docs/operate/ceremonies.md, "How long
+ * it takes").
+ */
 const SECONDS = {
   statement: 15,
   words: 60,

@@ -1,6 +1,6 @@
 /**
  * The steps that give tokens new PINs. A token gets them only after their cards are handed out, read back and
- * on record. So wherever the ceremony stops, either the old or the new cards open each PIN.
+ * recorded. So after any interruption, either the old or the new cards restore each PIN.
  */
 import { existsSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -15,7 +15,7 @@ import type { CeremonyWorkspace } from '../run/workspace.ts';
 import { custodyProofStep, handoverStep, UNLOCKED, unlockStep } from './common.ts';
 
 export interface TokenInCustody extends NamedToken {
-  /** Whether the cards have the security officer's PIN. Those of an adopted token do not. */
+  /** Whether the cards have the security officer's PIN. They do not if the vendor's tool initialised the token. */
   readonly securityOfficer: 'cards' | 'elsewhere';
 }
 
@@ -23,8 +23,8 @@ type CustodyStep = Step<CeremonyWorkspace>;
 export const changedStepId = (token: string): string => `${token}/pins`;
 
 /**
- * Lists the PINs to change. The user's comes last: if the old cards still open a token, another ceremony can begin
- * with them.
+ * Lists the PINs to change. The user's PIN comes last, so that as long as the old cards still open a token, another
+ * ceremony can start from them.
  */
 const pinsOf = ({ securityOfficer }: TokenInCustody): PinId['pin'][] =>
   securityOfficer === 'cards' ? ['security officer', 'user'] : ['user'];
@@ -124,8 +124,8 @@ export function newCardsSteps(params: AttendedParameters, tokens: readonly Token
 
 export function changePinsStep(token: TokenInCustody, dependsOn: readonly string[]): CustodyStep {
   const { name } = token;
-  // Track the change in memory, because only a wrong PIN try could show whether the token still has its old
-  // PINs. So every run that finds this step unrecorded changes the PINs.
+  // Track the change in memory, because only a failed login could show whether the token still has its old PINs. So
+  // every run that finds this step unrecorded changes the PINs.
   let isChanged = false;
   return {
     id: changedStepId(name),

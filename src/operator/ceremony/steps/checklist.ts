@@ -12,15 +12,15 @@ export interface Checklist {
   readonly of: readonly string[];
   /** The id of the step that the checklist precedes. */
   readonly before: string;
-  /** Parameters that its statements speak of. People see these lines before they answer. */
+  /** Lines with the parameters that the statements refer to. People see them before they answer. */
   readonly shows?: readonly string[] | undefined;
 }
 
 type Item = Confirmation & { readonly step: Step<never> };
 
 /**
- * Gathers the confirmations of several steps into one checklist. Every statement is still shown, and the transcript
- * has each. No later step can be recorded without the list.
+ * Gathers the confirmations of several steps into one checklist. Every statement is still shown, and recorded in
+ * the transcript. All later steps depend on the checklist.
  */
 export function withChecklist<Workspace>(
   steps: readonly Step<Workspace>[],

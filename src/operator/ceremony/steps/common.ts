@@ -23,8 +23,8 @@ type AttendedStep = Step<CeremonyWorkspace>;
 
 /**
  * Builds the step that opens a ceremony.
- * @param tokens those of the ceremony. SoftHSM tokens stay on the operator's machine between ceremonies, so
- * somebody is alone with them.
+ * @param tokens the ceremony's tokens. If all are SoftHSM tokens, observers do not confirm that nobody was alone
+ *   with the machine, because such tokens stay on it between ceremonies.
  */
 export function openingStep(
   { ceremony, network, attendance, custody }: AttendedParameters,
@@ -176,10 +176,10 @@ function receivedCards(taken: Facts | undefined, recipient: string | undefined):
 }
 
 /**
- * Makes a token. It checks first that the token was never initialised, and then initialises it with PINs that
- * nobody has alone.
- * @param forNode whether the token must open shares; otherwise it only signs
- * @param isSoftHsm nobody can then look at a device
+ * Builds the steps that make a token: they check that it was never initialised, and then initialise it with PINs
+ * that no single person knows.
+ * @param forNode whether the token must decrypt shares; otherwise it only signs
+ * @param isSoftHsm whether it is a SoftHSM token, so that there is no device to inspect
  */
 export function initialiseTokenSteps(token: string, forNode: boolean, isSoftHsm: boolean): AttendedStep[] {
   return [
@@ -249,8 +249,8 @@ export function describeHsm({ manufacturer, model, serial, unknown }: Facts): st
 
 /**
  * Builds the condition that a token is in the inspected HSM. It compares the serial number, because an update can
- * change the model and the vendor's name. A simulated token has none before it is initialised, and then only those
- * names are left.
+ * change the model and the vendor's name. A simulated token has no serial number before it is initialised, so then
+ * it compares those two names.
  */
 export function sameHsm(token: string): Condition {
   return {

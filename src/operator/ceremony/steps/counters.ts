@@ -4,7 +4,7 @@ import * as v from '#protocol/schema';
 import type { Facts, Step } from '../plan.ts';
 import { requireToken, type TokenWorkspace } from './create-key.ts';
 
-/** How much room the counters get: for a number of accounts, or else exactly so many pages. */
+/** The capacity of the counters: for a number of accounts, or else as an exact number of pages. */
 export interface CounterRoom {
   readonly pages?: number | undefined;
   readonly accounts?: number | undefined;

@@ -1,7 +1,7 @@
 /**
- * Steps that make a key in a token, and that try what the token must refuse. Every attribute is read back
- * from the HSM and compared. If an HSM lacks an attribute, the known weaknesses below must list that, or an exception say
- * why not.
+ * Steps that make a key in a token, and that test that the token refuses misuse. Every attribute is read back from
+ * the HSM and compared. If an HSM lacks an attribute, that must be listed in its known weaknesses below, or be
+ * recorded as an exception.
  */
 
 import type { KeyKind, KeySpec } from '#hsm/config';
@@ -96,8 +96,8 @@ function isKnownToLack(recorded: RecordedFacts, token: string, attribute: string
 }
 
 /**
- * Builds the conditions that restrict a key's use. Some HSMs refuse these attributes, and vendors' tools do not set
- * them. The key stays inside all the same.
+ * Builds the conditions that restrict a key's use. They are excusable, because some HSMs refuse these attributes,
+ * and vendors' tools do not set them. Even without them, the key cannot leave the token.
  */
 function restrictionConditions(token: string, kind: KeyKind): Condition[] {
   const conditions: Condition[] = [
@@ -170,8 +170,8 @@ export function keyConditions(token: string, kind: KeyKind): Condition[] {
 }
 
 /**
- * Number of attempts for each kind of key (src/hsm/provisioning/misuse.ts). One more is made on the whole
- * token.
+ * The number of misuse attempts for each kind of key (src/hsm/provisioning/misuse.ts). One more attempt targets the
+ * token as a whole.
  */
 const ATTEMPTS: Readonly<Record<KeyKind, number>> = { 'p256-sign': 9, 'p256-derive': 9, ed25519: 8, mac: 8 };
 
@@ -242,15 +242,18 @@ function isPoint(text: unknown): boolean {
 
 interface Weaknesses {
   /**
-   * What somebody with the PIN can do although the token should refuse it. This is why several tokens share
-   * the backup key.
+   * The misuse that is possible with the PIN, although the token should refuse it. This is why the backup key is
+   * split over several tokens.
    */
   readonly allowedMisuse: readonly string[];
   /** Attributes that the HSM does not have, without CKA_. */
   readonly missingAttributes: readonly string[];
 }
 
-/** Without CKA_DERIVE_TEMPLATE, ECDH1_DERIVE gives its caller a readable value. The OPRF needs that. */
+/**
+ * A known weakness: without CKA_DERIVE_TEMPLATE, ECDH1_DERIVE gives its caller a readable value. The OPRF needs
+ * that value.
+ */
 const DERIVE = 'derive a readable value with the sealing key';
 
 const KNOWN: Readonly<Record<string, Weaknesses>> = {

@@ -1,6 +1,6 @@
 /**
- * Destroys a key in its token and checks that it is gone. Nothing can restore it there. docs/operate/ceremonies.md
- * explains copies of a host's disk.
+ * Destroys a key in its token and checks that it is gone. It cannot be restored in that token. For copies of a
+ * host's disk, see docs/operate/ceremonies.md.
  */
 import type { KeySpec } from '#hsm/config';
 import type { Confirmation, Facts, Step } from '../plan.ts';

@@ -11,7 +11,7 @@ export const goneStepId = (token: string, role: NodeRole): string => `${token}/$
 export const emptyStepId = (token: string): string => `${token}/empty`;
 
 interface Destruction {
-  /** The steps before the first key is destroyed, and what people confirm then. */
+  /** The steps that must precede the first key's destruction, and what people confirm at that point. */
   readonly dependsOn: readonly string[];
   readonly confirm: readonly Confirmation[];
   /** Whether the token has certified a spare that this ceremony accounts for. */

@@ -23,11 +23,11 @@ export const FLEET_FILES = {
   node: 'node.json',
 } as const;
 
-/** The folder of a development fleet, which knows what its files must say. */
+/** The folder of a development fleet, with methods that generate its configurations and certificates. */
 export interface DevelopmentFolder extends Folder {
   /** Returns the JSON configuration files, by their paths in the folder. */
   configurations(params: DevelopmentParameters): ReadonlyMap<string, unknown>;
-  /** Writes each one's tls.pem, and last the certificate of their new authority. */
+  /** Writes each server's tls.pem, and finally the certificate of the new CA that issued them. */
   certify(
     params: DevelopmentParameters,
     servers: readonly { readonly name: string; readonly tlsKey: Uint8Array }[],

@@ -15,13 +15,13 @@ import type { RecordedFacts, Step } from '../plan.ts';
 export const hostParameters = v.strictObject({
   /** The URL of the host's agent. */
   url: v.httpsUrl(255),
-  /** The measurement of the image that it has booted. */
+  /** The measurement of the image that the host has booted. */
   image: v.nonEmptyText(64),
-  /** PEM: the authorities of TPM vendors that this deployment believes. */
+  /** The CA certificates of the TPM vendors that this deployment trusts, in PEM. */
   makers: v.nonEmptyText(VENDORS_BYTES_MAX),
-  /** PEM: the TPM's endorsement certificate, if it does not hold it. */
+  /** The TPM's endorsement certificate in PEM, if the TPM does not store it. */
   endorsement: v.exactOptional(v.nonEmptyText(1 << 14)),
-  /** The digests of the programs that its firmware may run before the image. */
+  /** The digests of the programs that the host's firmware may run before the image. */
   firmwarePrograms: v.exactOptional(v.array(v.nonEmptyText(64))),
 });
 export type HostParameters = v.Output<typeof hostParameters>;

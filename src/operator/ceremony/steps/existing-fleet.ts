@@ -31,13 +31,13 @@ export const entryLine = v.pipe(
 
 export const namedToken = v.strictObject({ name: v.nonEmptyText(32), token: location });
 
-/** A token with the ceremony that its cards name. */
+/** A token from an earlier ceremony, with the ceremony name that is on its cards. */
 export const existingToken = v.strictObject({ ...namedToken.entries, ceremony: v.nonEmptyText(128) });
 
-/** The active token of a node. `name` is the node's, or after a replacement the token's own. */
+/** The active token of a node. `name` is the node's name or, after a replacement, the token's own name. */
 export const existingNode = v.strictObject({
   ...namedToken.entries,
-  /** The ceremony that its cards name, if that is not `custody.ceremony`. */
+  /** The ceremony name on the token's cards, if it differs from `custody.ceremony`. */
   ceremony: v.optional(v.nonEmptyText(128)),
   /** The text of the node's newest succession file, if it has a spare. */
   succession: v.optional(v.string()),
@@ -150,7 +150,8 @@ async function readPublicKey(
 }
 
 /**
- * For a rehearsal: makes the fleet of this entry with other keys. Its tokens are next to the folder `before`.
+ * For a rehearsal: makes a fleet like the one in this entry, with new keys. Its tokens are next to the folder
+ * `before`.
  * @returns the new entry
  */
 export async function rehearseExistingFleet(
@@ -180,9 +181,9 @@ export async function rehearseExistingFleet(
 }
 
 /**
- * The participants of the earlier ceremony in a rehearsal: the same people with made-up keys, and printed
+ * Returns the participants of the earlier ceremony in a rehearsal: the same people with generated keys, and printed
  * cards.
- * @param tokens the tokens of the earlier ceremony; if no custodian has a token now, everybody had it then
+ * @param tokens the tokens of the earlier ceremony. One that no custodian lists now is shared by all custodians.
  */
 export function prerequisiteParameters(
   { ceremony, custody, people: participants }: AttendedParameters,

@@ -13,7 +13,9 @@ import { publicKeyOf } from './node-token.ts';
 
 export const ENTRY_FILE = 'fleet-entry.json';
 
-/** The ignorable field for an enrolled host. A client that ignores it treats the node as one without. */
+/**
+ * The entry's field for an enrolled host. Clients may ignore it, and then treat the node as having no such host.
+ */
 export const HOST_MEMBER = 'fleets.nodes.host';
 
 export interface EntryParameters {

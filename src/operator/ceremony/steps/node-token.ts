@@ -1,7 +1,7 @@
 /**
- * The steps for every node's token, in any ceremony: make four keys inside and read them back, write the
- * counters' pages, and try misuse. The keys come before the pages, because the pages need their tags. The
- * root object of the pages comes last.
+ * The steps for every node's token, in any ceremony: generate four keys and read them back, write the pages of
+ * guess counters, and test that misuse is refused. The keys come before the pages, because one of the keys makes
+ * the pages' authentication tags. The root object of the pages is written last.
  */
 
 import { NODE_KEYS, type NodeRole } from '#hsm/config';
@@ -27,7 +27,7 @@ export const KEY_PURPOSES: Readonly<Record<NodeRole, string>> = {
 };
 const ROLES = ['tags', 'identity', 'sealing', 'tls'] as const;
 
-/** Makes a token without people. `initialiseTokenSteps` in common.ts makes one whose PIN nobody has. */
+/** Makes a token unattended. `initialiseTokenSteps` in common.ts makes one whose PIN no single person knows. */
 export function developmentTokenStep(node: string): Step<TokenWorkspace> {
   return {
     id: tokenStepId(node),
@@ -41,7 +41,7 @@ export function developmentTokenStep(node: string): Step<TokenWorkspace> {
   };
 }
 
-/** Makes everything inside a node's token. */
+/** Builds the steps that create the keys and counters in a node's token, and test it for misuse. */
 export function nodeTokenSteps(node: string, room: CounterRoom): Step<TokenWorkspace>[] {
   const keys = ROLES.map((role) => keyStepId(node, role));
   return [

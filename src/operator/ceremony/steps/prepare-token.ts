@@ -1,7 +1,7 @@
 /**
- * The first steps for a token: initialise it (common.ts), or take it over from its vendor's tool. Some
- * HSMs have no C_InitToken, and some have their security officer elsewhere. Such a token may have been used
- * before, so the transcript records who takes responsibility for it.
+ * The first steps for a token: initialise it (common.ts), or adopt one that its vendor's tool has initialised. Some
+ * HSMs have no C_InitToken, and some manage their security officer outside PKCS#11. An adopted token may have been
+ * used before, so the transcript records who takes responsibility for it.
  */
 
 import { adoptedPinFile } from '#hsm/config';
@@ -14,8 +14,8 @@ import { tokenStepId } from './create-key.ts';
 import { isEmpty, opensShares } from './node-token.ts';
 
 /**
- * Makes all tokens ready. People look at all HSMs first, and then the program works by itself.
- * @param forNode whether the tokens must open shares; otherwise they only sign
+ * Builds the steps that prepare all tokens. People inspect all HSMs first, and the remaining steps need no input.
+ * @param forNode whether the tokens must decrypt shares; otherwise they only sign
  */
 export function prepareTokenSteps(
   tokens: readonly NamedToken[],

@@ -17,14 +17,14 @@ import { CERTIFIED, certifiedIn, type SparePlan } from './spare.ts';
 import { requestStepId, requestsOf, tlsRequestStep } from './tls-request.ts';
 import { verifySignature } from './verify-signature.ts';
 
-/** What `holdfast node export-copies` wrote, in the ceremony's folder. */
+/** The output of `holdfast node export-copies` (shares encrypted for the spare), in the ceremony's folder. */
 export const COPIES_FILE = 'copies.jsonl';
 const DRILL = 'spare/drill';
 const DESTROYED = 'old/destroyed';
 
 const predecessorIn = ({ incarnations }: Succession) => incarnations.at(-2) as Incarnation;
 
-/** Builds the steps that prepare a successor. It may have been offline for years, so its keys are tried again. */
+/** Builds the steps that prepare a successor. It may have been offline for years, so its keys are tested again. */
 export function successorSteps({
   node,
   certifier,
@@ -167,7 +167,7 @@ export function certifiedOutcome(
   };
 }
 
-/** Derives the same results, and the certificate request of a successor that took over in this ceremony. */
+/** Derives `certifiedOutcome`, plus the certificate request of a successor that took over in this ceremony. */
 export function spareOutcome(plan: SparePlan, recorded: RecordedFacts): Outcome {
   const outcome = certifiedOutcome(plan, recorded);
   const requests = requestsOf(plan.succession.steps.length > 0 ? [plan.certifier] : [], recorded);

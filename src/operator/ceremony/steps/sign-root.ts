@@ -17,7 +17,7 @@ const signatureStepId = (name: string): string => `${name}/signature`;
 export const signatureOf = (recorded: RecordedFacts, name: string): Uint8Array =>
   fromBase64url(String(recorded.get(signatureStepId(name))?.['signature']));
 
-/** What the root keys sign. */
+/** Returns the bytes that the root keys sign. */
 type Bytes = (recorded: RecordedFacts) => Uint8Array;
 
 interface CompareRootOptions {

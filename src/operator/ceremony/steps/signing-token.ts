@@ -34,8 +34,9 @@ export const signingKeyOf = (recorded: RecordedFacts, token: string): Uint8Array
 export const machinePinFile = (token: string): string => `${token}/pin.age`;
 
 /**
- * Encrypts a token's PIN to a machine. The operator renews cosignatures weekly from a timer, and custodians
- * cannot come each time. Such a token holds only the key that countersigns the log, which signs no entry.
+ * Encrypts a token's PIN to a machine, because the operator renews cosignatures weekly from a timer, and custodians
+ * cannot come each time. Such a token holds only the key that countersigns the log, which cannot sign fleet
+ * entries.
  * @param recipient the age recipient of the machine
  */
 export function machinePinStep(token: string, recipient: string): Step<CeremonyWorkspace> {

@@ -27,7 +27,7 @@ import { verifySignature } from './verify-signature.ts';
 
 export interface SparePlan {
   readonly node: EntryNode;
-  /** Before this ceremony. Its last incarnation certifies the new spare. */
+  /** The node's chain of tokens before this ceremony. The last token in it certifies the new spare. */
   readonly succession: Succession;
   /** The names of the certifying token and of the new one. */
   readonly certifier: string;
@@ -67,8 +67,8 @@ export function certifierSteps({ succession, certifier }: Omit<SparePlan, 'room'
 }
 
 /**
- * Fills the spare's token, which must be initialised, and certifies it.
- * @param binding the steps for a spare on an appliance (tpm-custody.ts)
+ * Builds the steps that create the keys and counters in the spare's initialised token, and certify it.
+ * @param binding the extra steps for a spare on an appliance (tpm-custody.ts)
  */
 export function spareSteps(plan: SparePlan, binding: readonly Step<TokenFolder>[] = []): Step<TokenFolder>[] {
   const { node, certifier, spare, room } = plan;
@@ -102,8 +102,8 @@ export function firstSpareSteps(
 }
 
 /**
- * Builds the steps of a spare in TPM custody that an earlier ceremony made.
- * @param identifying the steps that find it again
+ * Builds the steps that certify a spare in TPM custody that an earlier ceremony made.
+ * @param identifying the steps that check that it is the same token
  */
 export function waitedSpareSteps(
   plan: Omit<SparePlan, 'room'>,
@@ -129,7 +129,7 @@ export interface Certification extends Pick<SparePlan, 'certifier' | 'spare'> {
   /** The node's name. */
   readonly name: string;
   readonly planOf: (recorded: RecordedFacts) => Pick<SparePlan, 'node' | 'succession'>;
-  /** The spare's keys. By default those that this ceremony made. */
+  /** The spare's keys. By default the keys that this ceremony made. */
   readonly keys?: Pick<SpareToken, 'identityKey' | 'sealingKey'>;
   readonly wait?: Wait;
   /** Returns the votes for a withdrawal, if the spare replaces the last token of the succession (withdrawal.ts). */
@@ -180,8 +180,8 @@ export const confirmSpare = (spare: string, node: string): Confirmation => ({
 });
 
 /**
- * Builds the step in which a token records its spare before it signs, so that an interrupted ceremony cannot lead
- * to two certified spares.
+ * Builds the step that records the spare's keys in the certifying token. It comes before the signature, so that an
+ * interrupted ceremony cannot lead to two certified spares.
  */
 function markStep(
   { name, certifier, spare, planOf, keys: known, wait }: Certification,
@@ -205,8 +205,8 @@ function markStep(
     },
     readBack: async (workspace, recorded) => {
       const mark = await requireToken(workspace, certifier).readSpareMark();
-      // If the spare was refused as too weak, return an empty mark, so that the step's conditions report the
-      // reason.
+      // If the spare was refused because it is simulated, return an empty mark, so that the step's conditions
+      // report that reason.
       if (mark === undefined) return isWeaker(recorded) ? { keys: '' } : undefined;
       return { keys: toBase64url(mark) };
     },

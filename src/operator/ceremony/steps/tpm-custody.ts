@@ -1,4 +1,4 @@
-/** The step that binds a token on an appliance to its fleet, and records what the host's TPM says of it. */
+/** The step that binds a token on an appliance to its fleet, and records what the host's TPM attests about it. */
 import { isDeepStrictEqual } from 'node:util';
 import { type Binding, fixedPolicyDigest } from '#appliance/custody';
 import { enrolment, entryHost, unapprovedPrograms } from '#appliance/operator-client';
@@ -16,7 +16,7 @@ import { requireToken, type TokenWorkspace } from './create-key.ts';
 import { confirmPrograms } from './enrol-host.ts';
 import { publicKeyOf } from './node-token.ts';
 
-/** A token that a ceremony gave into the custody of a TPM. */
+/** A token that a ceremony has put into TPM custody. */
 export interface TpmCustody {
   readonly token: string;
   /** The appliance's location, for later ceremonies. */
@@ -27,7 +27,7 @@ export interface TpmCustody {
   readonly vendor?: string | undefined;
 }
 
-/** A token that waits in the log, to become a spare. */
+/** A proposed spare, which must be listed in the log for the waiting time before it can be certified. */
 export interface ProposedSpare {
   readonly name: string;
   readonly token: TokenLocation;
@@ -39,7 +39,7 @@ export interface ProposedSpare {
 export interface BindingInputs {
   readonly entry: FleetEntry;
   readonly releaseKey?: string;
-  /** For a site's first token, if the same ceremony makes its spare. */
+  /** Set for a site's first token, if the same ceremony makes its spare. */
   readonly awaitsFirstSpare?: boolean;
   /** The token's keys. By default those that this ceremony made. */
   readonly keys?: Pick<EntryNode, 'identityKey' | 'sealingKey'>;
@@ -163,8 +163,8 @@ export const custodySteps = (tokens: readonly Located[], inputsOf: InputsOf): St
   );
 
 /**
- * Whether a token may have copies. No call of PKCS#11 tells whether an HSM's administrators can clone it, so people
- * must declare that they cannot.
+ * Whether copies of a token may exist. PKCS#11 cannot tell whether an HSM's administrators can clone it, so that is
+ * assumed unless people declare otherwise (`uncloneable`).
  */
 export function mayBeCopied(
   isInHsm: boolean,

@@ -1,6 +1,7 @@
 /**
- * The steps in which a node's token withdraws its spare, and certifies another (docs/spec/spares.md). The new spare is
- * complete before the first vote, and no step between that vote and its link waits for a person.
+ * The steps in which a node's token withdraws its spare, and certifies another (docs/spec/spares.md). The new spare
+ * is complete before the first node votes, and no step between that vote and the new spare's certification waits
+ * for a person.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -220,7 +221,7 @@ function markStep({ succession, certifier, spare, keys }: WithdrawalPlan): Step<
     },
     readBack: async (workspace) => {
       const mark = await markOf(workspace, certifier);
-      // The step is not done while the token has the old spare's mark, or none, as after an interruption.
+      // The step is not done while the token has the old spare's mark, or has no mark, as after an interruption.
       return ['', toBase64url(keysOf(lastOf(succession)))].includes(mark) ? undefined : { keys: mark };
     },
     postconditions: [

@@ -1,4 +1,4 @@
-/** Says who took part in a ceremony and how, where that is not everybody, in one room, with one role. */
+/** Describes how a ceremony's attendance differed from the default: everybody in one room, each with one role. */
 import type { AttendedParameters } from '../participants.ts';
 import type { RecordedFacts } from '../plan.ts';
 import { UNLOCKED } from '../steps/common.ts';

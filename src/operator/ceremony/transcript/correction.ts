@@ -1,6 +1,6 @@
 /**
- * The rules for correcting an unfinished ceremony (docs/operate/ceremonies.md, "Correct a token's settings").
- * The ceremony and the verifier of its transcript apply the same ones.
+ * The rules for correcting an unfinished ceremony (docs/operate/ceremonies.md, "Correct a token's settings"). Both
+ * the ceremony and the verifier of its transcript apply them.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PinFormat, TokenLocation } from '#hsm/config';
@@ -12,7 +12,7 @@ import { tokenStepId } from '../steps/create-key.ts';
 import { type Correction, withCorrection } from './state.ts';
 
 export interface Change {
-  /** Absent for the room for counters, which all new tokens share. */
+  /** The token whose setting changed. Absent for the counters' capacity, which applies to all new tokens. */
   readonly token?: string;
   readonly setting: string;
   readonly from: unknown;
@@ -22,7 +22,7 @@ export interface Change {
 const ROOM = ['pages', 'accounts'];
 /** The settings that say how to access a token. All others say which token it is, or how it is prepared. */
 const ACCESS = ['module', 'profile', 'initString', 'environment', 'pins'];
-/** Matches the environment variables that would run other code beside the module, which then gets the PINs. */
+/** Matches environment variables that could load other code along with the module. That code would get the PINs. */
 const LOADS_CODE = /^(LD_|NODE_|OPENSSL_|GCONV_)/;
 
 export const locationsIn = ({ name, parameters }: Plan<never>): Readonly<Record<string, TokenLocation>> =>
@@ -76,7 +76,7 @@ export const tokensIn = (changes: readonly Change[]): string[] => [
   ...new Set(changes.flatMap(({ token }) => token ?? [])),
 ];
 
-/** Returns the tokens whose preparation must begin again, as far as the settings alone show that. */
+/** Returns the tokens that must be prepared again, judging by the changed settings alone. */
 export const replacedBy = (changes: readonly Change[]): string[] =>
   tokensIn(changes.filter(({ setting }) => !ACCESS.includes(setting)));
 
@@ -91,7 +91,7 @@ const refuse = (why: string): never =>
 
 /**
  * Validates a correction without opening an HSM.
- * @param replaced the tokens that are prepared again; by default those that the settings show
+ * @param replaced the tokens that are prepared again; by default `replacedBy` the changes
  * @throws `not-allowed`
  */
 export function requireCorrectable(

@@ -1,11 +1,10 @@
 /**
- * Gives a transcript the plan that it was made with. A ceremony cannot be repeated, so when a plan gains or
- * loses a step, a confirmation, a signature or a condition, this file undoes that change for older
+ * Rebuilds the plan with which an earlier release recorded a transcript. A ceremony cannot be repeated, so when a
+ * plan gains or loses a step, a confirmation, a signature or a condition, this file undoes that change for older
  * transcripts. test/compat/stored-ceremonies.test.ts fails until it does.
- *
- * The earlier plans here ask for everything that today's do, and more. So nobody gains by posing as one of
- * them, and the signed lines may say which one applies. A plan that asks for less needs its own mark in the
- * first line instead.
+ * The earlier plans here require everything that today's do, and more. So nobody gains by passing a transcript off
+ * as an older one, and the plan can be inferred from the signed lines. A plan that requires less must instead be
+ * marked in the transcript's first line.
  */
 import { concatBytes, toId } from '#protocol/base';
 import { hash } from '#protocol/statements';
@@ -47,8 +46,8 @@ function openedByEveryone(steps: Steps): Steps {
 }
 
 /**
- * In that release too, people signed after each node that was made or emptied, and compared and signed the
- * fleet entry.
+ * In release 0.1, people signed after each node's token was made or emptied, and compared and signed the fleet
+ * entry.
  */
 function signedForEachNode(name: string, steps: Steps): Steps {
   const nodes = name === FIRST_FLEET ? steps.flatMap(({ id }) => /^(.+)\/pages$/.exec(id)?.[1] ?? []) : [];

@@ -1,4 +1,4 @@
-/** What a transcript says once its corrections are applied: the plan's parameters, and the steps that count as done. */
+/** Replays a transcript with its corrections, to get the plan's parameters and the steps that count as done. */
 import * as v from '#protocol/schema';
 import { HANDOVER } from '../cards/custody.ts';
 import type { Facts, RecordedFacts } from '../plan.ts';
@@ -15,9 +15,9 @@ const correction = v.strictObject({
   parameters: facts,
   /** The tokens whose preparation begins again. */
   replaced: v.array(v.string()),
-  /** What each changed token says of itself under its new settings. */
+  /** The slot information that each changed token reports under its new settings. */
   inspected: v.dictionary(v.string(), facts),
-  /** What changes in the facts of the handover. */
+  /** The updated fields of the card handover's record, if the correction made new PINs. */
   newPins: v.optional(
     v.strictObject({ splittings: texts, shareFiles: texts, keptPins: v.array(v.string()) }),
   ),
@@ -66,7 +66,10 @@ export function recordedIn(lines: readonly Line[]): Map<string, Facts> {
   return recorded;
 }
 
-/** Returns the facts of the transcript's first line, with the active plan, or undefined if there is no line. */
+/**
+ * Returns the facts of the transcript's first line, with the plan of the latest correction, or undefined if the
+ * transcript is empty.
+ */
 export function headerIn(lines: readonly Line[]): Facts | undefined {
   const last = lines.findLast(({ step }) => step === CORRECTION);
   if (last === undefined) return lines[0]?.facts;

@@ -58,7 +58,7 @@ const line = v.strictObject({
   role: v.picklist(['operator', 'observer', 'custodian']),
   /** The people who confirmed the step. */
   who: v.optional(v.list(v.nonEmptyText(), 1)),
-  /** Whether the step was found done, because it was interrupted before it was recorded. */
+  /** Whether the step's result already existed, because a run was interrupted before it recorded the step. */
   found: v.boolean(),
   facts,
 });
@@ -109,7 +109,7 @@ function requireFormat(value: unknown): void {
   );
 }
 
-/** Explains why line `at` (from 0) does not follow the previous one. */
+/** Explains why the line at index `at` breaks the hash chain. */
 function explainBreak(
   texts: readonly string[],
   at: number,
@@ -147,7 +147,7 @@ function explainBreak(
   return explainDigest(texts, at);
 }
 
-/** Finds out which of two lines was changed, by what the next line names. */
+/** Finds out which of two lines was changed, from the `previous` hash in the line after them. */
 function explainDigest(texts: readonly string[], at: number): [string, Record<string, number>] {
   const line = at + 1;
   const [before = '', here = '', next] = texts.slice(at - 1, at + 2);

@@ -34,7 +34,7 @@ export interface RecordedException {
 
 export interface RecordedCorrection {
   readonly line: number;
-  /** Each changed setting, in words. */
+  /** A description of each changed setting. */
   readonly changes: readonly string[];
 }
 
@@ -53,13 +53,13 @@ export interface VerifiedTranscript
   readonly begunMs: number;
   readonly endedMs: number;
   /**
-   * Steps whose result was found: they were interrupted before they were recorded, or somebody else did them
+   * Steps whose result already existed: they were interrupted before they were recorded, or somebody else did them
    * before the ceremony.
    */
   readonly found: readonly string[];
   readonly exceptions: readonly RecordedException[];
   readonly corrections: readonly RecordedCorrection[];
-  /** Who signed, with their keys in the transcript. Nobody in a plan for development. */
+  /** The signers, with their keys from the transcript. Empty for a development plan. */
   readonly signers: readonly (Person & { readonly key: string; readonly signatures: number })[];
   /** Who took part and how, in sentences. Empty if everybody was in one room, each with one role. */
   readonly attendance: readonly string[];
@@ -122,8 +122,8 @@ export function verifyTranscript(
 }
 
 /**
- * Verifies an unfinished transcript up to the signatures under its last correction. The settings in that
- * correction decide which module gets the PINs, so they must not wait for the end to be checked.
+ * Verifies an unfinished transcript up to the signatures under its last correction. The settings in that correction
+ * decide which module gets the PINs, so they must be verified before the ceremony continues.
  * @throws as `verifyTranscript`
  */
 export function verifyCorrections([first, ...rest]: readonly Line[]): void {
@@ -148,7 +148,9 @@ class TranscriptVerifier {
   readonly exceptions: RecordedException[] = [];
   readonly corrections: RecordedCorrection[] = [];
   #plan: Plan<never>;
-  /** The exceptions that still count: those of a replaced token do not excuse the next one. */
+  /**
+   * The exceptions that still apply. One that was recorded for a replaced token does not apply to its replacement.
+   */
   #excuses: RecordedException[] = [];
   readonly #sameWords: boolean;
   #recorded = new Map<string, Facts>();
