@@ -38,7 +38,7 @@ const FIRMWARE_DONE: Readonly<Record<FirmwareStep, string>> = {
   cancelled: `The token opens only under the old firmware. Next: ${PUBLISH}`,
 };
 
-/** Runs `work`, and then writes the generated files again, which the next entry is made from. */
+/** Runs `work`, and then regenerates the deployment's files, from which the next fleet entry is made. */
 async function onDeployment<T>(
   { key, file }: Options,
   work: (deployment: Deployment, ceremonies: CeremonyHistory, signer: Signer) => Promise<T>,

@@ -1,4 +1,4 @@
-/** `holdfast appliance`: builds the image of an appliance, and looks after its hosts from outside. */
+/** `holdfast appliance`: builds the image of an appliance, and manages appliance hosts remotely. */
 
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -106,7 +106,7 @@ export function applianceCommands(): Command {
       const held = custody?.isSpare ? 'spare' : 'token';
       const troubles = troublesOf(status, custody ? held : 'cards');
       for (const { level, message, next } of troubles) say(`${level}: ${message}. ${next}`);
-      // Fail only for a lost token: a host that waits for custodians or its allowance is intact.
+      // Fail only for a lost token: a host that waits for custodians, or until it may start again, is intact.
       if (troubles.some(({ isTokenLost }) => isTokenLost)) process.exitCode = EXIT.failure;
     });
   return group.addHelpText(

@@ -78,7 +78,7 @@ export class CardPrompt {
         if (remembered === undefined && hasRoleCard(card)) this.#roleCards.push(card);
         if (pin !== undefined) return pin;
       } catch (error) {
-        // A remembered card may be for another role, which is nobody's mistake.
+        // Do not report a remembered card as wrong: it may simply be for another role.
         if (remembered === undefined || !isWrongCard(error)) reportWrongCard(error);
       }
     }

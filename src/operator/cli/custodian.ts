@@ -44,7 +44,7 @@ const NODE_SOCKET = '/run/holdfast/custodians';
 const START_SECONDS = 120;
 const UNLOCKED = 'the node has its PIN already, and needs no custodian';
 
-/** Asks the server on this host whether its node has the PIN. Without an answer, that is unknown. */
+/** Asks the server on this host whether its node has the PIN. Returns false if the server does not answer. */
 async function nodeHasPin(): Promise<boolean> {
   try {
     const { metrics } = propertiesOf(readJson('/etc/holdfast/node.json'));
@@ -59,8 +59,8 @@ async function nodeHasPin(): Promise<boolean> {
 }
 
 /**
- * Waits for a starting node's socket, which appears once the launcher has verified the release. systemd makes its
- * folder at once.
+ * Waits for a starting node's socket, which appears once the launcher has verified the release. systemd creates the
+ * socket's folder immediately.
  * @returns whether the node needs no custodians
  */
 async function isUnlockedAfterStart(socket: string): Promise<boolean> {

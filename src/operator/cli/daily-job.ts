@@ -22,8 +22,9 @@ export function endpointsOf({ at, urls, caFile, secretFile }: Settings): TlsEndp
 }
 
 /**
- * A problem of the fleet does not fail the job, because a failed job is repeated each hour, and would fill the store.
- * @param takeSnapshot returns whether the snapshot restores every key
+ * Runs the daily job. A problem with the fleet does not fail it, because a failed job is repeated each hour, and
+ * would fill the snapshot store.
+ * @param takeSnapshot returns whether the snapshot can restore every key
  */
 export async function runDaily(file: string, takeSnapshot: () => Promise<boolean>): Promise<void> {
   const { value: config, at } = readConfiguration(file, jobConfig);
@@ -48,8 +49,8 @@ async function checkAndReport(settings: Settings, alerts: Alerts, known: readonl
   const hasFailed = problems.length > 0;
   const summary = `The fleet ${shortFleetId(settings.fleet)} ${hasFailed ? 'needs attention' : 'is in order'}.`;
   try {
-    // The service alerts only when the result changes, and a duty that is due may have kept it at failure. So
-    // report a success first, which makes the fault raise a new alert.
+    // The alerting service notifies only when the status changes, and a due maintenance task may have kept it at
+    // failure. So report a success first, which makes the fault raise a new alert.
     if (duties.length > 0 && problems.length > duties.length)
       await ping(alerts.url, false, 'A failure follows. This ping makes sure that you are alerted.').catch(
         () => undefined,

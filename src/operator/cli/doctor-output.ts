@@ -14,11 +14,11 @@ const GAP = '  ';
 const LEVEL_COLUMNS = 'warning'.length + GAP.length;
 const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;
 
-/** The level is missing in a heading, and in a row that continues the one above. */
+/** A table row. `level` is undefined in a heading, and in a row that continues the one above. */
 type Row = readonly [level: Level | undefined, ...texts: string[]];
 
 function findingRows({ level, subject, message, next }: Finding): Row[] {
-  // Split a message about the deployment file, whose reader puts each problem on a line.
+  // Split a message about the deployment file into rows, because it has one problem per line.
   const texts = subject === 'file' ? message.split('\n') : [message];
   const rows = texts.map((text): Row => [level, subject, text]);
   return next === undefined ? rows : [...rows, [undefined, '', `next: ${next}`]];
@@ -72,7 +72,7 @@ function printWrapped(headings: readonly string[], rows: readonly Row[], columns
   const leftColumns = Math.min(widest, Math.floor(room / 3));
   for (const [level, left = '', right = ''] of [[undefined, ...headings] satisfies Row, ...rows]) {
     const leftLines = wrap(left, leftColumns);
-    // A long word on the left, such as a host's name, takes its room from the right.
+    // Widen the left column for a long word, such as a host name, and narrow the right column to match.
     const rowColumns = Math.max(leftColumns, ...leftLines.map((line) => line.length));
     const rightLines = wrap(right, room - rowColumns);
     for (let i = 0; i < Math.max(leftLines.length, rightLines.length); i++) {

@@ -115,7 +115,7 @@ async function asServiceUsers(file: string, release: string): Promise<Report> {
 }
 
 /**
- * Adds the findings of one part to the report.
+ * Adds the findings for one process (core or server) to the report.
  * @param out the JSON that `--part` printed
  */
 function addPart(report: Report, part: Part, out: string, err: string): void {
@@ -128,7 +128,7 @@ function addPart(report: Report, part: Part, out: string, err: string): void {
   report.duties.push(...duties);
 }
 
-/** Prints what the checks of each part found on an appliance. */
+/** Prints the findings for the core and the server of an appliance. */
 export function showParts(outputs: readonly string[]): void {
   const report = new Report();
   for (const [i, part] of PARTS.entries()) addPart(report, part, outputs[i] ?? '', 'see its logs');

@@ -21,7 +21,7 @@ export const receiptOption = (): Option =>
 export const hasPassed = ({ opened, failed, lacking }: Drilled): boolean =>
   opened > 0 && failed + lacking === 0;
 
-/** Whether the file had no share to try. The spare has then neither passed nor failed. */
+/** Whether the file had no share to test. The spare has then neither passed nor failed. */
 export const provesNothing = ({ opened, failed, lacking }: Drilled): boolean =>
   opened + failed + lacking === 0;
 

@@ -31,7 +31,7 @@ export const withBuildOptions = (command: Command): Command =>
 
 /**
  * Converts the operator's key to PEM, as an appliance's disk stores it.
- * @param source the option or key that errors name
+ * @param source the option or setting to name in error messages
  */
 export function pemOf(key: string, source = '--operator'): string {
   try {

@@ -1,4 +1,4 @@
-/** `holdfast init`: writes the deployment file, to fill in. */
+/** `holdfast init`: writes a deployment file for the operator to fill in. */
 
 import { createPrivateKey } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -87,7 +87,7 @@ async function init(options: Options): Promise<void> {
   print('Then run "holdfast deploy ceremony --check".');
 }
 
-/** Sets up a deployment for TPM custody. It can be run again, and replaces nothing. */
+/** Sets up a deployment for TPM custody. It can be run again, and overwrites nothing. */
 async function initTpmCustody(options: Options): Promise<void> {
   const { file, runtime } = options;
   if (runtime !== 'appliance') fail('configuration', '--custody tpm needs the runtime appliance');

@@ -19,7 +19,7 @@ export function migrateConfigCommand(): Command {
     )
     .option('--dry-run', 'list the old keys, and change nothing')
     .action((files: readonly string[], { proxies, dryRun }: Options) => {
-      // Plan all files first, so that an error in one leaves all as they are.
+      // Plan the migration of all files first, so that an error in one leaves all unchanged.
       for (const plan of files.map((file) => planMigration(file, proxies))) {
         if (!dryRun) applyMigration(plan);
         if (plan.found.length === 0) print(`${plan.file} has no old keys.`);

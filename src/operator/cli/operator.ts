@@ -1,4 +1,4 @@
-/** `holdfast operator`: what the operator of fleets publishes, counts and changes. */
+/** `holdfast operator`: the operator's commands to publish fleets, and to inspect and maintain their nodes. */
 import { Command } from 'commander';
 import { account } from './operator/account.ts';
 import { evidence } from './operator/evidence.ts';

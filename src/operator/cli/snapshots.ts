@@ -77,7 +77,7 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
   const entryFleet = selectFleet(entry, config.fleet);
   const isBucket = config.to.startsWith('s3:');
   const to = isBucket ? config.to.replace(/\/$/, '') : at(config.to);
-  // Do not create the folder: a new one in place of an unmounted disk would look like success.
+  // Do not create the folder: if the disk is not mounted, the job would appear to succeed in a new folder.
   if (!isBucket && !existsSync(to))
     fail('path', `${to} is missing: run this on the machine of the snapshot job, with its disk mounted`);
   const { id } = entryFleet.fleet;
@@ -96,8 +96,8 @@ function connect(job: OpenJob): Promise<SnapshotNode[]> {
 }
 
 /**
- * Returns when the first of the job's CA files expires. A file may have several authorities during a change, so its
- * last expiry counts.
+ * Returns the earliest expiry among the job's CA files. A file may have several CAs during a rotation, so each file
+ * counts with its latest expiry.
  */
 function firstAuthorityEndMs({ at, caFile, loginCaFile }: OpenJob): number | undefined {
   const ends = [caFile, loginCaFile]

@@ -1,4 +1,6 @@
-/** `holdfast tenant delete`: `announceDeletion` and `finishDeletion` of the SDK, for a backend in any language. */
+/**
+ * `holdfast tenant delete`: exposes the SDK's `announceDeletion` and `finishDeletion` to backends in any language.
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { Command, Option } from 'commander';

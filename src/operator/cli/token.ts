@@ -197,7 +197,7 @@ async function pinFrom(
   return new Secret(await askFor(`PIN of ${label}`, undefined, '--pin-file or --pin-fd')());
 }
 
-/** Counts what keeps a node from starting. A token without any key of a node is simply new. */
+/** Counts the problems that would keep a node from starting. A token without any node key is simply new. */
 function problems(contents: Finding<Contents>, needed: boolean): number {
   if ('problem' in contents) return 1;
   const { keys, counters } = contents.found;

@@ -1,8 +1,7 @@
 /**
- * The operator's HTTPS client for the witness and the nodes. It throws a server's coded refusal as such, and
- * `unreachable` with the address if there is no valid answer. Callers verify the contents of answers.
- *
- * It goes through the proxy that the environment names.
+ * The operator's HTTPS client for the witness and the nodes. It rethrows a server's error with the server's code,
+ * and throws `unreachable` with the address if there is no valid answer. Callers verify the contents of answers. It
+ * uses the proxy that the environment names.
  */
 import { HttpClient } from '#platform/http';
 import { connectorOver } from '#platform/tls';

@@ -1,4 +1,4 @@
-/** Reads the pages that a node has for its operator, at its metrics listener or over TLS at its public one. */
+/** Reads a node's operator endpoints, at its metrics listener or over TLS at its public listener. */
 import { refusal } from '#hsm/config';
 import { OPERATOR_PATH } from '#node/fleet-snapshots';
 import { HttpClient } from '#platform/http';
@@ -11,14 +11,14 @@ import { describe } from '../report.ts';
 const ANSWER_MS = 10_000;
 
 export interface TlsEndpoint {
-  /** Where clients reach the node. */
+  /** The node's public URL. */
   readonly url: string;
   /** The CA certificates in PEM. By default the system's authorities. */
   readonly ca: string | undefined;
   readonly secret: Secret<string>;
 }
 
-/** A string is any URL of a metrics listener. */
+/** A node's public TLS endpoint or, as a string, any URL of its metrics listener. */
 export type Endpoint = string | TlsEndpoint;
 
 export const pageUrl = (endpoint: Endpoint, path: string): string =>
@@ -57,8 +57,8 @@ export async function readPage(
 }
 
 /**
- * Whether the node serves its operator routes. It asks without the secret, so that a load balancer that ends TLS
- * does not see it where the routes are closed.
+ * Whether the node serves its operator routes. It asks without the secret, so that a TLS-terminating load balancer
+ * does not see the secret if the routes are disabled.
  */
 async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
   const client = clientFor(endpoint, ANSWER_MS);
@@ -69,7 +69,7 @@ async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
 
 /**
  * Probes an endpoint, and returns why it cannot be used, if so. Snapshots and counts may take minutes, so their own
- * timeouts are too long for a host that is off.
+ * timeouts are too long to detect a host that is off.
  */
 export async function whyUnusable(endpoint: TlsEndpoint): Promise<string | undefined> {
   const { url } = endpoint;

@@ -38,7 +38,7 @@ export interface NodesPort {
    * @throws `unreachable`
    */
   live(url: string, nonce: Uint8Array): Promise<string>;
-  /** Whether a node says that it is in service. One that does not answer is not. */
+  /** Whether a node reports that it is ready. False if it does not answer. */
   isReady(url: string): Promise<boolean>;
 }
 

@@ -1,4 +1,4 @@
-/** Asks the programs of a fleet whether they are ready. */
+/** Queries the readiness endpoints of a fleet's nodes and services. */
 import { HttpClient } from '#platform/http';
 import * as v from '#protocol/schema';
 import { parseReadyJson } from './ready-json.ts';
@@ -14,8 +14,8 @@ export const probeClient = (ca: string | undefined): HttpClient =>
   new HttpClient({ tls: { ca }, timeoutMs: READINESS_TIMEOUT_MS });
 
 /**
- * The fields that are shown, of the answers of nodes (codec/health-api.ts, `readiness`) and of the account
- * service.
+ * The fields that the CLI shows from the readiness answers of nodes (codec/health-api.ts, `readiness`) and of the
+ * account service.
  */
 const answer = v.object({
   membership: v.optional(v.string()),
@@ -41,7 +41,7 @@ const REACH_TIMEOUT_MS = 10_000;
 
 /**
  * Returns the listeners that answer quickly. Counts and imports may take minutes, so their own timeouts are too
- * long for a listener behind a firewall.
+ * long to detect a listener behind a firewall.
  */
 export async function reachableListeners(urls: readonly string[]): Promise<string[]> {
   const client = new HttpClient({ timeoutMs: REACH_TIMEOUT_MS });

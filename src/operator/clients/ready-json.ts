@@ -1,8 +1,8 @@
 /** Reads what nodes answer at GET /ready. */
 
 /**
- * Parses the JSON of an answer to GET /ready, and leaves its validation to the caller. Nodes of release 0.8 repeat
- * `membership` as `standing`, and a fleet has such nodes during an upgrade.
+ * Parses the JSON of an answer to GET /ready, and leaves its validation to the caller. It drops `standing`, which
+ * duplicates `membership` in nodes of release 0.8. A fleet has such nodes during an upgrade.
  */
 export function parseReadyJson(text: string): unknown {
   const answer: unknown = JSON.parse(text);

@@ -1,4 +1,4 @@
-/** Asks a node how far its repair is. */
+/** Asks a node for the progress of its repair. */
 import { type Repair, repairs } from '#node/config';
 import * as v from '#protocol/schema';
 import { probeClient } from './readiness.ts';
@@ -10,7 +10,7 @@ export function fetchRepairs(metricsUrl: string): Promise<readonly Repair[]> {
   return fetchList(new URL('/repairs', metricsUrl), repairs);
 }
 
-/** Fetches how many changes of this peer the node still has to learn, if it reports that. */
+/** Fetches how many of this peer's changes the node has yet to replicate, if it reports that. */
 export async function fetchBehind(metricsUrl: string, peer: string): Promise<number | undefined> {
   return (await fetchList(new URL('/behind', metricsUrl), behind)).find(({ name }) => name === peer)?.changes;
 }

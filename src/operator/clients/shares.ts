@@ -33,7 +33,7 @@ const countsJson = v.object({
 const counts = v.renamed({ silent: 'unreachable' }, countsJson);
 export type Counts = v.Output<typeof counts>;
 
-/** Asks one node after the other, until one answers: each counts for the whole fleet. */
+/** Asks the nodes in turn until one answers. One answer is enough, because each node counts for the whole fleet. */
 export async function fetchCounts(endpoints: readonly Endpoint[]): Promise<Counts> {
   const causes: string[] = [];
   for (const endpoint of endpoints) {

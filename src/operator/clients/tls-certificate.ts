@@ -30,7 +30,7 @@ export function fetchCertificate(url: string): Promise<X509Certificate> {
 
 const isName = (host: string): boolean => /[a-z]/i.test(host) && !host.includes(':');
 
-/** When a certificate expires, and for how long it was issued. */
+/** A certificate's expiry time, and the total length of its validity. */
 export interface Validity {
   readonly atMs: number;
   readonly lifeMs?: number | undefined;

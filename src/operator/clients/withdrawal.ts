@@ -1,4 +1,4 @@
-/** Asks the nodes of a fleet, at their addresses for clients, to vote for the withdrawal of a spare. */
+/** Asks the nodes of a fleet, at their public URLs, to vote for the withdrawal of a spare. */
 
 import { decodeText, encodeText, nodeStatement, signedStatement } from '#protocol/api';
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
@@ -16,8 +16,8 @@ export interface Voters extends Pick<EntryFleet, 'fleet' | 'nodes'> {
 }
 
 /**
- * Asks all nodes except the site.
- * @throws `no-quorum` with the cause at each node, unless those that answer make a quorum with the site
+ * Asks all nodes except `site`, whose spare is being withdrawn.
+ * @throws `no-quorum` with the cause at each node, unless those that answer make a quorum together with `site`
  */
 async function askOthers<T>(
   { fleet, nodes, authority }: Voters,
@@ -55,7 +55,7 @@ export async function requireVoters(voters: Voters, site: Id): Promise<void> {
 /**
  * Collects the other nodes' votes for a withdrawal. It is safe to repeat.
  * @param request the site's own vote
- * @returns the certificate
+ * @returns a quorum of votes, which certifies the withdrawal
  */
 export async function collectVotes(voters: Voters, request: Signed): Promise<WithdrawalVotes> {
   const wanted = readWithdrawal([request]);

@@ -10,18 +10,18 @@ import { type Tile, tilePath } from '#transparency/tiles';
 import type { OperatorConfig } from '../config.ts';
 import { Web, type WebOptions } from './https.ts';
 
-/** The timeout of a submission. The witness first fetches the entry's evidence, which for an image has 200 MB. */
+/** The timeout of a submission. The witness first fetches the entry's evidence, which is 200 MB for an image. */
 const SUBMIT_LIMIT_MS = 120_000;
 
-/** Reads the log like anybody else. The caller verifies the results. */
+/** Reads the log without authentication. The caller verifies the results. */
 export interface LogReader {
-  /** Returns the signed note; undefined if the log is empty and has signed nothing. */
+  /** Returns the signed checkpoint; undefined if the log is empty and has signed nothing. */
   checkpoint(): Promise<string | undefined>;
   tile(tile: Tile): Promise<Uint8Array>;
 }
 
 export interface WitnessPort extends LogReader {
-  /** Submits a signed entry. @throws the refusal of the witness, naming the item of its policy */
+  /** Submits a signed entry. @throws the witness's refusal, which names the violated rule of its policy */
   submit(note: string): Promise<void>;
   /** Submits the checkpoint with only the operator's cosignature. */
   countersign(note: Note): Promise<void>;

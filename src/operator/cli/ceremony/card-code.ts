@@ -13,9 +13,9 @@ const ROWS_MAX = 5;
 
 /**
  * Reads a card's code row by row, or from a scanner.
- * @param first an answer that the caller has already asked for
+ * @param first the first answer, if the caller has already asked for it
  * @param readFile reads the cards if the answer is the path of a file
- * @throws `malformed` if no code begins with it
+ * @throws `malformed` if `first` cannot be the start of a code
  */
 export async function readCardCode(
   reader: Pick<LineReader, 'ask'>,

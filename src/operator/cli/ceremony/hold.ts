@@ -20,7 +20,7 @@ import { TerminalPrompter } from './terminal-prompter.ts';
 
 /**
  * Holds a ceremony on this terminal.
- * @param keyFiles the files of signing keys, by person; the others are asked for
+ * @param keyFiles the files of signing keys, by person. Signers who are not listed are asked for theirs.
  */
 export async function holdCeremony(
   options: Pick<CeremonyOptions, 'kind' | 'folder' | 'parameters' | 'corrects' | 'shares' | 'socket'> & {

@@ -9,7 +9,7 @@ import type { VerifiedTranscript } from '../../ceremony/transcript/verify.ts';
 interface Context {
   /** Files that were compared with the results of the transcript. */
   readonly compared: readonly string[];
-  /** Files of the transcript that its folder lacks. */
+  /** Files that the transcript produces, but that are missing from its folder. */
   readonly missing: readonly string[];
   /** Signers whose keys the caller passed. */
   readonly known: readonly string[];

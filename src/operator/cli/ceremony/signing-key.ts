@@ -38,7 +38,9 @@ export async function ensureSigningKey(file: string): Promise<string> {
   return existsSync(file) ? (await openKeyAtTerminal(file)).key : makeSigningKey(file);
 }
 
-/** Checks as much of a key as needs no passphrase and no PIN. @throws `configuration` */
+/**
+ * Checks that a key file belongs to its signer, unless that needs a passphrase or a PIN. @throws `configuration`
+ */
 export function requireKeyOf({ name, key }: { name: string; key: string }, file: string): void {
   const text = readText(file, { key: 'the signing key' });
   if (text.includes('BEGIN PRIVATE KEY') && signerFromPem(text).key !== key)

@@ -114,7 +114,7 @@ export class TerminalPrompter implements Prompter {
     await this.#askForCards(wanted, accept, isForRole);
   }
 
-  /** @param originals files that must not be given */
+  /** @param originals the handed-out files, which are refused because they are about to be removed */
   #askForCards(
     wanted: readonly PinId[],
     accept: (text: string) => Promise<void>,

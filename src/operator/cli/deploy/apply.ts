@@ -72,7 +72,7 @@ function adminSource(inventoryFile: string): Source {
   };
 }
 
-/** @throws `configuration` if the generated files are not those of the deployment file */
+/** @throws `configuration` if the generated files are out of date with the deployment file */
 function deploymentSource(context: Context): Source {
   const { deployment, ceremonies } = context;
   if (ceremonies.all.length === 0)

@@ -34,7 +34,10 @@ export function buildCommands(): Command[] {
   ];
 }
 
-/** Builds the first image. It reads only three keys of the deployment file, which still lacks the observers' keys. */
+/**
+ * Builds the first image. It reads only the settings that it needs, because the deployment file still lacks the
+ * observers' keys.
+ */
 async function build(release: string, { file, ...options }: Options & { file: string }): Promise<void> {
   if (readKey(file, 'runtime') !== 'appliance')
     fail('configuration', `${file}: runtime: only appliances need an image`);

@@ -55,7 +55,7 @@ async function drill(
   await withUnnamedFiles(async (createFile) => {
     const path = given ?? createFile();
     if (given === undefined) await takeOwnSnapshot(folder, path);
-    // Find a wrong or damaged file before the custodians are asked. It must not look like a damaged spare.
+    // Check the file before asking the custodians, so that a wrong or damaged file is not mistaken for a bad spare.
     await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
     await withReader((reader) => {
       const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
@@ -82,7 +82,7 @@ async function forEachSite<T, R>(sites: readonly T[], work: (site: T) => R | Pro
   return results;
 }
 
-/** Whether an error says something about the spare. It does not if the custodians have stopped answering. */
+/** Whether an error means that the spare is faulty. It does not if the custodians have stopped answering. */
 const isFault = (error: unknown): error is HoldfastError =>
   error instanceof HoldfastError && error.code !== 'not-confirmed';
 
@@ -95,7 +95,7 @@ function spareOf({ ceremonies }: Folder, { name }: Site): string {
   return spare;
 }
 
-/** Takes the drill's own snapshot. The nodes are not told, because they would count it as a stored snapshot. */
+/** Takes a temporary snapshot for the drill. It is not reported to the nodes, which would count it as stored. */
 async function takeOwnSnapshot(
   { deployment, ceremonies: { entry, fleetId } }: Folder,
   file: string,
@@ -105,7 +105,7 @@ async function takeOwnSnapshot(
   for (const warning of warnings) say(`warning: ${warning}`);
 }
 
-/** @param title what errors call the snapshot */
+/** Checks that the snapshot is of this fleet, and encrypted for these spares. @param title its name in errors */
 async function requireMadeFor(
   { ceremonies }: Folder,
   spares: readonly Spare[],
@@ -126,8 +126,8 @@ async function requireMadeFor(
 }
 
 /**
- * Drills one spare, and records what that has proved. A drill that is given up leaves the last result.
- * A spare that is not connected fails, because a dead one looks the same, and a pass lets `delete-copy` run.
+ * Drills one spare, and records the result. An abandoned drill leaves the previous result. A spare that is not
+ * connected fails, because it cannot be told from a dead one, and a passed drill allows `delete-copy`.
  */
 async function drillSpare(folder: Folder, spare: Spare, path: string, cards: CardPrompt): Promise<void> {
   const { ceremonies } = folder;

@@ -1,4 +1,7 @@
-/** `holdfast deploy generate`: gets what the witness and moved nodes must sign, writes the files, and prints the plan. */
+/**
+ * `holdfast deploy generate`: fetches the signatures that are needed from the witness and from nodes with a new
+ * address, writes the files, and prints the plan.
+ */
 import { print, say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
 import { hostOf } from '../../clients/https.ts';
@@ -40,7 +43,8 @@ export async function generateFiles(options: GenerateOptions): Promise<void> {
   const resendsTokens = options.resendToken?.map(
     (name) => context.ceremonies.tokensOf(siteNamed(context, name).name).active,
   );
-  // Make a preview even without --dry-run, so that a refused deployment file leaves no request or root behind.
+  // Run a preview even without --dry-run, so that an invalid deployment file is refused before any certificate
+  // request or root is written.
   const preview = new Generation(context, { isPreview: true, hidesAccounts });
   if (options.dryRun) return showDryRun(context, preview.plan);
   for (const site of sitesWithOutdatedRequest(context)) await getRequest(context, site, options);
@@ -80,7 +84,7 @@ function withNewSecrets(plan: Plan, { deployment, release }: Context): Plan {
   return { ...plan, hosts, parts: [...plan.parts, 'snapshotJob'] };
 }
 
-/** Returns the plan as it will be once these sites have signed their requests. */
+/** Returns the plan as it will be once these sites have signed their certificate requests. */
 function withNewRequests(plan: Plan, { tls }: Deployment, sites: readonly Site[]): Plan {
   const certificate = tls.acme ? 'none' : 'obtain';
   const hosts = plan.hosts.map(

@@ -25,11 +25,14 @@ const RESTARTS: Readonly<Record<HostEffect, string>> = {
   reload: 'update it without a restart',
 };
 
-/** The message for a plan without host changes. A plan cannot know whether the hosts have the previous run's files. */
+/**
+ * The message for a plan without host changes. It is conditional, because a plan cannot know whether the hosts have
+ * the previous run's files.
+ */
 const NO_HOST_CHANGES =
   'Nothing changes for hosts that have their last folder. Installing it again restarts nothing.';
 
-/** Lists the steps for the nodes' hosts, apart from `applySteps`. */
+/** Lists the steps for the nodes' hosts, other than those that `applySteps` lists. */
 export function hostSteps(deployment: Deployment, { hosts, changes }: Plan, isAll: boolean): string[] {
   const folder = shownPath(deployment, HOSTS);
   if (deployment.runtime === 'appliance')

@@ -65,8 +65,8 @@ async function setUpLog({
 }
 
 /**
- * Rebuilds a lost log from the state of the operator and the publisher. Both keep each entry that they have
- * submitted or adopted, and the largest tree that the log has signed for them.
+ * Rebuilds a lost log from the state folders of the operator and the publisher. Both keep each entry that they have
+ * submitted or adopted, and the largest checkpoint that the log has signed for them.
  */
 async function rebuildHost(deployment: Deployment, { url }: OwnLog, publisherState: string): Promise<void> {
   const root =

@@ -40,8 +40,8 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   const { deployment, ceremonies, release } = context;
   const { own } = readFleetLineage(context);
   const shown = (path: string): string => shownPath(deployment, path);
-  // Always show all steps for appliances, because they also receive the operator's own files, which no plan
-  // compares.
+  // Always show all steps for appliances, because they also receive the operator's own files, whose changes the
+  // plan does not detect.
   const showsAll = plan.isFirst || deployment.runtime === 'appliance';
   const has = (part: Plan['parts'][number]): boolean => showsAll || plan.parts.includes(part);
   const isPending = pendingRoot(deployment, ceremonies) !== undefined;

@@ -1,4 +1,4 @@
-/** Publishes what a deployment's files say, with the custodians at this terminal. */
+/** Publishes a deployment's fleet entry, with the custodians at this terminal. */
 
 import type { Change } from '#protocol/attestation';
 import { fail, HoldfastError, idFromBytes, type Secret, systemRandom } from '#protocol/base';
@@ -15,7 +15,7 @@ import { readLogAccess } from '../../publish/log-access.ts';
 import { publish } from '../../publish/publish.ts';
 import { runWithCards } from '../operator/run-publishing.ts';
 
-/** Has custodians put a token's PIN together. @param folders where its shares are */
+/** Restores a token's PIN from the custodians' cards. @param folders where the token's share files are */
 export type AskCards = (wanted: ShareFile, folders: readonly string[]) => Promise<Secret<string>>;
 
 export async function isApproved(

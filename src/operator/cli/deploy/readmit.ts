@@ -70,7 +70,10 @@ export async function readmit(options: ReadmitOptions): Promise<void> {
   return withLineageLock(deployment, async () => readmitPinned(await loadForSnapshots(options), options));
 }
 
-/** A restore under way is no obstacle here: a readmission repairs a fleet that has lost a site after its restore was published. */
+/**
+ * Readmits the nodes of a logged fleet. An unfinished restore does not prevent it: a readmission repairs a fleet
+ * that has lost a site after its restore was published.
+ */
 async function readmitLogged(context: Context, options: ReadmitOptions): Promise<void> {
   const { deployment, ceremonies } = context;
   if (options.end)
@@ -101,7 +104,8 @@ async function readmitPinned(context: Context, options: ReadmitOptions): Promise
   const listed = selectFleet(pinnedEntryOf(deployment, ceremonies), ceremonies.fleetId);
   const refusal = whyNoSecond(listed, options);
   if (refusal !== undefined) {
-    // Write the files of the readmission that exists, because its command may have been interrupted.
+    // Regenerate the files of the existing readmission, because the command that began it may have been
+    // interrupted.
     generate(deployment, ceremonies, release);
     fail('not-allowed', `${refusal}. If the nodes lack it, run: ${apply} --force`);
   }
@@ -128,8 +132,8 @@ const endingStep = ({ deployment }: Context): string =>
   `When all sites vote again: holdfast deploy readmit --end${fileOption(deployment)}`;
 
 /**
- * Checks that the nodes to readmit are a quorum, run, and have the accounts.
- * @returns undefined if they must first get a new secret
+ * Checks that the nodes to readmit are a quorum, are running, and have the accounts.
+ * @returns undefined if they must first get a new snapshot secret
  */
 async function findSurvivors(
   context: Context,

@@ -17,7 +17,7 @@ export interface ReplaceOptions extends LoadOptions, HoldOptions {
   readonly dead?: true;
   readonly again?: true;
   readonly metrics?: string;
-  /** False after `--no-spare`. */
+  /** False if `--no-spare` was passed. */
   readonly spare?: boolean;
 }
 
@@ -39,7 +39,7 @@ function leavesOutSpare(loaded: Context, node: string, { spare }: ReplaceOptions
   const { ceremonies, release } = loaded;
   if (hasGate(ceremonies, ceremonies.tokensOf(node).spare)) return true;
   if (spare !== false && siteNamed(loaded, node).spare !== undefined) return false;
-  // A takeover without a next spare needs the release that introduced snapshots.
+  // A spare can take over without getting a spare of its own only in releases that support snapshots.
   if (!hasSnapshots(release))
     fail(
       'configuration',

@@ -46,7 +46,9 @@ export class RestoreRun {
     this.#context = { ...this.#context, ceremonies: new CeremonyHistory(this.#context.deployment) };
   }
 
-  /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
+  /**
+   * Writes the restore's approval for a pinned fleet, or else the proposal for the witness. It is safe to repeat.
+   */
   propose(plan: RestorePlan): void {
     const { deployment, ceremonies } = this.#context;
     this.record(plan, 'planned');

@@ -49,8 +49,8 @@ export async function startSpares(
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
   if (options.script || options.check) return void (await preview(run, batches));
 
-  // If this restore is being resumed, require only the sites that are still due to be down. The other spares
-  // may be restored already.
+  // If this restore is being resumed, only the sites whose spares have yet to take over must be down. The other
+  // spares may be restored already.
   const begun = unfinishedRestore(deployment);
   const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
@@ -98,8 +98,8 @@ async function preview(
 }
 
 /**
- * Refuses a restore while these sites are ready. The same command, repeated with a newer snapshot in the file, must
- * not restore a working fleet.
+ * Refuses a restore while these sites are ready. Otherwise repeating the command with a newer snapshot would
+ * restore a working fleet.
  */
 async function requireDown({ deployment }: Context, names: readonly string[]): Promise<void> {
   const answers = await Promise.all(names.map((name) => isReady(deployment, name)));

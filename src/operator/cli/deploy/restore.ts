@@ -1,6 +1,6 @@
 /**
- * `holdfast deploy restore` (docs/operate/restore.md). It may be interrupted and repeated, because the transcripts, the
- * nodes and the witness say how far it is.
+ * `holdfast deploy restore` (docs/operate/restore.md). It may be interrupted and repeated, because it reads its
+ * progress from the transcripts, the nodes and the witness.
  */
 import { type Command, Option } from 'commander';
 import { withLockFile } from '#platform/deployment';
@@ -83,8 +83,8 @@ async function abandon(run: RestoreRun): Promise<void> {
 }
 
 /**
- * Whether the nodes serve an approval for other tokens. Nodes report only the snapshot, which the log may have
- * approved before.
+ * Whether the nodes' entry approves a restore with other tokens than this plan's. Nodes report only the snapshot's
+ * digest, which the log may have approved for an earlier restore.
  */
 async function servesOtherApproval(run: RestoreRun, plan: RestorePlan): Promise<boolean> {
   const { deployment } = run.context;
@@ -135,7 +135,7 @@ async function getApproval(
 
 async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly SnapshotNode[]): Promise<void> {
   const { deployment, ceremonies, release } = run.context;
-  // Keep the readmission while a node is absent, because the others then need it at each start.
+  // Keep the readmission while a node is absent, because the remaining nodes then need it at each start.
   const endsReadmission = plan.absent.length === 0;
   if (endsReadmission && isPinned(deployment)) {
     endPinnedReadmission(deployment);
@@ -148,7 +148,7 @@ async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly Snapsh
     nodes.map(({ url }) => url),
   );
   if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(deployment));
-  // Nodes of later releases end the readmission by themselves.
+  // Only release 0.5 needs this step. Nodes of later releases end the readmission by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);
   for (const { name } of run.sitesOf(plan))

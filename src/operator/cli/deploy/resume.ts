@@ -1,4 +1,4 @@
-/** Compares what a command wants with the unfinished ceremony that it would continue. */
+/** Compares the ceremony that a command asks for with the unfinished ceremony that it would continue. */
 
 import { existsSync } from 'node:fs';
 import { PAGES_DEFAULT } from '#hsm/provisioning';
@@ -34,7 +34,8 @@ export function planResumption(
   if (begun.plan !== wanted.name) refuse();
   const kind = kindOf(begun.plan);
   const before = kind.plan(begun.parameters);
-  // Keep the default that the ceremony began with, because it depends on the tokens, and on the release that began it.
+  // Keep the default counter capacity that the ceremony began with, because the default depends on the tokens and
+  // on the release.
   const keepsDefault =
     pages === undefined && accounts === undefined && begun.parameters['pages'] === PAGES_DEFAULT;
   const after = kind.plan({
@@ -52,15 +53,15 @@ const DATES = ['validFrom', 'validUntil', 'expires'];
 const isFacts = (fact: Fact | undefined): fact is Facts => typeof fact === 'object' && !Array.isArray(fact);
 
 /**
- * Carries recorded values over into the wanted parameters. A ceremony keeps the dates of its first day, and the
- * path of a used-up PIN file may move with its folder.
+ * Copies into the wanted parameters the recorded values that must not change: the dates from the ceremony's first
+ * day, and the path of an already removed PIN file, which may differ if its folder has moved.
  */
 function withKeptValues(recorded: Facts, wanted: Facts): Facts {
   const entries = Object.entries(wanted).map(([key, value]) => {
     const old = recorded[key];
     const isUsedUp = key === 'pinFile' && !existsSync(String(value)) && !existsSync(String(old));
-    // Keep the recorded attendance: release 0.6 wanted every custodian, and a ceremony that it began continues that
-    // way.
+    // Keep the recorded attendance: release 0.6 required every custodian, and a ceremony that it began continues
+    // that way.
     if (key === 'attendance') return [key, old];
     if (DATES.includes(key) || isUsedUp) return [key, old ?? value];
     return [key, isFacts(old) && isFacts(value) ? withKeptValues(old, value) : value];

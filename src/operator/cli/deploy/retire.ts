@@ -54,7 +54,7 @@ export interface RetireOptions extends LoadOptions, HoldOptions, Pick<AccessOpti
 }
 
 const PAUSE_MS = 1000;
-/** Snapshots are dated in whole seconds, and one from the second of the stop does not count as later. */
+/** Snapshots are dated in whole seconds, so one taken in the second in which the nodes stopped is not later. */
 const SNAPSHOT_RESOLUTION_MS = 1000;
 
 export function defineRetire(command: Command): void {
@@ -105,7 +105,8 @@ export async function retire(options: RetireOptions): Promise<void> {
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
     count = now(await countUntilStopped(fleet, left, options.abandon));
-    // Check the successor again. Otherwise a machine that has lost its network would take the old nodes for stopped.
+    // Check the new fleet again. Otherwise a machine that has lost its network would conclude that the old nodes
+    // have stopped.
     await requireWorkingSuccessor(lineage);
     // Save the count first, with no node confirmed as stopped. Asking the hosts can take a minute, and an
     // interruption must not lose the count.
@@ -141,8 +142,8 @@ function requireRetirable({ earlier, own, later }: FleetLineage): void {
 }
 
 /**
- * Refuses a retirement unless the newest fleet works. If that has lost the moved keys, the old fleet's spares and
- * snapshots are their last copy.
+ * Refuses a retirement unless the newest fleet works. If that fleet has lost the moved keys, the old fleet's spares
+ * and snapshots are their last copy.
  */
 async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
   const newest = newestInService(lineage);
@@ -156,7 +157,7 @@ async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
 
 /**
  * Refuses a retirement that could lose keys, unless the operator accepts the risk.
- * @param count undefined while the old nodes run
+ * @param count the final count of keys left in the old fleet; undefined while its nodes run
  */
 async function requireNoRisk(
   lineage: FleetLineage,
@@ -184,7 +185,7 @@ async function firstCount(
     if (options.abandon === 'unknown') return undefined;
     return fail('not-allowed', `${error.message}\nStart the nodes, or name dead tokens with --lost`);
   });
-  // A count of zero is suspect, because spares that took over without their snapshot report that too.
+  // A count of zero is suspect, because spares that took over without importing their snapshot also report zero.
   if (counted?.total === 0 && options.abandon === undefined)
     fail(
       'not-allowed',

@@ -1,4 +1,7 @@
-/** `holdfast deploy sign`: signs the release that the file names. With `--publish`, the same custodians also permit it in the log. */
+/**
+ * `holdfast deploy sign`: signs the release that the deployment file names. With `--publish`, the same custodians
+ * also publish an entry that permits the release.
+ */
 import { relative } from 'node:path';
 import { obtainPin } from '#hsm/config';
 import { say, stderrLogger } from '#platform/output';

@@ -79,7 +79,7 @@ export function requireSites({ sites }: Deployment, option: string, given: reado
   if (unknown !== undefined) fail('configuration', `${option}: ${unknown} is none of ${names.join(', ')}`);
 }
 
-/** Returns clients for the nodes, or undefined if they must first get a new secret. */
+/** Returns clients for the nodes, or undefined if they must first get a new snapshot secret. */
 export function reachNodes(context: Context, options: AccessOptions): SnapshotNode[] | undefined {
   const metrics = metricsOf(context.deployment, options) ?? fail('configuration', NEEDS_METRICS);
   return waitsForSecret(context) ? undefined : listenersAt(context.deployment, metrics);

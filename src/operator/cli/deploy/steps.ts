@@ -51,7 +51,7 @@ export interface LoadOptions {
 }
 
 interface WriteOptions extends GenerationOptions {
-  /** The names of tokens that may go to their hosts a second time. */
+  /** The names of tokens whose files may be delivered to their hosts a second time. */
   readonly resendsTokens?: readonly string[] | undefined;
 }
 
@@ -63,7 +63,7 @@ export interface HoldOptions {
   readonly check?: true;
   readonly strict?: true;
   readonly tryWrongPin?: true;
-  /** Answers in place of people at the terminal. */
+  /** Answers the ceremony's questions instead of people at the terminal. */
   readonly prompter?: Prompter;
 }
 
@@ -217,7 +217,8 @@ export async function perform(
   const { folder, parameters, changes } = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
-  // Make the secrets now, because a command that is interrupted after the last signature does not come here again.
+  // Make the secrets before the ceremony, because a command that is interrupted after the last signature does not
+  // run this function again.
   if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment, release);
   const corrects = changes.length > 0;
   // The path is relative, because a socket's path must be short.

@@ -60,7 +60,7 @@ async function succeed({ file, without = [] }: AccessOptions): Promise<void> {
   const running = earlier.filter(({ state }) => state !== 'retired');
   requireSites(withSitesOf(own.deployment, running), '--without', without);
   if (own.state === 'planned') {
-    // Run every check before the step that cannot be undone.
+    // Run every check before linking the fleets, which cannot be undone.
     await requireAllReady(own);
     for (const { deployment } of running) await load(deployment);
     await link(predecessor, own, false);

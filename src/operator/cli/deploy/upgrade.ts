@@ -1,9 +1,7 @@
 /**
- * `holdfast deploy upgrade`: takes a fleet in TPM custody to its next image.
- *
+ * `holdfast deploy upgrade`: upgrades a fleet in TPM custody to its next image.
  *   build -> sign -> the witness approves -> publish -> wait -> sites -> spares -> withdraw the old image
- *
- * It keeps no state of its own, and can be stopped and run again at every arrow.
+ * It keeps no state of its own, and can be stopped and run again between any two steps.
  */
 import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EXIT, print, say } from '#platform/output';
 import { HoldfastError } from '#protocol/base';
 
-/** Returns what is still missing, as a sentence, or undefined if nothing is. */
+/** Returns a sentence that says what the command is waiting for, or undefined if it can continue. */
 type Obstacle = () => Promise<string | undefined>;
 export type Wait = (obstacle: Obstacle) => Promise<void>;
 
@@ -12,7 +12,9 @@ const PAUSE_MAX_MS = 5 * 60_000;
 
 class Postponed extends Error {}
 
-/** Turns an unreachable party into a reason to keep waiting. Over a week, somebody will be unreachable for a moment. */
+/**
+ * Treats an unreachable party as a reason to keep waiting. In a week-long wait, short outages are to be expected.
+ */
 function unreachable(error: unknown): string {
   if (error instanceof HoldfastError && error.code === 'unreachable') return `${error.message}.`;
   throw error;
@@ -35,8 +37,8 @@ const postpone: Wait = async (obstacle) => {
 };
 
 /**
- * Runs work that may have to wait for others.
- * @param waits if false, the command ends at the first obstacle, with the exit code for waiting
+ * Runs work that may have to wait for other parties.
+ * @param waits if false, the command exits instead of waiting, with the exit code `EXIT.waiting`
  */
 export async function withWaiting(waits: boolean, work: (wait: Wait) => Promise<void>): Promise<void> {
   try {

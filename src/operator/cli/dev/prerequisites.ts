@@ -1,6 +1,6 @@
 /**
- * Checks what a development fleet needs of the machine before anything is made or started, and compiles the
- * addons of an installed package. It names all that is missing at once. It must import no addon itself.
+ * Checks a development fleet's prerequisites before anything is created or started, and compiles the native addons
+ * of an installed package. It reports everything that is missing at once. It must not import an addon itself.
  */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, globSync } from 'node:fs';
@@ -58,7 +58,7 @@ export function buildAddons(): void {
     ...unless(binding !== undefined, NO_PKCS11JS),
   ]);
   say('Compiling the addons that nodes need. This happens once.');
-  // Put this Node first on the PATH, because the script takes the headers of the first one there.
+  // Put this Node.js first on the PATH, because the script uses the headers of the first one that it finds.
   const env = { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}` };
   const { status } = spawnSync(BUILD_ADDONS, { env, stdio: ['ignore', 'ignore', 'inherit'] });
   if (status !== 0)

@@ -14,7 +14,7 @@ import { publishEvidence } from '../../evidence/publish.ts';
 import { PROJECT, TRANSPARENCY_FILES } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
 
-/** Built by `npm run verify-page`; a release has it. */
+/** The verification page, which `npm run verify-page` builds and releases include. */
 const VERIFY_PAGE = join(PROJECT, 'share/verify.html');
 
 interface Options {

@@ -18,7 +18,7 @@ import { PROJECT, requireLayout, TRANSPARENCY_FILES } from '../../local/layout.t
 import { folderOption } from '../dev/options.ts';
 import { selectFleet } from './select-fleet.ts';
 
-/** Built by `npm run fleet-page`; a release has it. */
+/** The status page, which `npm run fleet-page` builds and releases include. */
 const PAGE = join(PROJECT, 'share/fleet.html');
 
 interface Options {

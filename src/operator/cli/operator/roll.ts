@@ -13,7 +13,10 @@ import { probeClient } from '../../clients/readiness.ts';
 import { rollingRestart } from '../../rolling-restart.ts';
 import { selectFleet } from './select-fleet.ts';
 
-/** Default time to wait for a node: one that heals first reads all records of the others. */
+/**
+ * The default time to wait for a node. It is long, because a node that rebuilds its store first reads all records
+ * of the other nodes.
+ */
 const WAIT_SECONDS = 1800;
 
 interface Options {

@@ -47,8 +47,8 @@ export async function runPublishing(
 class CardsNeeded extends Error {}
 
 /**
- * Tries without cards first, so that they are asked for only if there is a new and valid entry. The operator's state is
- * not locked while custodians are awaited, because the timer needs it.
+ * Publishes, trying without cards first, so that custodians are asked only if there is a new and valid entry. The
+ * operator's state is not locked while it waits for custodians, because the refresh timer needs that state.
  */
 export async function runWithCards(
   options: RunOptions,

@@ -19,8 +19,8 @@ interface Options {
 }
 
 /**
- * Returns the metrics listeners of a development fleet. An operator in production gets here too, because alerts and
- * ceremonies name this command without options.
+ * Returns the metrics listeners of a development fleet. The error also addresses production operators, because
+ * alerts and ceremonies mention this command without options.
  */
 function localListeners(folder: string): string[] {
   try {
