@@ -22,7 +22,7 @@ export interface Keeper {
   readonly recipient?: string | undefined;
 }
 
-/** The keys of the deployment file that describe an appliance's host. */
+/** The settings in the deployment file that describe an appliance's host. */
 export type HostKeys = Pick<
   DeploymentFile['sites'][number],
   'agent' | 'endorsement' | 'provider' | 'uncloneable'
@@ -76,8 +76,8 @@ const keepersOf = (custodians: DeploymentFile['people']['custodians']): Keeper[]
   custodians.map((custodian) => (typeof custodian === 'string' ? { name: custodian } : custodian));
 
 /**
- * Turns a token's keys in the deployment file into its location. A SoftHSM lives in the folder of the ceremony that
- * makes it.
+ * Turns a token's settings in the deployment file into its location. A SoftHSM lives in the folder of the ceremony
+ * that makes it.
  * @param name the token's name
  */
 export function locateToken(

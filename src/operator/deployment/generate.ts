@@ -72,7 +72,9 @@ export interface GenerationOptions {
 
 type Source = Folder & { readonly release: Release };
 
-/** All generated files, and a plan of how they differ from the last ones. Nothing is written before `write`. */
+/**
+ * All generated files, and a plan of how they differ from the previous run's. Nothing is written before `write`.
+ */
 export class Generation {
   /** The files, by their paths relative to the deployment's folder. */
   readonly files: Files;
@@ -156,12 +158,12 @@ export class Generation {
   }
 
   /**
-   * Saves the record of this run. Call it last: a run that fails earlier has not shown its steps, so the next run
-   * must find the same changes.
+   * Saves the record of this run. Call it last: a run that fails earlier has not shown the operator its steps, so
+   * the next run must find the same changes.
    */
   finish(): void {
     const { deployment } = this.#own;
-    // Keep the paths of old files that still exist in the record, so that a later run removes them.
+    // Keep old files that still exist listed in the record, so that a later run removes them.
     const left = this.#before?.paths.filter((path) => existsSync(deployment.at(path))) ?? [];
     saveRecord(deployment, { ...this.#after, paths: [...new Set([...this.#after.paths, ...left])] });
   }
@@ -249,7 +251,7 @@ function clientFiles(lineage: FleetLineage): Files {
 }
 
 /**
- * Refuses changes to the keys of the deployment file that the fleet entry has fixed for good.
+ * Refuses changes to the settings of the deployment file that the fleet entry has made permanent.
  * @throws `configuration` naming the key
  */
 export function requireSameFleet(

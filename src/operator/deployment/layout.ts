@@ -42,7 +42,7 @@ export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfas
 /** The socket at which custodians enter their cards when a release is signed remotely. */
 export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';
-/** The CA certificate of the OpenID provider. It lies beside node.json and the profile. */
+/** The CA certificate of the OpenID provider. It is stored beside node.json and the profile. */
 export const LOGIN_CA = 'login-ca.pem';
 
 export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';

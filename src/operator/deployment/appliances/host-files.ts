@@ -44,7 +44,7 @@ export function hostOf(
 
 /**
  * Lists the images that ceremonies have signed, and the one in the deployment file. Hosts still run an older image
- * while that one waits in the log.
+ * while the newest waits in the log.
  */
 export const signedImages = (ceremonies: CeremonyHistory, { measurement }: Release): string[] => [
   ...new Set([measurement, ...ceremonies.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
@@ -130,8 +130,8 @@ export function applianceFiles(
   const appliance: ApplianceFile = {
     url: held?.appliance.url ?? agent,
     ...(held && { custody: { host: held.published.host, isSpare } }),
-    // The ticket is derived from the share file: custodians need that file anyway, and only its plain digest is
-    // published.
+    // The ticket authorises custodians at the agent. It is derived from the share file, which they need anyway.
+    // Only that file's digest without this prefix is published.
     ticket: hash(utf8(`ticket ${jsonText(custody)}`)),
     sealPin,
     replaced,

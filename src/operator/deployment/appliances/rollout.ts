@@ -36,7 +36,7 @@ export function copySettings(at: Deployment['at'], node: string): void {
 
 /**
  * Checks that all spares answer, and returns advice that names those that are switched off. A spare that is left
- * out of an upgrade is lost, so the advice to leave one out is given only if it does not answer at all.
+ * out of an upgrade is lost, so leaving one out is suggested only if it does not answer at all.
  * @param agents the addresses of the spares' agents, by name
  * @throws the error of a spare that fails in another way, with its name
  */
@@ -84,7 +84,7 @@ export class Rollout {
       const host = this.#host(name);
       this.#say(describeStatus(host, await install(host, await asOperator(host, this.#signer))));
     };
-    // Start all idle nodes first, because no node of a new fleet votes before the others run.
+    // Start all idle nodes first, because no node of a new fleet votes before the other nodes run.
     for (const name of idle) await installAt(name);
     await this.#oneAtATime(async (name) => {
       if (!idle.includes(name)) await installAt(name);
@@ -137,7 +137,7 @@ export class Rollout {
 
   /**
    * Upgrades the sites one at a time, and then the spares. Spares come last because they run no node, and so would
-   * keep an image whose node does not start.
+   * commit to an image even if its node does not start.
    */
   async upgrade(without: readonly string[]): Promise<void> {
     await this.#oneAtATime((name) => this.#upgradeHost(name));

@@ -47,7 +47,8 @@ function siteCeremonies({ ceremonies }: Folder, site: Site): string[] {
   const { active, spare, replaced } = ceremonies.tokensOf(name);
   if (site.custody === 'tpm' && !ceremonies.tpmCustodyOf(active))
     return [`Custodians still keep the PIN of ${name}: run "holdfast deploy handover ${name}".`];
-  // A site whose spare has taken over is skipped, because `spare` in the file may still name that now active token.
+  // Skip a site whose spare has taken over, because `spare` in the file may still name the token that is now
+  // active.
   const lacksSpare = site.spare && spare === undefined && replaced === 0 && !ceremonies.proposedSpareOf(site);
   return lacksSpare ? [`The spare of ${name} is not made yet: run "holdfast deploy spare ${name}".`] : [];
 }

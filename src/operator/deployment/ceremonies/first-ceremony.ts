@@ -54,8 +54,8 @@ export function attendedOf(
 }
 
 /**
- * Decides how much room new tokens get for guess counters: a number of pages, or of accounts. By default only
- * SoftHSM and appliances get a number of pages, because a page holds far fewer accounts in an HSM than in SoftHSM.
+ * Decides the capacity of new tokens' guess counters, as a number of pages or of accounts. By default only SoftHSM
+ * and appliances get a number of pages, because a page holds far fewer accounts in an HSM than in SoftHSM.
  */
 export function counterRoom(
   { pages, accounts, sites }: Deployment,

@@ -111,7 +111,7 @@ export class CeremonyHistory {
     return this.entry.fleets[0]?.fleet.id ?? fail('alarm', 'the fleet entry lists no fleet');
   }
 
-  /** The public release keys, newest first: those from `deploy sign --new-key`, and that from the first ceremony. */
+  /** The public release keys, newest first: those from `deploy sign --new-key`, then the first ceremony's. */
   get releaseKeys(): string[] {
     return this.#finished
       .filter((ceremony) => ceremony.plan === DEPLOYMENT || makesKeyFor(ceremony, 'code'))
@@ -153,7 +153,9 @@ export class CeremonyHistory {
     };
   }
 
-  /** Returns the ceremony that made the node's current token active, or undefined if it still has its first. */
+  /**
+   * Returns the ceremony that made the node's current token active, or undefined if the node has its first token.
+   */
   lastTakeoverOf(node: string): VerifiedTranscript | undefined {
     const { replaced } = this.tokensOf(node);
     return replaced === 0 ? undefined : this.#takeover(this.successionOf(node)?.node, replaced);
@@ -236,7 +238,10 @@ export class CeremonyHistory {
     return this.#finished.some(({ shareDigests }) => Object.hasOwn(shareDigests, token));
   }
 
-  /** Returns the cards from the last change of custody in this token's role, if they do not open this token yet. */
+  /**
+   * Returns the shares from the last change of custody in this token's role, if that change has not yet included
+   * this token.
+   */
   newerCards(token: string): ShareFile['shares'] | undefined {
     const own = this.custodyOf(token);
     const newest = this.#finished

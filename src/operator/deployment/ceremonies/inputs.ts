@@ -56,7 +56,9 @@ function checkInputs(context: Context, kind: string, wanted: object): void {
     say(`warning: ${SNAPSHOT_SECRET} is missing, so nodes with the new files give no snapshots: put it back`);
 }
 
-/** Whether the share file of a signing token is lost. That must not block the ceremony that replaces the key. */
+/**
+ * Whether the share file of a signing token is lost. The loss must not block the ceremony that replaces the key.
+ */
 const lacksSigningShares = ({ ceremonies }: Context): boolean =>
   [ceremonies.signingToken, ...LOGGED_ROLES.publishing].some(
     (token) => ceremonies.hasCards(token) && tryVerify(() => ceremonies.custodyOf(token)) === undefined,

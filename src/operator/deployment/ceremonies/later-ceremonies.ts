@@ -99,8 +99,8 @@ export function newSpare({ deployment, ceremonies, release }: Context, site: Sit
 }
 
 /**
- * Builds the attendance of a ceremony from the current custodians of the first of `tokens`. They keep their cards,
- * which then also open a new token.
+ * Builds the participants of a ceremony from the current custodians of the first of `tokens`. They keep their
+ * cards, which will then also open any new token.
  */
 export function attendedByHolders(
   context: Context,

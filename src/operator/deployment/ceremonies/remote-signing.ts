@@ -10,7 +10,8 @@ import { type Context, signParameters } from './later-ceremonies.ts';
  */
 export function remoteSignParameters(context: Context, files: readonly string[]): object {
   const { deployment, release } = context;
-  // On appliances, only the release key keeps the operator from the nodes' PINs, so it is never used remotely.
+  // On appliances, the release key is all that stops the operator from reading the nodes' PINs, so it is never used
+  // remotely.
   if (deployment.runtime === 'appliance')
     fail(
       'not-allowed',

@@ -11,8 +11,8 @@ import type { TokenLocation } from '#hsm/config';
  */
 export const INSTALLED_FILES = 'token-files';
 /**
- * The folder that delivers a token's files in `hosts/NODE`. Its name differs from INSTALLED_FILES, so that nobody
- * mistakes this copy for the one that the node uses.
+ * The folder in `hosts/NODE` that carries a token's files to its host. Its name differs from INSTALLED_FILES, so
+ * that nobody mistakes this copy for the one that the node uses.
  */
 export const DELIVERED_FILES = 'new-token';
 

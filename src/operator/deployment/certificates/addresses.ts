@@ -50,7 +50,7 @@ export function formerUrls(folder: Folder, site: Site): string[] {
   return [...new Set(former.map(({ url }) => url).reverse())];
 }
 
-/** Returns the host names for a site's certificate, with that of its URL first. */
+/** Returns the host names for a site's certificate, starting with the host of its URL. */
 export const hostsOf = (folder: Folder, site: Site): string[] => [
   ...new Set([hostOf(site.url), ...(site.aliases ?? formerUrls(folder, site).map(hostOf))]),
 ];
@@ -70,8 +70,8 @@ function publishedFleet({ deployment, ceremonies }: Folder): EntryFleet | undefi
 }
 
 /**
- * Returns the fleet entry with the sites' current URLs. In a takeover, the spare requests a certificate for that
- * URL.
+ * Returns the fleet entry with the sites' current URLs. In a takeover, the spare requests a certificate for its
+ * site's URL in this entry.
  */
 export function addressedEntry(folder: Folder): FleetEntry {
   const { entry } = folder.ceremonies;

@@ -50,7 +50,7 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
   return { certificate: own.toString(), key };
 }
 
-/** Whether a host folder needs a new tls.pem: no, one that `deploy` issues, or one that the operator must obtain. */
+/** Whether a host folder needs a new tls.pem: `none`, `issue` by `deploy`, or `obtain` by the operator. */
 export type CertificateNeed = 'none' | 'issue' | 'obtain';
 
 const hostFile = ({ at }: Deployment, { name }: Site, file: string): string => at(`${HOSTS}/${name}/${file}`);

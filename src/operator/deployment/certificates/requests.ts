@@ -32,8 +32,8 @@ export function requestedHosts(pem: string): string[] {
 }
 
 /**
- * Returns the sites whose certificate request has other host names than they need. No request is needed with the
- * deployment's own authority, which takes only the key from it, or with cert-manager, which makes its own.
+ * Returns the sites whose certificate request does not list the host names that they need. No new request is needed
+ * with the deployment's own CA, which uses only the request's key, or with cert-manager, which makes its own.
  */
 export function sitesWithOutdatedRequest(folder: Folder): Site[] {
   const { sites, tls, runtime } = folder.deployment;
@@ -46,8 +46,8 @@ export function sitesWithOutdatedRequest(folder: Folder): Site[] {
 
 /**
  * Returns the URLs at which a site's node may answer. A node stays at a former URL until its new folder is
- * installed. Names that its certificate has dropped are left out: they may belong to a stranger by now, who must
- * not get the snapshot secret.
+ * installed. Names that are no longer in its certificate are left out: they may belong to a stranger by now, who
+ * must not get the snapshot secret.
  */
 export function possibleUrls(folder: Folder, site: Site): string[] {
   const kept = [...hostsOf(folder, site), ...requestedHosts(requestOf(folder, site.name))];

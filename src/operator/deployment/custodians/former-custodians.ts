@@ -20,7 +20,7 @@ export function cardGroups({ people, sites }: Deployment, ceremonies: CeremonyHi
 
 /**
  * Returns advice for each role that a custodian has left, and for each site that a change of custody has not
- * reached yet. Each sentence names the command that revokes the old cards.
+ * included yet. Each sentence names the command that revokes the old cards.
  */
 export function formerCustodians(deployment: Deployment, ceremonies: CeremonyHistory): string[] {
   const cards = cardGroups(deployment, ceremonies).flatMap(({ role, tokens, custodians }) =>

@@ -92,8 +92,8 @@ export async function advanceFirmware(
       `no firmware is proposed for ${token}: name a host that has it, with --like`,
     );
   if (!isUpdated) {
-    // Have the host seal its secrets for the new firmware. If it has done so already, call it anyway: any
-    // call makes it retry a failed write, so that its quote matches its disk.
+    // Have the host seal its secrets for the new firmware. If it has done so already, make a harmless call instead:
+    // any call makes it retry a failed write, so that its quote matches its disk.
     await (isSealed ? askHost(host.access, 'nonce') : sealFor(update, change));
     return 'sealed';
   }

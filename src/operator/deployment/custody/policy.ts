@@ -1,7 +1,7 @@
 /**
  * Implements `holdfast appliance policy`: takes the next step that brings the hosts' sealed policy in line with the
- * deployment file. A step adopts tokens of release 0.4, tells the hosts that the standby has replaced the witness,
- * proposes a new policy, or installs one that has waited in the log.
+ * deployment file. A step gives tokens of release 0.4 their first policy, tells the hosts that the standby has
+ * replaced the witness, proposes a new policy, or installs one that has waited in the log.
  */
 import { adoptedPolicy, requireUsable } from '#appliance/custody';
 import type { AgentAccess } from '#appliance/operator-client';
@@ -61,8 +61,8 @@ export async function advancePolicy(
   const newest = next ?? policy;
   const wanted = wantedPolicy(deployment, ceremonies, newest, root);
   const behind = hosts.filter((host) => host.policy !== policyDigest(newest));
-  // Propose a new version also if a host was skipped earlier, because that host needs a new change, with a
-  // new waiting time.
+  // Also propose a new version if a host was skipped earlier: that host can be updated only by a new proposal, with
+  // a new waiting time.
   if (policyDigest(wanted) !== policyDigest(newest) || (next === undefined && behind.length > 0)) {
     records.saveNextPolicy({ ...wanted, version: newest.version + 1 });
     return 'proposed';

@@ -1,6 +1,6 @@
 /**
  * Implements `holdfast appliance readmit`: asks the witness for an extra start for hosts that have used up their
- * starts.
+ * allowance of unclean or unverified starts.
  */
 
 import { fetchStatus } from '#appliance/operator-client';
@@ -66,7 +66,7 @@ export async function readmitHosts(
 /**
  * Builds the proposal of an extra start for one host.
  * @returns undefined if the host needs none
- * @throws if the host is unreachable, or needs other help
+ * @throws if the host is unreachable, or an extra start would not help it
  */
 async function extraStartFor({ published }: TpmCustody): Promise<ExtraStart | undefined> {
   const { allowances = [], custody } = await fetchStatus(published.host.url);

@@ -75,7 +75,7 @@ export class CustodyRecords {
 
   /**
    * Returns the spares that missed the last upgrade.
-   * @param spares the current spares, because a replaced one needs no upgrade
+   * @param spares the current spares. Replaced ones are ignored, because they need no upgrade.
    */
   leftOutAmong(spares: readonly string[]): string[] {
     return this.#read(LEFT_OUT, v.array(v.string()))?.filter((name) => spares.includes(name)) ?? [];

@@ -65,7 +65,7 @@ export async function retireHost(
     (await askHost<string | undefined>(old.access, 'retire', { succession: file, takeover })) ??
     fail('not-allowed', `${token} has stopped for good, but keeps its keys, because ${cause}`);
 
-  // Verify the proof now, because the log would refuse every later entry that has a false one.
+  // Verify the proof now, because the log would refuse every later entry if it contained an invalid proof.
   const { fleet, node, incarnations } = successionIn(ceremonies.entry, file).succession;
   const own = incarnations[incarnation] ?? fail('alarm', 'a replaced token is not in the succession file');
   if (!verifyP256(own.identityKey, destroyedStatement(fleet.id, node, own), fromBase64url(signature)))

@@ -66,8 +66,8 @@ function proposeParameters(context: Context, node: string): object {
   const spare = newSpare(context, site);
   const [certifier = fail('alarm', 'the succession file lists no active token'), present] =
     member.succession.incarnations.slice(replaced);
-  // Refuse a spare that can be cloned, which hosts cannot detect. With it, a root that demands TPM custody would admit
-  // no further entry.
+  // Refuse a spare that can be cloned, because hosts cannot detect that. With such a spare, the log would admit no
+  // further entry under a root that requires TPM custody.
   const isUnique = ceremonies.tpmCustodyOf(active)?.published.waysBack.includes('copies') === false;
   if (isUnique && mayBeCopied('module' in spare.token, site.spareHost))
     fail(
@@ -84,7 +84,10 @@ function proposeParameters(context: Context, node: string): object {
   };
 }
 
-/** Builds the parameters that certify a spare. It runs the host's own checks first, before the custodians come. */
+/**
+ * Builds the parameters that certify a spare. It first runs the checks that the host will run, so that custodians
+ * do not come in vain.
+ */
 async function certifyParameters(
   context: Context,
   node: string,

@@ -26,7 +26,10 @@ export const listenersOf = async (
   metrics?: readonly string[],
 ): Promise<SiteNode[]> => (metrics === undefined ? siteNodes(deployment) : listenersAt(deployment, metrics));
 
-/** Asks a node for its identity and its counts. Its address does not identify it: that may be a tunnel to any fleet. */
+/**
+ * Asks a node for its identity and its counts. Its address does not identify it, because the address may be a
+ * tunnel to any fleet.
+ */
 async function ask(listener: SiteNode): Promise<Answer> {
   const { node, votes, isPending } = await listener.call('restoreState', {});
   return { node, votes, isPending, counts: await fetchCounts([listener.endpoint ?? listener.url]) };

@@ -17,8 +17,8 @@ export const withFleets = (entry: FleetEntry, fleets: readonly FleetInput[]): Fl
   makeEntry({ ...JSON.parse(entry.line), fleets });
 
 /**
- * Lists the fleets with their states. Each earlier fleet is dated as retiring from when its successor was made, so
- * that clients can tell which fleet has the later passcode.
+ * Lists the fleets with their states. Each earlier fleet is listed as retiring since its successor was made, so
+ * that clients can tell which fleet has the newer passcode.
  */
 function listFleets(members: readonly Member[], fleetsIn: (member: Member) => readonly FleetInput[]) {
   return members.flatMap((member, i) =>
@@ -42,8 +42,8 @@ export function clientEntry(lineage: FleetLineage): FleetEntry {
 
 /**
  * Builds the entry for the nodes of a pinned fleet. It lists the earlier fleets, so that new nodes know them from
- * their first start. (Attack: with a stolen login, a thief opens the account here before its owner moves.) Nodes
- * use no URL from an entry, so the original URLs stay, and a changed URL restarts no core.
+ * their first start. (Attack: with a stolen login, a thief creates the account in the new fleet before its owner
+ * moves.) Nodes use no URL from an entry, so the original URLs stay, and a changed URL restarts no core.
  * @param entry the entry that lists only this fleet
  */
 function pinnedNodeEntry({ all, own }: FleetLineage, entry: FleetEntry): FleetEntry {
@@ -54,8 +54,8 @@ function pinnedNodeEntry({ all, own }: FleetLineage, entry: FleetEntry): FleetEn
 }
 
 /**
- * Lists another fleet with its active tokens. (Attack: replaced tokens come back, and sign that an account has no
- * owner.) Spares are left out, so that a new spare restarts no core of another fleet.
+ * Lists another fleet with its active tokens. (Attack: replaced tokens are started again, and sign that an account
+ * has no owner.) Spares are left out, so that a new spare restarts no core of another fleet.
  */
 function withActiveTokens({ ceremonies }: Member): readonly FleetInput[] {
   const { namespace, validFrom: nowMs } = ceremonies.entry;

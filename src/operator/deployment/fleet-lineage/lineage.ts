@@ -44,8 +44,8 @@ export const takesUsers = ({ state }: Member): boolean => state !== 'planned' &&
 export const shortId = ({ ceremonies }: Pick<Folder, 'ceremonies'>): string => ceremonies.fleetId.slice(0, 8);
 
 /**
- * Names a fleet's first ceremony. The name includes the predecessor's id, which tells apart the cards of successive
- * fleets, and puts the predecessor into the signed transcript.
+ * Names a fleet's first ceremony. The name includes the predecessor's id, which distinguishes the cards of
+ * successive fleets, and records the predecessor in the signed transcript.
  */
 export function firstCeremonyName(deployment: Deployment): string {
   const predecessor = predecessorsOf(deployment).at(-1);

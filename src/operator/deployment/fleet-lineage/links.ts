@@ -10,8 +10,8 @@ import { readDeployment } from '../file/read.ts';
 import { CEREMONIES, OPERATOR, withDeploymentLock } from '../layout.ts';
 
 /**
- * The file that names a fleet's successor. It lies beside the transcripts, so that the operator's copies include
- * it.
+ * The file that names a fleet's successor. It is stored beside the transcripts, so that the operator's backups of
+ * them include it.
  */
 export const SUCCESSOR_FILE = `${CEREMONIES}/successor.json`;
 const successorSchema = v.strictObject({

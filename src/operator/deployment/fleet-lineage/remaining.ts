@@ -83,7 +83,7 @@ export interface StoppingFleet {
    * @throws if too few nodes answer
    */
   count(): Promise<number>;
-  /** Returns `serving` while a quorum is ready, and `stopped` when no node answers. */
+  /** Returns `serving` while a quorum is ready, `stopped` when no node answers, and otherwise `stopping`. */
   state(): Promise<'serving' | 'stopping' | 'stopped'>;
   pause(): Promise<void>;
 }

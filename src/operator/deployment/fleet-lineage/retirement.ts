@@ -11,7 +11,10 @@ import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 import type { Folder } from './lineage.ts';
 
-/** The file with the last count. It is kept because stopped nodes cannot count again without their custodians. */
+/**
+ * The file with the last count of keys. It is saved because stopped nodes need their custodians to start and count
+ * again.
+ */
 const LAST_COUNT = `${CEREMONIES}/last-count.json`;
 
 export const readLastCount = ({ at }: Deployment): LastCount | undefined =>

@@ -11,7 +11,7 @@ import type { Folder } from './lineage.ts';
 const TRIES = 5;
 const PAUSE_MS = 1000;
 
-/** Returns the sites that may still be running, if they are enough to store a key. */
+/** Returns the sites that may still be running, if they make a quorum, which could store a new key. */
 export async function possibleQuorum(folder: Folder): Promise<string[] | undefined> {
   for (let tries = 1; ; tries += 1) {
     const sites = await sitesNotSeenStopped(folder);

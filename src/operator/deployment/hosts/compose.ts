@@ -111,8 +111,8 @@ export function composeFiles({ file, image, tls }: Deployment, node: ContainerNo
       socket: {},
       core: {},
       store: {},
-      // This volume is named after the fleet, not the site. A second site on this engine then finds the first site's
-      // PIN there, and stores none.
+      // This volume is named after the fleet, not the site. A second site on the same container engine then finds
+      // the first site's PIN there, and does not store its own.
       ...(node.site.storePin && { pin: { name: `holdfast-pin-${node.fleet}` } }),
       ...(hasAcme && { acme: {}, tls: {} }),
     },

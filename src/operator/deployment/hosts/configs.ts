@@ -37,7 +37,7 @@ export function merged(base: unknown, over: unknown): unknown {
 
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 
-/** Returns the ports at which others reach a node. */
+/** Returns the ports at which clients, peers and monitoring reach a node. */
 export function outerPorts({ url, peer, metrics }: Addresses) {
   return { public: Number(new URL(url).port || 443), peer: portOf(peer), metrics: portOf(metrics) };
 }
@@ -130,8 +130,8 @@ export function clientProfile(
   allowSimulated: boolean,
   isLogged = false,
 ): unknown {
-  // Clients must compute the account id from the same claim as the nodes. These two keys move into `accounts`, because
-  // only apps accept them outside of it, and the CLI reads the profile too.
+  // Clients must compute the account id from the same claim as the nodes. `subjectClaim` and `exchange` move into
+  // `accounts`, because only apps accept them at the top level, and the CLI reads the profile too.
   const { subjectClaim = login.node['subjectClaim'], exchange, ...more } = profile;
   const accounts = {
     issuer: login.issuer,

@@ -21,8 +21,7 @@ export interface ContainerNode {
 
 /**
  * Whether the node runs release 0.5 or earlier. Its container must stay exactly as that release's `deploy`
- * described it. Any difference would restart the core, and so need the custodians, when an operator only renews a
- * certificate.
+ * described it. Otherwise an operator who only renews a certificate would restart the core, which needs custodians.
  */
 export const hasOldImage = ({ release }: ContainerNode): boolean => /^0\.[1-5]\./.test(release.version);
 

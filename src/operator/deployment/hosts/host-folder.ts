@@ -60,8 +60,8 @@ export function hostFiles(
   const token = { name: active, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
   const roots = signedRoots(deployment);
-  // Use the first root that names the token's witness: a token that was handed over after a standby witness's takeover
-  // accepts no earlier root.
+  // Use the first root that names the token's witness. A token that entered TPM custody after a standby witness
+  // took over accepts no earlier root.
   const root = roots.find((root) => held && hasWitness(root, held.published.witness)) ?? roots[0];
   const etc: Files = {
     'node.json': jsonText(
@@ -184,7 +184,7 @@ function launcherFiles(): Files {
 }
 
 /**
- * Points a unit at the launcher's own Node.js. install.sh leaves /usr/local/bin/node alone, which only a manual
+ * Points a unit at the launcher's own Node.js. install.sh does not install /usr/local/bin/node, which only a manual
  * installation uses.
  */
 const withOwnNode = (unit: string): string =>

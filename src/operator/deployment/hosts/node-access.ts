@@ -17,11 +17,11 @@ import { hasSecretPerNode, secretFileOf, snapshotSecretsOf } from '../snapshots/
 
 export interface SiteAccess {
   readonly site: Site;
-  /** The node's public address, if it answers there over TLS. Otherwise `metrics`, which has not been tried. */
+  /** The node's public address, if it answers there over TLS. Otherwise the URL in `metrics`, which is untested. */
   readonly endpoint: Endpoint | undefined;
   /**
-   * The URL of the node's metrics. Undefined if sites share that address, as by default, so that it identifies no
-   * node.
+   * The URL of the node's metrics. Undefined if sites share that address, as by default, because it then identifies
+   * no node.
    */
   readonly metrics: string | undefined;
   readonly whyNoTls: string | undefined;
@@ -30,8 +30,8 @@ export interface SiteAccess {
 export function reachSites(deployment: Deployment, sites = deployment.sites): Promise<SiteAccess[]> {
   return Promise.all(
     sites.map(async (site) => {
-      // With a secret for each node, compare with all sites: one that was not asked may listen there too, and must not
-      // get this node's secret.
+      // If each node has its own secret, check all sites for a shared address. A site outside `sites` may listen
+      // there too, and must not get this node's secret.
       const others = hasSecretPerNode(deployment)
         ? deployment.sites.filter(({ name }) => name !== site.name)
         : sites.filter((other) => other !== site);

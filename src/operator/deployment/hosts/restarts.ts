@@ -18,7 +18,7 @@ export const SERVER_KEYS = [
 const REREAD_FILES =
   /(\.(succession|shares)\.json|tls\.csr|acme\.env|pin-store\.sh)$|certificate|holdfast-pin/;
 
-/** The same rule as variables for install.sh, which compares a host folder with what is installed. */
+/** The restart rule as shell variables for install.sh, which compares a host folder with what is installed. */
 export const RESTART_RULE = { server_keys: SERVER_KEYS.join(' '), reread_files: REREAD_FILES.source };
 
 export const digestOf = (value: object): string =>

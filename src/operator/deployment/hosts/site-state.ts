@@ -14,7 +14,7 @@ const ANSWER_MS = 10_000;
 
 type Outcome = HttpResponse<Buffer> | 'refused' | 'unreachable';
 
-/** Whether the server itself refused the connection. A dead proxy gives the same code. */
+/** Whether the server itself refused the connection. A proxy that is down gives the same error code. */
 const isRefusedByServer = (error: Error & { code?: string }): boolean =>
   error.code === 'ECONNREFUSED' && !(error instanceof ProxyError);
 

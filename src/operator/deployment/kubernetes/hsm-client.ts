@@ -10,8 +10,8 @@ export function hsmClient(site: Site): Addition {
   const volumeMounts = mounts.map(({ name, path, readOnly }) => ({ name, mountPath: path, readOnly }));
   const pod = {
     nodeSelector: { 'holdfast/hsm-client': site.name },
-    // The server gets these groups too, because Kubernetes sets them for a whole pod. It mounts none of the files that
-    // they open.
+    // The server gets these groups too, because Kubernetes sets them for a whole pod. But it mounts none of the
+    // files to which they give access.
     securityContext: { supplementalGroups: site.groups.map(Number) },
     volumes: mounts.map(({ name, path }) => ({ name, hostPath: { path } })),
   };

@@ -7,7 +7,7 @@ export interface Patch {
   readonly patch: string;
 }
 
-/** What one setting adds to the manifests in deploy/kubernetes. */
+/** The resources and patches that one setting adds to the manifests in deploy/kubernetes. */
 export interface Addition {
   readonly resources?: Files;
   readonly patches?: readonly Patch[];

@@ -11,13 +11,13 @@ import { type Addition, corePatch, fieldPatch, kustomization, podPatch } from '.
 import { pinSecret } from './pin-secret.ts';
 import { prometheusOperator } from './prometheus-operator.ts';
 
-/** What lets a cluster recognise an old folder (deploy/kubernetes/site-guard.yaml). */
+/** The values by which a cluster recognises an outdated host folder (deploy/kubernetes/site-guard.yaml). */
 export interface FolderHistory {
   /** The digest of the file with the shares of the token's PIN. */
   readonly shares: string;
-  /** The digests of all such files that the site has had, also for its earlier tokens. */
+  /** The digests of all share files that the site has had, including those of its earlier tokens. */
   readonly knownShares: readonly string[];
-  /** See `stageOf`. */
+  /** A number that grows when a fleet is added or retired (`stageOf`). */
   readonly stage: number;
 }
 
@@ -67,8 +67,8 @@ function base({ site, environment }: ContainerNode): Addition {
 }
 
 /**
- * Adds the annotations that site-guard.yaml compares. They are there also without `siteGuard`, because the policy stays
- * in a cluster after the setting is removed.
+ * Adds the annotations that site-guard.yaml compares. They are added even without `siteGuard`, because the
+ * admission policy stays in a cluster after the setting is removed.
  */
 function oldFolderGuard({ shares, knownShares, stage }: FolderHistory): Addition {
   const annotations = {

@@ -9,7 +9,10 @@ interface RuleGroup {
   readonly rules: readonly { readonly alert: string }[];
 }
 
-/** The alerts that are left out. A cluster sees one node, and would report a dead fleet whenever that node restarts. */
+/**
+ * The alerts that need the metrics of all nodes, and are left out. A cluster sees one node, and would report a dead
+ * fleet whenever that node restarts.
+ */
 const NEED_ALL_NODES = ['HoldfastFleetDown', 'HoldfastTokensPutBack'];
 
 export function prometheusOperator({ kubernetes }: Site): Addition {

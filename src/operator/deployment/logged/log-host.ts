@@ -63,7 +63,7 @@ export function logHostFiles({ deployment, ceremonies }: Folder, release: Releas
 
 /**
  * Generates witness.json, and the cosigners' CA files.
- * @param first the configuration with which the log's keys were made, and which has their permanent names
+ * @param first the configuration with which the log's keys were made, which has the keys' permanent names
  */
 function configFiles(deployment: Deployment, { url, operatorPort, metrics }: OwnLog, first: unknown): Files {
   const { cosigners } = readPartners(deployment);

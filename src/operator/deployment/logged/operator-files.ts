@@ -1,4 +1,6 @@
-/** Generates the files of a logged deployment: the request to the witness and cosigners, and the folder `operator`. */
+/**
+ * Generates the files of a logged deployment: the request to the witness and cosigners, and the folder `operator`.
+ */
 
 import { existsSync, globSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
@@ -166,8 +168,8 @@ export const publishedMembers = ({ all }: FleetLineage): Member[] =>
   all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
 
 /**
- * Whether a publisher's folder is generated. A deployment in TPM custody has none, because its commands need the
- * operator's state in the deployment's folder.
+ * Whether a folder for the publisher is generated. A deployment in TPM custody has none, because its commands need
+ * the operator's state in the deployment's folder.
  */
 export const hasPublisher = (members: readonly Member[]): boolean =>
   members.every(({ deployment }) => deployment.sites.every(({ custody }) => custody !== 'tpm'));
@@ -218,8 +220,8 @@ export function operatorConfig(
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
     nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
     ...(hasPublisher(members) && { sharedLog: true }),
-    // Keep the running releases permitted, except for appliances: their upgrade lists the old image by
-    // itself.
+    // Keep permitting the releases that nodes still run, except for appliances, whose upgrade command lists the old
+    // image itself.
     ...(members.every((member) => member.deployment.runtime !== 'appliance') && {
       keepRunningReleases: true,
     }),

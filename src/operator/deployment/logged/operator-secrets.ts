@@ -1,6 +1,6 @@
 /**
- * Writes the secrets in the folder `operator`: the TLS key by which the witness knows this machine, and the PIN of
- * the token that countersigns. Neither can sign an entry or a root.
+ * Writes the secrets in the folder `operator`: the TLS key that authenticates this machine to the witness, and the
+ * PIN of the token that countersigns. Neither can sign an entry or a root.
  */
 import { createPrivateKey, sign, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Reads the partners of a logged deployment (witness, standby and cosigners) from their offers or the deployment
- * file.
+ * Reads the partners of a logged deployment (witness, standby witness and cosigners) from the deployment file, or
+ * from their offers: the files with their keys and URLs.
  */
 
 import { existsSync } from 'node:fs';

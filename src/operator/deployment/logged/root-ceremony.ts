@@ -63,8 +63,8 @@ export async function rootCeremony(
     return { kind, parameters: { ...attended, ...(await firstRootOf(context, nowMs)) } };
   }
   const signed = signedRoots(deployment);
-  // Refuse a switch between an own log and a witness: the other side's root key would have to sign it, and the log
-  // would lose its history.
+  // Refuse a switch between the operator's own log and an outside witness: the log side's old root key would have
+  // to sign it, and the log would lose its history.
   if (
     signed.some(({ operatorRunsLog = false }) => operatorRunsLog !== (loggedOf(deployment).log !== undefined))
   )
@@ -94,8 +94,8 @@ function draftedFleets(deployment: Deployment, ceremonies: CeremonyHistory): rea
 }
 
 /**
- * Refuses a fleet whose attestations the log would reject. Its spread was checked when the deployment file was
- * read.
+ * Refuses a fleet whose attestations the log would reject. The spread of its nodes over regions and operators was
+ * checked when the deployment file was read.
  */
 function requirePublishable({ deployment, ceremonies }: Context): void {
   for (const fleet of draftedFleets(deployment, ceremonies)) {

@@ -26,8 +26,8 @@ export function standbyWitnessInFile(
   const given = loggedOf(deployment).standby;
   const isAboutToSeal = nextNumber === 1 && deployment.sites.some(({ custody }) => custody === 'tpm');
   const fixedPolicy = isAboutToSeal ? deployment.appliance : tpmCustody[0]?.appliance.terms;
-  // Under TPM custody the sealed rule must apply. With another rule, the log could move to a standby that the hosts
-  // never accept.
+  // In TPM custody the root must use the threshold and waiting time that the hosts have sealed. With other values,
+  // the log could move to a standby witness that the hosts never accept.
   if (fixedPolicy && (given?.threshold ?? given?.silenceSeconds) !== undefined)
     refuse('under TPM custody the sealed threshold and waiting time apply, so set only "offer"');
   const majority = Math.floor(cosigners.length / 2) + 1;

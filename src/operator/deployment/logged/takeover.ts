@@ -40,7 +40,7 @@ function savedAfter(deployment: Deployment, before: Root): Takeover | undefined 
   return existsSync(file) ? readTakeover(file) : undefined;
 }
 
-/** Returns the last root that names the current witness as its standby, if the witness was one. */
+/** If the current witness took over as a standby, returns the last root that names it as the standby. */
 export function replacedRoot(deployment: Deployment): Root | undefined {
   const { rootKey } = readPartners(deployment).witness.log;
   return signedRoots(deployment).findLast((root) => standbyWitnessOf(root)?.rootKey === rootKey);

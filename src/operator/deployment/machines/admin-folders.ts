@@ -1,6 +1,6 @@
 /**
- * Writes a folder for each admin, from which they install their own machines with `holdfast deploy apply`. It has no
- * spare, no share of another node's PIN, and a node's token only the first time.
+ * Writes a folder for each admin, from which they install their own machines with `holdfast deploy apply`. It
+ * contains no spare and no share of another node's PIN, and a node's token only in the first export.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { deliveredTokens, isTokenFile, markDelivered } from './delivered-tokens.
 import { INVENTORY_FILE, type Inventory, type Target } from './inventory.ts';
 
 /**
- * Writes the folders into `destination`, in place of those that an earlier run has written there.
+ * Writes the folders into `destination`, replacing those of an earlier run.
  * @throws as `requireReplaceable`, before anything is written
  */
 export function exportAdminFolders(deployment: Deployment, inventory: Inventory, destination: string): void {
@@ -57,7 +57,7 @@ function requireReplaceable(deployment: Deployment, machines: readonly Target[],
     );
 }
 
-/** @returns the names of the tokens in the folder */
+/** Writes one admin's folder. @returns the names of the tokens whose files it contains */
 function writeAdminFolder(deployment: Deployment, inventory: Inventory, folder: string): string[] {
   const temporary = `${folder}.incomplete`;
   rmSync(temporary, { recursive: true, force: true });
@@ -87,7 +87,8 @@ function writeAdminFolder(deployment: Deployment, inventory: Inventory, folder: 
   });
   writeFileSync(join(temporary, INVENTORY_FILE), jsonText({ ...inventory, machines }), { flush: true });
 
-  // Rename the old folder before removing it. Half of it might lack the inventory, and the next run would refuse it.
+  // Rename the old folder before removing it. A half-removed one might lack the inventory, and the next run would
+  // refuse it.
   const old = `${folder}.replaced`;
   rmSync(old, { recursive: true, force: true });
   if (existsSync(folder)) renameSync(folder, old);

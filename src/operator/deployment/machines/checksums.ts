@@ -19,7 +19,10 @@ export const parseChecksums = (text: string): Checksums =>
     [...text.matchAll(/^([0-9a-f]{64}) {2}(.+)$/gm)].map(([, checksum = '', path = '']) => [path, checksum]),
   );
 
-/** Leaves out the release, whose checksum is in install.env, and tokens, whose files change when they are used. */
+/**
+ * Computes the checksums of generated files. It skips the release, whose checksum is in install.env, and tokens,
+ * whose files change when they are used.
+ */
 export function generatedChecksums(files: Files): Checksums {
   const checksums = new Map<string, string>();
   for (const [path, content] of Object.entries(files)) {
@@ -30,7 +33,9 @@ export function generatedChecksums(files: Files): Checksums {
   return checksums;
 }
 
-/** Lists the files of a machine's folder. Hidden ones, such as Compose's .env, belong to the machine. */
+/**
+ * Lists the files of a machine's folder. It skips hidden ones, such as Compose's .env, which the machine writes.
+ */
 export const filesIn = (folder: string): string[] =>
   globSync('**', { cwd: folder })
     .filter((path) => statSync(join(folder, path)).isFile())

@@ -1,6 +1,6 @@
 /**
- * Records which tokens have left for their hosts. The deployment's copy of a token has the guess counters of its
- * first day, so a host that got it a second time would go into quarantine.
+ * Records which tokens have been delivered to their hosts. The deployment's copy of a token still has its initial
+ * guess counters, so a host that got it a second time would go into quarantine.
  */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
@@ -28,7 +28,7 @@ export function markDelivered(deployment: Deployment, token: string): void {
   save(deployment, [...deliveredTokens(deployment), token]);
 }
 
-/** Allows a token to leave once more, because it has never reached its host. */
+/** Allows a token to be delivered again, for one that never reached its host. */
 export function markUndelivered(deployment: Deployment, token: string): void {
   save(
     deployment,

@@ -1,4 +1,7 @@
-/** Describes all that `holdfast deploy apply` needs to know. An admin's folder has it as a file, without any secret. */
+/**
+ * The inventory: everything that `holdfast deploy apply` needs to know. An admin's folder has it as a file. It
+ * contains no secret.
+ */
 import { fail } from '#protocol/base';
 import { answersToRejoin } from '#protocol/member';
 import * as v from '#protocol/schema';
@@ -27,15 +30,20 @@ export const inventorySchema = v.object({
   measurement: v.string(),
   /** The authority of the nodes' certificates, in PEM. */
   ca: v.optional(v.string()),
-  /** All nodes, also those of other admins. */
+  /** All nodes, including those of other admins. */
   nodes: v.array(v.object({ name: v.string(), url: v.string(), isAbsent: v.boolean() })),
-  /** How many other nodes must serve while one restarts: a quorum, and enough to vouch for its token. */
+  /**
+   * How many other nodes must serve while one restarts: a quorum, and enough to confirm to the restarted node that
+   * its token is current.
+   */
   othersNeeded: v.int(0),
   machines: v.array(target),
 });
 export type Inventory = v.Output<typeof inventorySchema>;
 
-/** Leaves out the publisher if a later fleet's deployment file now decides what that machine runs. */
+/**
+ * Returns the revisions without the publisher's, if a later fleet's deployment file now configures that machine.
+ */
 export function ownRevisions(folder: Folder, revisions: readonly Revision[]): Revision[] {
   const lineage = readFleetLineage(folder);
   const isNewest = publishedMembers(lineage).at(-1) === lineage.own;

@@ -1,4 +1,4 @@
-/** Lists the machines that get a generated folder with an installer, and says where each keeps what is installed. */
+/** Lists the machines that get a generated folder with an installer, with the paths of their installed files. */
 import { relative } from 'node:path';
 import * as v from '#protocol/schema';
 import { shortFleetId } from '../../fleet-snapshots/job/config.ts';
@@ -14,18 +14,18 @@ export const machineSchema = v.object({
   name: v.string(),
   kind: v.picklist(['node', SNAPSHOT_JOB, PUBLISHER, LOG_HOST]),
   isCompose: v.boolean(),
-  /** Who has root there. */
+  /** The person who has root on the machine. */
   admin: v.string(),
   ssh: v.optional(sshDestination),
   /** The generated folder, relative to the deployment's or the admin's folder. */
   folder: v.string(),
-  /** Where that folder goes on the machine. */
+  /** The path on the machine to which the generated folder is copied. */
   remoteFolder,
-  /** The machine's folder for the files of deploy/install-revision.sh. */
+  /** The folder on the machine in which deploy/install-revision.sh records the installed revision. */
   record: v.string(),
   /** The main configuration file: its path in the folder, and on the machine. */
   config: v.object({ generated: v.string(), installed: v.string() }),
-  /** A node's active token. `isInFiles` is false if an HSM keeps all of it. */
+  /** A node's active token. `isInFiles` is false if the token is entirely inside an HSM. */
   token: v.optional(v.object({ name: v.string(), replaced: v.int(0), isInFiles: v.boolean() })),
 });
 export type Machine = v.Output<typeof machineSchema>;
@@ -74,7 +74,7 @@ function nodeMachine({ deployment, ceremonies }: Folder, { name, url }: Site): M
 function snapshotMachine({ deployment, ceremonies }: Folder): Machine {
   const fleet = shortFleetId(ceremonies.fleetId);
   const named = loginOf(deployment, SNAPSHOT_JOB);
-  // A successor's job may run beside that of the fleet which it replaces.
+  // Give a successor fleet's job its own folder, because it may run on the same machine as the old fleet's job.
   const needsOwnFolder =
     deployment.succeeds !== undefined && deployment.machines[SNAPSHOT_JOB]?.folder === undefined;
   const login = needsOwnFolder ? { ...named, remoteFolder: `${named.remoteFolder}-${fleet}` } : named;

@@ -1,6 +1,6 @@
 /**
- * Lets the snapshot job and the publisher tell the nodes what is installed on their machines, where `holdfast doctor`
- * reads it. Neither machine listens on a port.
+ * Lets the snapshot job and the publisher report their installed revision to the nodes, from which `holdfast
+ * doctor` reads it. Neither machine listens on a port, so it cannot be asked directly.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -25,7 +25,7 @@ const ANSWER_MS = 10_000;
 
 const recipients = v.array(v.object({ url: v.string(), ca: v.optional(v.string()), secret: v.string() }));
 
-/** Generates the file that names the nodes of these deployments, for the folder `etc` of a machine. */
+/** Generates report-to.json, which lists the nodes that a machine reports to, for that machine's folder `etc`. */
 export function reportFile(machine: ReportingMachine, deployments: readonly Deployment[]): Files {
   const nodes = deployments.flatMap((deployment) => {
     const { at, tls, sites } = deployment;
@@ -44,8 +44,8 @@ export function reportFile(machine: ReportingMachine, deployments: readonly Depl
 }
 
 /**
- * Reports the installation beside a configuration file, if an installer has made it. A report that no node takes must
- * not stop the machine's work, and `doctor` notices that it is missing.
+ * Reports the installation that an installer has recorded beside a configuration file, if any. Failures are
+ * ignored: they must not stop the machine's work, and `doctor` notices a missing report.
  */
 export async function reportInstallation(configFile: string): Promise<void> {
   const file = join(dirname(configFile), REPORT_FILE);

@@ -26,11 +26,11 @@ import { markDelivered } from './delivered-tokens.ts';
 import type { Machine } from './machines.ts';
 
 const REVISIONS_FILE = `${CEREMONIES}/revisions.json`;
-/** The folder that keeps edited files which a generation has replaced. */
+/** The folder for copies of manually edited files that were overwritten when a machine's folder was regenerated. */
 const EDITS = 'edits';
 
 export const historySchema = v.object({
-  /** Oldest first. Each is a number and the beginning of a digest of the folder. */
+  /** The folder's revisions, oldest first. Each is a number and a prefix of the folder's digest. */
   revisions: v.array(v.string()),
   /** The checksums of the files that release 0.8 or earlier generated. Its installers kept no record. */
   inherited: v.array(v.string()),
@@ -50,7 +50,7 @@ export class Revision {
   /** The checksums of the generated files. */
   readonly checksums: Checksums;
   readonly #deployment: Deployment;
-  /** The deployment that keeps the history. Successive fleets share one publisher. */
+  /** The deployment that stores the history. For the publisher it is the first one: successive fleets share it. */
   readonly #owner: Deployment;
   readonly #saved: History | undefined;
   readonly #onDisk: Checksums;
@@ -109,7 +109,7 @@ export class Revision {
   /** Saves the history, and keeps a copy of each edited file. Call it before the folder is written. */
   save(): void {
     for (const path of this.#edited) cpSync(this.#at(path), this.#copyOf(path));
-    // Before release 0.9, nobody recorded whether a token had gone to its host. Assume that it has.
+    // Before release 0.9, the delivery of tokens was not recorded. Assume that this one has reached its host.
     const { token } = this.machine;
     if (token && this.#saved === undefined && this.#onDisk.has(`etc/${shareFileName(token.name)}`))
       markDelivered(this.#deployment, token.name);
@@ -138,7 +138,8 @@ export class Revision {
       return [...parseChecksums(readText(this.#at(CHECKSUMS_FILE)))]
         .filter(([path, generated]) => wouldChange(path) && this.#onDisk.get(path) !== generated)
         .map(([path]) => path);
-    // Release 0.8 recorded only a digest of a node's settings.
+    // The folder has no checksums file. Release 0.8 recorded only a digest of a node's settings, so compare with
+    // that.
     const { kind, name, config } = this.machine;
     const isEdited =
       kind === 'node' && wouldChange(config.generated) && !hasRecordedSettings(this.#deployment, name);

@@ -27,8 +27,8 @@ import { type GenerationRecord, type HostDigests, readRecord } from './record.ts
 import { settingsOf } from './settings.ts';
 
 /**
- * Returns the content by which a file is compared. Archives and folders count as empty: other files name a
- * release's digest, and a token's files are installed only once.
+ * Returns the content by which a file is compared. Archives and folders count as empty, because a release's digest
+ * appears in other files, and a token's files are installed only once.
  */
 function contentOf(path: string, content: Files[string]): string {
   if (typeof content === 'string') return content;
@@ -95,7 +95,7 @@ export function hasRecordedSettings(deployment: Deployment, site: string): boole
     const { server }: { core: unknown; server?: unknown } = DEFINITIONS[deployment.runtime](files);
     return digestOf([settingsDigests(inside('etc', files)).server, server]) === record.hosts[site]?.server;
   } catch {
-    // An edit has left a file that does not parse.
+    // A file that no longer parses has been edited.
     return false;
   }
 }
@@ -150,8 +150,8 @@ export function recordOf(
 }
 
 /**
- * Lists the files that are no longer generated. A folder that gets no files at all is kept, because it may have the
- * last copy of a secret.
+ * Lists the files that are no longer generated. A top-level folder that gets no files at all is kept, because it
+ * may have the last copy of a secret.
  */
 export function stalePaths(before: GenerationRecord | undefined, { paths }: GenerationRecord): string[] {
   const folders = new Set(paths.map(topFolderOf));

@@ -1,7 +1,7 @@
 /**
- * Lists what a change to each key of the deployment file requires, like the contexts of PostgreSQL's settings. A
- * row is an upper bound, which docs/reference/deployment-file.md shows. A plan's actual steps are derived from the
- * generated files.
+ * The table of effects: what a change to each key of the deployment file requires, such as a restart or a ceremony
+ * (like the contexts of PostgreSQL's settings). A row is the worst case, which docs/reference/deployment-file.md
+ * shows. A plan's actual steps are derived from the generated files.
  */
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
@@ -11,7 +11,7 @@ export type Effect = 'nothing' | 'reload' | 'server' | 'core' | 'clients' | 'cer
 
 export interface Row {
   readonly effects: readonly Effect[];
-  /** Replaces `effects` for runtimes that need more. */
+  /** Replaces `effects` for runtimes on which the change has stronger effects. */
   readonly byRuntime?: Readonly<Partial<Record<Deployment['runtime'], readonly Effect[]>>>;
   /** The warning that a plan shows when the key changes. */
   readonly warning?: string;

@@ -1,4 +1,4 @@
-/** Compares what is to be generated with what was generated last, as `terraform plan` does. */
+/** Compares the new generated files with those of the previous run, as `terraform plan` does. */
 import { existsSync } from 'node:fs';
 import { print, say } from '#platform/output';
 import type { CertificateNeed } from '../certificates/certificates.ts';

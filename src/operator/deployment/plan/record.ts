@@ -1,4 +1,7 @@
-/** Reads and writes the record of the last generation: its settings, and digests of its files. It holds no secret. */
+/**
+ * Reads and writes the record of the last run that generated files: its settings, and digests of its files. It
+ * holds no secret.
+ */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { jsonText } from '#protocol/base';
@@ -6,7 +9,7 @@ import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 
-/** The record lies beside the transcripts, so that it also protects against mistakes in a retyped deployment file. */
+/** The record is stored beside the transcripts, so that it also catches mistakes in a retyped deployment file. */
 const RECORD_FILE = `${CEREMONIES}/generated.json`;
 
 const text = v.string();
@@ -19,7 +22,7 @@ const recordSchema = v.object({
   accounts: v.record(text, v.array(text)),
   measurements: v.array(text),
   hosts: v.record(text, hostDigests),
-  /** The digests of everything that is generated for others than the nodes' hosts. */
+  /** The digests of the generated files that are not for the nodes' hosts. */
   parts: v.object({
     clients: text,
     snapshotJob: text,
@@ -37,7 +40,8 @@ export type GenerationRecord = v.Output<typeof recordSchema>;
 export function readRecord({ at }: Deployment): GenerationRecord | undefined {
   if (!existsSync(at(RECORD_FILE))) return undefined;
   const record = readConfiguration(at(RECORD_FILE), recordSchema).value;
-  // Releases 0.7 and 0.8 recorded this key under its old name. Without the renaming, the plan would report new vendors.
+  // Releases 0.7 and 0.8 recorded `appliance.vendors` as `appliance.makers`. Rename it, or the plan would report
+  // new vendors.
   const { 'appliance.makers': vendors, ...settings } = record.settings;
   return vendors === undefined
     ? record

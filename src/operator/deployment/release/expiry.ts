@@ -1,4 +1,4 @@
-/** Checks that the release takes a time for the expiry of announced changes (`login.coolingOff.expirySeconds`). */
+/** Checks that the release supports an expiry time for announced changes (`login.coolingOff.expirySeconds`). */
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
 import type { Release } from './release.ts';

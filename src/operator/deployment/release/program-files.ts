@@ -4,8 +4,8 @@ import { deployFile, type Files } from '../layout.ts';
 import type { Release } from './release.ts';
 
 /**
- * Returns the installer, and the release archive if it is usable. An appliance's release is an image, and a release
- * before 0.8 lacks the needed features. The installer then asks for an archive.
+ * Returns the installer, and the release archive if it is usable. It is not for appliances, whose release is an
+ * image, or before release 0.8, which lacks the needed features. The installer then asks for an archive.
  */
 export function programFiles({ runtime }: Deployment, release: Release): { files: Files; sha256: string } {
   const isUsable = runtime !== 'appliance' && !/^0\.[1-7]\./.test(release.version);

@@ -67,8 +67,8 @@ export function noteOf(release: Release, ceremonies: CeremonyHistory): string | 
   const notes = [...ceremonies.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
   const own = notes.filter((note) => note.startsWith(noteText(release, release.measurement)));
   const [newest = '', ...replaced] = ceremonies.releaseKeys;
-  // Collect signatures of both keys: hosts in TPM custody keep the sealed key while a new one waits, and other hosts
-  // have the new one.
+  // Collect the signatures of both the sealed and the newest release key: hosts in TPM custody trust the sealed key
+  // while a new one waits in the log, and other hosts trust the new one.
   const trusted = [ceremonies.policy?.releaseKey ?? newest, newest];
   const byTrusted = trusted.flatMap((key) => own.find((text) => isSignedBy(text, key)) ?? []);
   const signatures = new Set(byTrusted.flatMap((text) => text.match(/^— .*\n/gm) ?? []));

@@ -1,4 +1,4 @@
-/** Finds out which hosts do not yet run what a restore has planned for them. */
+/** Finds the hosts that do not yet run with the token and the approval that a restore has planned for them. */
 import { equalBytes, type Id } from '#protocol/base';
 import { reachableListeners } from '../../clients/readiness.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
@@ -12,7 +12,7 @@ import type { PlannedSite } from './plan.ts';
 interface Hosts {
   /** The listeners of the sites that run as planned. */
   readonly nodes: SnapshotNode[];
-  /** For each other site, what is wrong and what to do. */
+  /** For each site that does not, the problem and the next step. */
   readonly obstacles: string[];
 }
 
@@ -30,8 +30,8 @@ export async function inspectHosts(
     if (!state.sealingKey || !equalBytes(state.sealingKey, sealingKey)) return `does not run on ${token}`;
     if (!isPinned(deployment)) return undefined;
     if (state.snapshot !== snapshot) return 'lacks the approval of this restore';
-    // Nodes report only the snapshot, so after a changed approval check their entry too. With different approvals they
-    // would wait for different peers.
+    // Nodes report only the snapshot's digest, so after a changed approval check their entry too. Nodes with
+    // different approvals would wait for different peers.
     if (!hasChangedApproval(deployment)) return undefined;
     const isCurrent =
       (await runningEntry(deployment, name)) === nodeEntryOf({ deployment, ceremonies }).digest;

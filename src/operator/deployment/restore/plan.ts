@@ -1,5 +1,5 @@
 /**
- * Plans a restore from the transcripts, before any spare runs. The hosts thus get their tokens and the approval in
+ * Plans a restore from the transcripts, before any spare runs. So the hosts get their tokens and the approval in
  * one installation, and the ceremony's machine needs no network.
  */
 import { equalBytes, fail } from '#protocol/base';

@@ -14,7 +14,7 @@ import { approvalState, revertApprovals } from '../snapshots/snapshots.ts';
 const PROGRESS_FILE = `${CEREMONIES}/restore-progress.json`;
 
 const progressSchema = v.object({
-  /** `sent` means that the log may have the approval, or that a node may have the snapshot. */
+  /** `sent` means that the approval may have reached the log, or the snapshot a node. */
   state: v.picklist(['planned', 'sent', 'finished', 'abandoned']),
   snapshot: v.string(),
   /** The command line with which the operator continues the restore. */

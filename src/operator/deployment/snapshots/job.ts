@@ -37,7 +37,7 @@ const ADDRESSED_ENTRY = 'addressed-entry.json';
 
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
-/** Generates the job's files. They do not change with a spare, a replacement, a readmission or a node's certificate. */
+/** Generates the job's files. New spares, replacements, readmissions and node certificates do not change them. */
 export function snapshotJobFiles(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -85,7 +85,9 @@ function configFiles(deployment: Deployment, ceremonies: CeremonyHistory, releas
   };
 }
 
-/** Returns the settings and files with which the job checks the fleet, unless there is no address to report to. */
+/**
+ * Returns the settings and files with which the job checks the fleet, or undefined if there is no URL for alerts.
+ */
 function dailyCheck(
   deployment: Deployment,
   ceremonies: CeremonyHistory,

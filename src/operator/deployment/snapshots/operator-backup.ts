@@ -30,7 +30,7 @@ function isPrivateKey(file: string): boolean {
   }
 }
 
-/** Whether a ceremony has left SoftHSM tokens in its folder, from where they are also copied to the host folders. */
+/** Whether a ceremony's folder contains SoftHSM tokens. Those are also copied to the host folders. */
 const hasSoftHsm = ({ ceremonies }: Folder): boolean =>
   globSync('*/*/softhsm2.conf', { cwd: ceremonies.folder }).length > 0;
 

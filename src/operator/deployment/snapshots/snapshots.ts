@@ -23,8 +23,8 @@ import { signedRoots } from '../logged/roots.ts';
 const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;
 
 /**
- * Records which spares open a new snapshot. A snapshot without records, such as one of spares that were readmitted
- * empty, is ignored, because it replaces no earlier one.
+ * Records which spares can decrypt a new snapshot. A snapshot without records, as from spares that were readmitted
+ * with empty stores, is ignored, because it replaces no earlier one.
  */
 export function recordSnapshot({ at }: Deployment, { parts, recipients }: FleetSnapshot): void {
   if (parts.every(({ records }) => records === 0)) return;
@@ -41,16 +41,16 @@ export function hasSnapshotFor({ at }: Deployment, ceremonies: CeremonyHistory, 
 export const isPinned = (deployment: Deployment): boolean => signedRoots(deployment).length === 0;
 
 /**
- * The file with a pinned fleet's approvals. It lies beside the transcripts, so that the operator's copies include
- * it.
+ * The file with a pinned fleet's approved restores and readmissions. It is stored beside the transcripts, so that
+ * the operator's backups of them include it.
  */
 const RESTORES = `${CEREMONIES}/restores.json`;
 const restoresSchema = v.strictObject({
   plans: v.array(readmissionPlan),
   isReadmitting: v.boolean(),
   /**
-   * The number of active plans, if the later ones were abandoned. Those stay in the list, because a token may have
-   * used their numbers.
+   * The number of active plans, if the later ones were abandoned. Abandoned plans stay in the list, because a token
+   * may have used their readmission numbers.
    */
   inForce: v.optional(v.int(0)),
 });
@@ -80,7 +80,7 @@ function isRepeated(
   { above = 0, ...plan }: ReadmissionPlan,
 ): boolean {
   const { above: _, ...last } = { ...plans.at(-1) };
-  // Accept a higher `above` up to that plan's own number, because the nodes may report that number by now.
+  // Allow `above` to have risen to the last plan's own number, because the nodes may report that number by now.
   return inForce === undefined && isDeepStrictEqual(last, plan) && above <= numberOf(first, plans);
 }
 
@@ -111,7 +111,7 @@ export function approvePinnedReadmission(
 export const latestApproval = (deployment: Deployment, first: FleetEntry): number =>
   numberOf(first, readRestores(deployment).plans);
 
-/** Whether the restore under way had an earlier approval, for other sites. */
+/** Whether the current restore was approved before with another set of sites. */
 export function hasChangedApproval(deployment: Deployment): boolean {
   const { plans, isReadmitting } = readRestores(deployment);
   const snapshot = plans.at(-1)?.restore?.snapshot;

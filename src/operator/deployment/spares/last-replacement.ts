@@ -1,6 +1,6 @@
 /**
- * Looks for evidence that a node's last replacement is finished: the successor has its shares, and has copied them for
- * its own spare. Until then it may be the only token that opens them, and replacing it would lose them.
+ * Checks that a node's last token replacement is finished: the successor has its shares, and has copied them for
+ * its own spare. Until then it may be the only token that can decrypt them, and replacing it would lose them.
  */
 import { open } from 'node:fs/promises';
 import { decodeText } from '#protocol/api';

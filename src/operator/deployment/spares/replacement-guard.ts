@@ -1,6 +1,6 @@
 /**
- * Keeps a repeated `deploy replace` from discarding a successor that may be the only token to open its site's shares, or
- * the latest snapshot (docs/operate/replace.md, "Repeating the command").
+ * Keeps a repeated `deploy replace` from discarding a successor that may be the only token that can decrypt its
+ * site's shares, or the latest snapshot (docs/operate/replace.md, "Repeating the command").
  */
 import { DAY_MS, fail } from '#protocol/base';
 import type { Context } from '../ceremonies/later-ceremonies.ts';
@@ -10,8 +10,8 @@ import { hasSnapshotFor } from '../snapshots/snapshots.ts';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 
 /**
- * How long a takeover counts as recent. After that, `deploy replace` is about another failure, and must work on a
- * machine that reaches no node.
+ * How long a takeover counts as recent. After that, `deploy replace` is assumed to be for a new failure, and must
+ * work on a machine that reaches no node.
  */
 const RECENT_MS = 30 * DAY_MS;
 
@@ -20,7 +20,7 @@ interface Evidence {
   readonly copies?: string;
 }
 
-/** Whether the site's token has taken over recently, and no snapshot is known that its own spare opens. */
+/** Whether the site's token has taken over recently, and its own spare can decrypt no known snapshot. */
 export function isRecentSuccessor(
   { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
   node: string,
@@ -35,8 +35,8 @@ export function isRecentSuccessor(
  */
 export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
   const { ceremonies } = context;
-  // Skip the check for an unfinished ceremony. It passed when the ceremony began, and no other can begin
-  // before its end.
+  // Skip the check for an unfinished ceremony. The check passed when that ceremony began, and no other ceremony can
+  // begin before it ends.
   if (ceremonies.unfinished !== undefined || ceremonies.tokensOf(node).spare === undefined) return;
   const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
   if (why !== undefined)

@@ -15,7 +15,7 @@ import {
 import { readAuthority } from '../layout.ts';
 
 /**
- * Checks that `name` is the site's spare, and that the site may withdraw another one.
+ * Checks that `name` is the site's spare, and that the site has not reached its limit of withdrawals.
  * @throws `not-allowed`
  */
 export function requireWithdrawable(ceremonies: CeremonyHistory, node: string, name: string): void {
