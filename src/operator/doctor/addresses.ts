@@ -1,4 +1,4 @@
-/** Finds a new address in the deployment file that clients cannot know yet. */
+/** Warns of a site whose URL in the deployment file differs from the one that clients use. */
 import type { EntryFleet } from '#protocol/fleet';
 import type { Deployment } from '../deployment/deployment.ts';
 import type { Report } from '../report.ts';

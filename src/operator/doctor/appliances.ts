@@ -21,7 +21,9 @@ async function statusAt(report: Report, subject: string, url: string): Promise<A
   });
 }
 
-/** Checks all appliances. Call it after the nodes were asked, because it corrects the advice for them. */
+/**
+ * Checks all appliances. Call it after the nodes were checked, because it corrects the advice in their findings.
+ */
 export async function checkAppliances(
   report: Report,
   deployment: Deployment,
@@ -80,7 +82,7 @@ async function checkSite(
 
 /**
  * Reports the problems in one host's status.
- * @param sealingKey that of the token that its TPM should have
+ * @param sealingKey the sealing key of the token that the host should have
  * @returns whether the host lets its node vote
  */
 function checkHost(

@@ -1,4 +1,4 @@
-/** Compares certificates with the names that people use, and lists when they end. */
+/** Checks certificates against the host names that clients use, and lists when they expire. */
 import { isIP } from 'node:net';
 import { type Certificates, readCertificates } from '#platform/system';
 import { DAY_MS, EXPIRIES } from '#protocol/base';

@@ -1,4 +1,4 @@
-/** Compares the deployment file with the one that the files were last generated from. */
+/** Reports settings in the deployment file that have changed since the files were last generated. */
 import type { Folder } from '../deployment/fleet-lineage/lineage.ts';
 import { hiddenAccounts } from '../deployment/plan/accounts.ts';
 import { readRecord } from '../deployment/plan/record.ts';

@@ -15,9 +15,9 @@ export interface CheckedFleet {
 }
 
 export interface Problems {
-  /** What is wrong now. */
+  /** The faults that exist now. */
   readonly faults: readonly string[];
-  /** What is due. A duty can stay due for weeks. */
+  /** The maintenance tasks that are due. One can stay due for weeks. */
   readonly duties: readonly string[];
 }
 

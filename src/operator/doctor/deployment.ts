@@ -26,7 +26,10 @@ import { checkWebhookAndAlerts } from './silence.ts';
 import { checkSpread } from './spread.ts';
 import { checkPlannedClasses } from './token-classes.ts';
 
-/** Checks all that the first ceremony makes permanent, or needs. */
+/**
+ * Checks a deployment before its first ceremony: the ceremony's prerequisites, and the settings that it makes
+ * permanent.
+ */
 export async function checkPlanned(report: Report, deployment: Deployment): Promise<void> {
   const { sites, organisation, level, tls, signing, at } = deployment;
   const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
@@ -49,7 +52,7 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   await checkLogin(report, deployment);
 }
 
-/** Fetches the issuer's keys as the nodes will. They may reach a host that this machine does not. */
+/** Fetches the issuer's keys as the nodes will. The issuer may be unreachable from here, but not from the nodes. */
 export async function checkLogin(report: Report, deployment: Deployment): Promise<void> {
   const { login, at } = deployment;
   const { jwksUrl, jwksFile, proxy } = login.node;
@@ -105,7 +108,8 @@ export function checkVendors(report: Report, deployment: Deployment): void {
     for (const problem of vendorsOf(deployment).unreadable)
       report.add('warning', 'TPM vendors', `left out: ${problem}`);
   } catch (error) {
-    // Only warn: a ceremony that needs the vendors' certificates fails by itself, and no other must be blocked.
+    // Only warn: a ceremony that needs the vendors' certificates fails by itself, and other ceremonies must not be
+    // blocked.
     report.add('warning', 'TPM vendors', describe(error));
   }
 }

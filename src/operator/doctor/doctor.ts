@@ -1,4 +1,4 @@
-/** Tells from its content what a file describes, and runs the checks for that. None needs a PIN. */
+/** Detects the kind of a file from its content, and runs the checks for that kind. No check needs a PIN. */
 
 import { existsSync } from 'node:fs';
 import { type PublishedProfile, readPublishedProfile } from '#platform/deployment';
@@ -49,8 +49,8 @@ export interface DoctorOptions extends HostOptions {
 type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
 
 /**
- * The keys by which a kind of file is recognised. Any one is enough, so that the right reader can report a misspelt
- * one.
+ * The keys by which each kind of file is recognised. Any one is enough, so that a file with a misspelt key still
+ * reaches the parser that can report it.
  */
 const KEYS: readonly (readonly [Kind, ...string[]])[] = [
   ['deployment', 'sites', 'people'],
@@ -60,7 +60,7 @@ const KEYS: readonly (readonly [Kind, ...string[]])[] = [
 ];
 
 /**
- * Tells from a file's content what it describes.
+ * Detects the kind of a file from its content.
  * @throws `configuration`
  */
 export function kindOf(file: string): Kind {

@@ -12,7 +12,8 @@ import type { Report } from '../report.ts';
 
 /**
  * Reports the remaining steps of a succession.
- * @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens.
+ * @returns whether the usual checks apply. They query the fleets in the profile or, before a ceremony, the blank
+ *   tokens.
  */
 export async function checkFleetLineage(report: Report, deployment: Deployment): Promise<boolean> {
   if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;

@@ -1,4 +1,4 @@
-/** Asks the nodes of a running fleet what they publish, as the status page does, and lists the duties. */
+/** Queries the nodes of a running fleet, as the status page does, and lists the maintenance tasks (duties). */
 import { learnFleet, memoryTrustStore } from '#client';
 import { fetchWith } from '#client/node';
 import { type Address, HttpClient } from '#platform/http';
@@ -43,8 +43,8 @@ export interface FleetState {
 /**
  * Checks a running fleet.
  * @param metrics the addresses of the nodes' metrics, by name
- * @param measurement that of the release that the nodes should run
- * @param made the entry of the ceremony, which says whom to ask if no node has a bundle
+ * @param measurement the measurement of the release that the nodes should run
+ * @param made the ceremony's entry, which lists the nodes to ask if none serves a bundle
  */
 export async function checkFleet(
   report: Report,
@@ -117,7 +117,10 @@ export function checkReadmission(report: Report, listed: EntryFleet): void {
   if (active !== undefined) report.add('warning', 'readmission', active, 'End it when all sites vote again.');
 }
 
-/** Lists when the nodes' certificates expire. They are a likely cause if no node has served the keys. */
+/**
+ * Lists when the nodes' certificates expire. An expired one is a likely cause if no node has served the fleet's
+ * keys.
+ */
 async function listCertificates(report: Report, urls: readonly string[]): Promise<void> {
   const shown = await Promise.all(urls.map((url) => fetchCertificate(url).catch(() => undefined)));
   for (const [i, one] of shown.entries())
@@ -209,7 +212,7 @@ async function checkSpares(
   report.duties.push(...(await snapshotDuties(metrics, runsSinceMs)));
   const counts = await report.check('spares', () => fetchCounts(metrics));
   if (counts === undefined) return;
-  // With so many nodes unreachable, the count leaves out the spares that it cannot vouch for.
+  // With half of the nodes unreachable, the count omits the spares whose state it cannot confirm.
   if (2 * counts.unreachable.length >= counts.nodes)
     report.add('warning', 'spares', 'too few nodes answer to count their shares', 'Start the other nodes.');
   else if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');

@@ -1,4 +1,4 @@
-/** Checks a node's host, with the checks that core and server make at their start, and a few that only warn. */
+/** Checks a node's host. It runs the startup checks of core and server, and a few more that only warn. */
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -111,7 +111,7 @@ async function checkInstalled({ report, config, entry, fleet }: Host, release: s
   await report.check('release', check, `${release} is signed, and the fleet entry permits it`);
 }
 
-/** The value of SOFTHSM2_CONF that the core's unit sets, and a shell lacks. */
+/** The value of SOFTHSM2_CONF in the core's systemd unit. A shell does not have it set. */
 const SOFTHSM_CONF = '/var/lib/holdfast/softhsm2.conf';
 
 const MISSING_TOKEN = `Connect the token. If it is lost for good, the operator runs "holdfast deploy replace", or if most tokens are lost, ${RESTORE}. Then install this host's new folder.`;

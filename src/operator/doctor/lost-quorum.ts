@@ -1,4 +1,4 @@
-/** Gives advice for nodes that wait in vain, because too few others vote. It needs no deployment file. */
+/** Gives advice for nodes that cannot start, because too few other nodes vote. It needs no deployment file. */
 import type { NodeState } from '#protocol/api';
 import { REMEDIES, troubleName } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
@@ -15,8 +15,8 @@ export const hasTrouble = ({ troubles = [] }: NodeState, name: string): boolean 
   troubles.map(troubleName).includes(name);
 
 /**
- * Whether a node waits in quarantine. That includes a successor that has not heard enough others yet, and reports
- * "starting".
+ * Whether a node waits in quarantine. That includes a successor that has not heard from enough other nodes yet, and
+ * reports "starting".
  */
 export const isQuarantined = (node: NodeState): boolean =>
   node.membership === 'quarantined' || hasTrouble(node, 'resync-waits');
@@ -25,7 +25,7 @@ export const isDown = (node: NodeState): boolean => node.silent !== undefined ||
 
 /**
  * Gives advice for a fleet in which too few nodes vote.
- * @param nodes those that the entry does not state as absent
+ * @param nodes the nodes that the entry does not list as absent
  */
 export function adviseFleet(
   report: Report,
@@ -50,7 +50,7 @@ export function adviseFleet(
       'too few nodes answer with a token that works',
       `Start and unlock the nodes that are down. If their tokens are lost for good, run ${RESTORE}.`,
     );
-  // Advise the starting nodes if too few others are running to vouch for them.
+  // Advise the starting nodes if too few other nodes are running to confirm that their tokens are current.
   if (running.length - 1 < weakQuorum(fleet))
     for (const node of running)
       if (node.membership === 'starting' && !isQuarantined(node))
@@ -61,8 +61,8 @@ export function adviseFleet(
 }
 
 /**
- * Gives advice for a quarantined node from its own host, which knows only its entry, and what the node says of its
- * peers.
+ * Gives advice for a quarantined node when `doctor` runs on its host, and so has only the node's entry and its view
+ * of its peers.
  */
 export function adviseHost(
   report: Report,

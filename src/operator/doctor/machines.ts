@@ -1,4 +1,6 @@
-/** Compares what each machine says that it has installed with the deployment file. It needs no login there. */
+/**
+ * Compares the revision that each machine reports as installed with the deployment file. It logs in to no machine.
+ */
 import { HttpClient } from '#platform/http';
 import {
   INSTALLATION_PATH,
@@ -23,7 +25,7 @@ const ANSWER_MS = 10_000;
 /** The snapshot job and the publisher report daily. After this time, they have missed two reports. */
 const REPORT_AGE_MAX_MS = 2.5 * DAY_MS;
 
-/** A machine's page, or why it has given none. */
+/** A machine's installation page, or the reason why it could not be fetched. */
 type Answer = InstallationPage | string;
 
 async function ask(url: string, ca: string | undefined): Promise<Answer> {
@@ -68,7 +70,8 @@ export async function checkMachines(
       const { url, authority } = readPartners(deployment).witness;
       compareAnswer(report, revision, await ask(url, authority));
     } else {
-      // The setup of appliances installs no other machine, so one without an address need not exist yet.
+      // A deployment of appliances installs no other machine at its setup, so one without an ssh address may not
+      // exist yet.
       const isOptional = deployment.runtime === 'appliance' && revision.machine.ssh === undefined;
       compareReports(report, revision, [...nodes.values()], isOptional);
     }

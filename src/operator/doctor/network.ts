@@ -15,8 +15,8 @@ export async function checkNames(report: Report, subject: string, urls: readonly
 }
 
 /**
- * The clock error that is reported. A request is valid for a few minutes, and a ceremony writes the time into the
- * fleet entry.
+ * The clock skew above which the finding is an error. A request is valid for only a few minutes, and a ceremony
+ * writes the time into the fleet entry.
  */
 const WRONG_MS = 120_000;
 

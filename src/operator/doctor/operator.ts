@@ -53,7 +53,7 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
 
 /**
  * Checks that the witness serves the log.
- * @param level how to report its silence. A fleet works without it for a while, but nothing can be published.
+ * @param level how to report an unreachable witness. A fleet works without it for a while, but cannot publish.
  */
 export async function checkWitness(
   report: Report,

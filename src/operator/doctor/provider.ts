@@ -14,7 +14,7 @@ export interface Provider {
 }
 
 export interface ProviderOptions {
-  /** Whether silence is no error, as on a ceremony's machine, which has no network. */
+  /** Whether an unreachable provider is no error, as on a ceremony's machine, which has no network. */
   readonly mayBeOffline?: boolean;
   /** Whether devices get their access tokens from the provider itself, without an exchange. */
   readonly bindsTokens?: boolean;

@@ -87,7 +87,10 @@ async function adviseUnfinished(
   );
 }
 
-/** Whether the site has had its ceremony, and its folder is from after that and after the latest approval. */
+/**
+ * Whether the site has had its takeover ceremony, and its folder was generated after that and after the latest
+ * approval.
+ */
 function isWritten(
   { deployment, ceremonies }: Examined,
   { name, token }: RestoreProgress['sites'][number],
@@ -115,8 +118,8 @@ async function hostStep({ deployment, ceremonies }: Examined, node: NamedState):
 }
 
 /**
- * Gives advice for successors that lack a quorum. After `deploy replace` at too many sites, a readmission would
- * open the fleet with no accounts.
+ * Gives advice for successors that lack a quorum. After `deploy replace` at too many sites, a readmission would put
+ * the fleet into service without its accounts.
  */
 function adviseSuccessors(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
   const voters = nodes.filter((node) => !isDown(node) && !isQuarantined(node));
@@ -129,7 +132,10 @@ function adviseSuccessors(report: Report, { deployment, ceremonies, listed, node
       );
 }
 
-/** Shows an active readmission, and how to end it. The entry that clients pin does not have it. */
+/**
+ * Shows an active readmission, and how to end it. In a pinned fleet, only the nodes' entry lists it, not the
+ * clients'.
+ */
 function adviseReadmission(report: Report, { deployment, ceremonies, listed }: Examined): void {
   const [own = listed] = isPinned(deployment) ? pinnedEntryOf(deployment, ceremonies).fleets : [];
   checkReadmission(report, own);

@@ -1,4 +1,4 @@
-/** Reports what the newest root allows. */
+/** Reports the newest root's cosigner threshold, and whether the operator runs the log. */
 import type { Root } from '#protocol/trust';
 import { describeThreshold, lacksThreshold, OPERATOR_RUNS_LOG } from '#transparency/evidence';
 import type { Report } from '../report.ts';

@@ -19,7 +19,7 @@ function updatersOf(held: TpmCustody | undefined, updates: readonly FirmwareChan
 
 /**
  * Lists the vendors, providers and firmwares whose update could lock out a majority of the sites.
- * @param sites for each, its active token and its spare; undefined where custodians have the PIN
+ * @param sites each site's active token and spare; undefined for a token whose PIN custodians have
  */
 export function sharedFates(
   sites: readonly (readonly (TpmCustody | undefined)[])[],

@@ -1,4 +1,4 @@
-/** Warns of a deployment in which users would not hear of a takeover, or the operator of a failure. */
+/** Warns of a deployment that would not notify users of an account takeover, or the operator of a failure. */
 import { propertiesOf } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
 import { urlIn } from '../deployment/file/values.ts';

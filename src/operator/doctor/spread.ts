@@ -1,4 +1,4 @@
-/** Applies the rule of `publish` to the regions and operators of a fleet, while they can still change. */
+/** Checks the spread of a fleet over regions and operators as `publish` will, while they can still be changed. */
 import { describeSpread, type Site, type Spread, sharedOrganisation, spreadViolation } from '#protocol/trust';
 import type { Level, Report } from '../report.ts';
 

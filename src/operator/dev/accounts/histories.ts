@@ -1,7 +1,6 @@
 /**
- * An app's server for histories, with a bucket in a folder. It takes any name as a login and checks no signature,
- * because everybody can log in as anyone here.
- *
+ * A development server for apps' incremental backups (histories), with a folder as its bucket. It accepts any name
+ * as a login and checks no signature, because everybody can log in as anyone here.
  *   POST /history, with "authorization: Bearer USER"   the SDK's own handler
  *   GET, PUT, DELETE /bucket/KEY                       as much of S3 as that handler and its devices use
  */
@@ -28,7 +27,7 @@ export const isForHistories = (pathname: string): boolean =>
 
 /**
  * Answers a request to the history handler or to its bucket.
- * @param url that of the request, with the origin at which the device has reached this service
+ * @param url the request's URL, with the origin at which the device has reached this service
  */
 export async function serveHistories(request: IncomingMessage, url: URL, folder: string): Promise<Response> {
   if (url.pathname !== '/history') return serveBucket(request, url, folder);
@@ -36,7 +35,7 @@ export async function serveHistories(request: IncomingMessage, url: URL, folder:
     url: url.origin + BUCKET,
     accessKeyId: 'development',
     secretAccessKey: 'development',
-    // With this and without a quota, the handler sends no request to the bucket.
+    // With `isVersioned` set and no quota, the handler sends no request to the bucket.
     isVersioned: false,
   };
   const batch = new Request(url, { method: 'POST', body: await readBody(request, BATCH_BYTES_MAX) });

@@ -21,7 +21,7 @@ export interface ReportedEvent {
   readonly event: string;
   readonly way: string;
   readonly attempt: number;
-  /** How many numbers before `attempt` a readmission skipped. */
+  /** How many attempt numbers before `attempt` a readmission skipped. */
   readonly skipped?: number;
   /** In milliseconds since 1970, from the first node's notice. */
   readonly time: number;

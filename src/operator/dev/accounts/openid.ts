@@ -48,7 +48,7 @@ const authorizationRequest = v.object({
   code_challenge_method: v.literal('S256'),
   state: v.optional(v.text(1024)),
   nonce: v.optional(v.text(1024)),
-  /** What the person typed; absent on the first visit. */
+  /** The user name that the person typed; absent on the first visit. */
   user: v.optional(
     v.pipe(
       v.string(),
@@ -234,7 +234,7 @@ const escaped = (text: string): string =>
 
 /**
  * Renders the sign-in page.
- * @param input the query that the form sends back, or what is wrong with it
+ * @param input the query that the form sends back, or the problem with that query
  */
 function signInPage(input: { readonly query: URLSearchParams } | { readonly problem: string }): string {
   const body =

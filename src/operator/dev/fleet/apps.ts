@@ -1,4 +1,7 @@
-/** What an app needs of a development fleet: a profile that names no file, and the tenant's settings for a trial. */
+/**
+ * Adapts a development fleet to apps: writes a self-contained profile, and changes the tenant's settings for a
+ * trial.
+ */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readConfig } from '#node/config';
@@ -29,7 +32,7 @@ export function writeAppProfile(layout: FleetLayout): void {
 
 /**
  * Describes how to connect a phone.
- * @returns how a phone reaches the fleet
+ * @returns the instructions, for the terminal
  */
 export function adviceForPhones(layout: FleetLayout): string {
   const server = new URL(appServerOf(layout));
@@ -47,11 +50,13 @@ export function adviceForPhones(layout: FleetLayout): string {
 
 /** Settings of the fleet's tenant. They last until they are changed again. */
 export interface TrialSettings {
-  /** The file of a further account service, or of a new one with the same issuer: one of `tenants[].accountServices`. */
+  /**
+   * A file with one item for `tenants[].accountServices`. It is added, or replaces the item with the same issuer.
+   */
   readonly loginFile?: string | undefined;
-  /** Where the nodes post their notices. False is the fleet's own account service. */
+  /** The URL to which the nodes post their notices. `false` selects the fleet's own account service. */
   readonly webhook?: string | false | undefined;
-  /** Whether guesses wait as in production. */
+  /** Whether guesses are delayed as in production. */
   readonly guessDelays?: boolean | undefined;
 }
 
@@ -77,7 +82,7 @@ export async function applySettings(
       ...tenant,
       ...(service && { accountServices: [...kept, service] }),
       ...(webhook !== undefined && { eventsUrl: webhook === false ? `${accounts.url}/events` : webhook }),
-      // Without this key, a node has the delays of production.
+      // Leaving out `guessDelaysMs` gives a node the production delays.
       ...(guessDelays !== undefined && { guessDelaysMs: guessDelays ? undefined : [] }),
     };
     const text = jsonText({ ...config, tenants: [changed, ...others] });

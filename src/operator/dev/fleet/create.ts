@@ -1,14 +1,12 @@
 /**
- * Creates a development fleet. Its ceremony makes the nodes. For keys over the air, this file adds the
- * operator's folder, a witness with its log, a cosigner, and the root that clients pin. In production these
- * are three organisations, each with its own ceremony. Here one program plays all three, but each has its own
- * token and process, so that every check of production runs.
- *
+ * Creates a development fleet. Its ceremony makes the nodes. If its keys are published in a log ("over the air"),
+ * this file adds the operator's folder, a witness with its log, a cosigner, and the root that clients pin. In
+ * production these are three organisations, each with its own ceremony. Here one program plays all three, but each
+ * has its own token and process, so that every check of production runs.
  *   root.json  roots/1.root.json  witness-ca.pem
  *   operator/       operator.json  softhsm2.conf  tokens/  tls.pem  tls-key.pem  state/
  *   witness/        witness.json   softhsm2.conf  tokens/  tls.pem  tls-key.pem  data/  trace.log
  *   third-party/    witness.json   softhsm2.conf  tokens/  tls.pem  tls-key.pem  data/  trace.log
- *
  * After an interruption it makes only what is missing. It writes the operator's configuration last.
  */
 
@@ -50,8 +48,7 @@ export function createFleet(
 }
 
 /**
- * Sets up the operator, the witness and the cosigner, if the fleet's keys come over the air and that is not
- * done yet.
+ * Sets up the operator, the witness and the cosigner, if the fleet has a log and they are not set up yet.
  * @throws errors of the tokens, and of a witness's setup
  */
 async function setUpTransparency(

@@ -18,7 +18,9 @@ const STOP_MS = 30_000;
  * clean stop.
  */
 const HOST_STOP_MS = 150_000;
-/** Options of Node that members inherit from this process. A short-lived fleet saves CPU time with them. */
+/**
+ * The Node.js options that the fleet's processes inherit from this one. They save CPU time in a short-lived fleet.
+ */
 const INHERITED_OPTIONS = ['--single-threaded-gc', '--no-memory-reducer'];
 
 const pidFile = ({ folder }: Member): string => join(folder, 'pid');
@@ -37,8 +39,8 @@ function isRunning(pid: number, { config }: Member): boolean {
     const state = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.[0];
     if (state === 'Z') return false;
     const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-    // Match the process by its arguments, or by `exe` if it has none. For a moment, a program that was just
-    // started has no arguments yet. The kernel's own threads have no `exe`.
+    // Match the process by its arguments, or by `exe` if it has none. A program that was just started briefly has
+    // no arguments. Kernel threads have none either, but also no `exe`.
     return command === '' ? existsSync(`/proc/${pid}/exe`) : command.split('\0').includes(config);
   } catch {
     return false;

@@ -49,17 +49,17 @@ export async function runOperator(
 }
 
 interface RunOptions {
-  /** Called for each line of its messages. */
+  /** Called for each line that the command writes to stderr. */
   readonly say?: (line: string) => void;
   readonly input?: string;
   readonly signal?: AbortSignal;
 }
 
 /**
- * Runs a command in a child process, because SoftHSM reads only once per process where its tokens are.
- * @param folder has the command's token
- * @returns its output
- * @throws its line that begins with "error:"
+ * Runs a command in a child process, because SoftHSM reads its token directory only once per process.
+ * @param folder the folder with the command's token
+ * @returns the command's output
+ * @throws the command's line that begins with "error:"
  */
 export async function runHoldfast(
   args: readonly string[],

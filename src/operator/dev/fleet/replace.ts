@@ -1,4 +1,6 @@
-/** `holdfast dev spare` and `holdfast dev replace`: what a site's people do around the ceremony. */
+/**
+ * `holdfast dev spare` and `holdfast dev replace`: automates the steps that a site's staff do around the ceremony.
+ */
 
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -29,9 +31,12 @@ import { startMember } from './start.ts';
 import { type FleetStatus, fleetStatus } from './status.ts';
 
 const POLL_MS = 500;
-/** About how long the last copies take to reach another node. */
+/** Roughly how long the last copies of shares take to reach another node. */
 const CATCH_UP_MS = 2_500;
-/** About how long a node takes for a page of a long feed, with the pause after it. */
+/**
+ * Roughly how long a node that is catching up needs for one page of a peer's change feed, including the pause after
+ * it.
+ */
 const PAGE_MS = 1_200;
 const PROGRESS_MS = 5_000;
 /** How long to wait without any progress. */
@@ -55,7 +60,7 @@ export function prepareSpares(folder: string, names: readonly string[], output: 
 }
 
 export interface ReplaceOptions {
-  /** The old token is lost, and not destroyed by the ceremony. */
+  /** Treats the old token as lost, so that the ceremony does not destroy it. */
   readonly dead?: true;
   /** Go on although the spare lacks shares. */
   readonly loseShares?: true;
@@ -74,8 +79,8 @@ export function replaceNode(
     const member = memberOf(layout, name);
     if (site.spares === 0)
       fail('not-allowed', `${name} has no spare. While its token works: holdfast dev spare ${name}`);
-    // This file holds the number of the spare that takes over. It exists until that spare votes and its own
-    // spare is current.
+    // This file holds the number of the spare that takes over. It exists until that spare votes and its own spare
+    // has all shares.
     const begun = join(folder, `${name}.replacing`);
     const successor = existsSync(begun) ? Number(readFileSync(begun, 'utf8')) : site.spares;
     if (successor === site.spares) await changeToken(layout, site, member, { ...options, begun }, output);
@@ -98,7 +103,8 @@ export function replaceNode(
 export function startSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
-    // Check all first. After a refusal halfway, the same command would discard the spares that have taken over.
+    // Check all nodes first. If one were refused halfway, repeating the command would discard the spares that have
+    // taken over.
     const checked = [...new Set(names)].map((name) => {
       const site = siteOf(folder, name);
       const member = memberOf(layout, name);
@@ -126,16 +132,16 @@ async function changeToken(
   const needed = layout.nodes.length - requireParameters(layout.folder).quorum + 1;
   if (others.length < needed)
     fail('no-quorum', `a successor gets its counters from ${needed} other nodes: start them first`);
-  // Wait until enough other nodes vote. A successor that does not vote yet cannot vouch for others, so one
-  // replacement too many would end the fleet.
+  // Wait until enough other nodes vote. A successor that does not vote yet cannot help another successor to start,
+  // so one replacement too many would stop the fleet for good.
   await waitFor(
     `${needed} other nodes vote`,
     undefined,
     output,
     async () => (await votersAmong(layout, others)).length >= needed,
   );
-  // Check that the spare has all shares, unless the ceremony has begun. The old token may then be half
-  // destroyed, so the only way on is to finish that ceremony.
+  // Check that the spare has all shares, unless the ceremony has begun. The old token may then be half destroyed,
+  // so the only option is to finish that ceremony.
   if (!loseShares && !existsSync(join(site.folder, FLEET_FILES.transcript))) {
     if (pidOf(member) !== undefined) await spareIsCurrent(layout, name, site.spares, output);
     else if (!(await isCurrent(layout, name, site.spares)))
@@ -221,8 +227,8 @@ function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output
 }
 
 /**
- * Returns the metrics URL of another running node. The copies are counted there, because they must outlive
- * this node.
+ * Returns the metrics URL of another running node. The copies of shares are counted there, because they must
+ * survive the loss of this node.
  */
 function otherMetrics(layout: FleetLayout, name: string): string {
   const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);

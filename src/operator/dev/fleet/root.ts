@@ -9,7 +9,7 @@ import { assembleRoot, makeRoot } from '../../ceremony/plans/make-root.ts';
 import { OPERATOR_KEY, RELEASE_KEY } from '../../keys.ts';
 
 const ROOT_KEYS: readonly KeySpec[] = [1, 2].map((i) => ({ label: `holdfast-root-${i}`, kind: 'ed25519' }));
-/** There are four root keys, two on each side. So neither side can replace the other's keys alone. */
+/** Three of the four root keys must sign. Each side has two, so neither can replace the other's keys alone. */
 const ROOT_THRESHOLD = 3;
 
 export interface WitnessVkeys {

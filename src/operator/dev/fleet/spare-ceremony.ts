@@ -1,11 +1,10 @@
 /**
  * Holds the ceremony that makes a spare in a development fleet, and moves a spare into its node's folder.
- *
  *   node-1.succession.json
  *   node-1/           the active token
  *   node-1-spare-2/   transcript.jsonl, and until it takes over: softhsm2.conf  tokens/  pin  so-pin
- *
- * The succession file says how far a node is. It is written last, so that an interrupted command continues.
+ * The succession file records how many spares a node has had. It is written last, so that an interrupted command
+ * continues.
  */
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
@@ -82,7 +81,10 @@ export class Site {
     this.#fleet.write([file], workspace.read(file) ?? '');
   }
 
-  /** Removes the token and all that the node has stored, unless the successor has moved in already. */
+  /**
+   * Removes the node's token and all its stored data, unless the successor's token was moved into its folder
+   * already.
+   */
   erase(): void {
     const { name } = this.#node;
     if (!existsSync(this.#fleet.path(tokenName(name, this.spares), 'tokens'))) return;
@@ -108,8 +110,8 @@ export class Site {
     const { module: _, ...location } = developmentModule(module).location(fleet.path(name), successor);
     const token = { ...config.token, ...location };
     fleet.write([name, FLEET_FILES.node], jsonText({ ...config, token }));
-    // Make a new CA for the successor's certificate, and add it to the clients' CA file. The first CA's key
-    // is gone.
+    // Make a new CA for the successor's certificate, because the first CA's key was discarded. Add the new CA to
+    // the clients' CA file.
     const { authority, servers } = await makeTlsCertificates(
       [{ name, tlsKey: publicKeyOf(recorded, successor, 'tls') }],
       Date.parse(this.#params.validFrom),

@@ -15,11 +15,11 @@ import { publishOrRefresh } from './publish.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
 
 const POLL_MS = 250;
-/** A TLS handshake takes an emulated node about a second. */
+/** The polling interval for an emulated node, which takes about a second for a TLS handshake. */
 const EMULATED_POLL_MS = 5_000;
 /**
- * Maximum time for a fleet to become ready: each node proves its counters and asks its peers about them
- * first, which takes a minute on a very busy machine.
+ * Maximum time for a fleet to become ready. Each node first verifies its counters and asks its peers about them,
+ * which takes a minute on a very busy machine.
  */
 const READY_MS = 180_000;
 /** Maximum time to wait for a node that cannot vote yet, because too many others are down. */
@@ -32,7 +32,7 @@ export interface FleetUpOptions extends TrialSettings {
   readonly mode: Mode;
   /** The first port, if the fleet is new. By default it takes any free ports. */
   readonly firstPort?: number | undefined;
-  /** The address at which clients reach it, if the fleet is new. By default 127.0.0.1. */
+  /** The address at which clients reach the fleet, if it is new. By default 127.0.0.1. */
   readonly address?: string | undefined;
   /** The nodes' PKCS#11 modules, if the fleet is new. By default all have SoftHSM. */
   readonly modules?: readonly string[] | undefined;

@@ -30,7 +30,7 @@ export interface MemberStatus {
 export interface FleetStatus {
   readonly folder: string;
   readonly entryFile: string;
-  /** The root.json that clients pin, if the keys are published over the air. */
+  /** The root.json that clients pin, if the fleet's keys are published in a log. */
   readonly rootFile?: string;
   readonly authorityFile: string;
   /** URL of the web client. */

@@ -1,6 +1,6 @@
 /**
- * Runs an appliance in QEMU, with OVMF and a software TPM. The guest reaches only the ports of this machine that
- * its file names.
+ * Runs an appliance in QEMU, with OVMF and a software TPM. The guest can reach only those ports of this machine
+ * that its VM file lists.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ export const OUTSIDE = '10.0.2.100';
 const OVMF = '/usr/share/OVMF';
 const TPM_SOCKET = 'tpm.socket';
 const vmFile = v.strictObject({
-  /** Pairs of a port of this machine and the guest's port that it leads to. */
+  /** Port forwardings, each as a port of this machine and a port of the guest. */
   inward: v.array(v.array(v.int())),
   outward: v.array(v.int()),
   /** Arguments of QEMU in place of `DEVICES`. They attach the drive `disk` and the network `net`. */
@@ -56,7 +56,10 @@ const KVM = ['-accel', 'kvm', '-cpu', 'host'];
  */
 const EMULATION = ['-accel', 'tcg,tb-size=1024', '-cpu', 'qemu64'];
 
-/** Some nested hypervisors offer /dev/kvm, but cannot run firmware. So see whether it gets as far as its console. */
+/**
+ * Tests KVM by booting firmware until it writes to its console. Some nested hypervisors offer /dev/kvm, but cannot
+ * run firmware.
+ */
 async function hasKvm(): Promise<boolean> {
   const args = [...MACHINE, ...SERIAL, ...KVM, ...firmware(`snapshot=on,file=${OVMF}/OVMF_VARS_4M.fd`)];
   const qemu = spawn('qemu-system-x86_64', args);
@@ -98,7 +101,7 @@ export async function runVm(file: string): Promise<void> {
   ];
   const power = new AbortController();
   process.once('SIGTERM', () => power.abort());
-  // A restart gets a new QEMU, because OVMF can hang after a reset under emulation.
+  // Start a new QEMU for each restart, because OVMF can hang after a reset under emulation.
   for (let isOn = true; isOn && !power.signal.aborted;) isOn = await bootOnce(cwd, machine, power.signal);
 }
 

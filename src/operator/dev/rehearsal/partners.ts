@@ -1,4 +1,4 @@
-/** The witness and the cosigner of a rehearsal, with the commands that such organisations type. */
+/** Sets up the witness and the cosigner of a rehearsal, with the same commands that real organisations run. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson, readText, writeAtomically } from '#platform/system';
@@ -16,8 +16,8 @@ export const offerOf = (partner: string): string => `${partner}/offer.json`;
 const keepsLog = ({ name }: Member): boolean => name === TRANSPARENCY_FILES.witness;
 
 /**
- * Makes the offers of the witness and the cosigner. It can be run again, and replaces no key.
- * @param authority certifies them
+ * Makes the offers (keys and URLs) of the witness and the cosigner. It can be run again, and replaces no key.
+ * @param authority the CA that issues their TLS certificates
  */
 export async function makeOffers(
   { folder, witnesses }: FleetLayout,

@@ -79,7 +79,7 @@ export class ScriptedPeople implements Prompter {
     return { confirmed: true, exceptions: this.#untold.splice(0) };
   }
 
-  /** Excuses an interruption, and no condition of a step. */
+  /** Approves an exception for an interruption, but never for a step's failed condition. */
   async requestException(problem: string): Promise<Exception | undefined> {
     return problem.startsWith('the ceremony was interrupted') ? UNATTENDED : undefined;
   }

@@ -1,4 +1,4 @@
-/** All that a rehearsal needs before its ceremony: an image, hosts, the partners' offers, and the deployment file. */
+/** Prepares a rehearsal for its ceremony: an image, hosts, the partners' offers, and the deployment file. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';

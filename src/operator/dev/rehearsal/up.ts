@@ -32,7 +32,7 @@ import { OPERATOR, ScriptedPeople } from './people.ts';
 import { prepare } from './prepare.ts';
 
 export interface RehearsalOptions extends Choices {
-  /** Set if the flags ask for virtual machines, which such a fleet has none of. */
+  /** Set if the flags ask for virtual machines, which a fleet in TPM custody does not have. */
   readonly hosts?: unknown;
   /** Does what `holdfast deploy ceremony --root` does. */
   readonly holdCeremony: (file: string, prompter: Prompter) => Promise<void>;
@@ -111,7 +111,8 @@ async function bringUp(
   }
   await joinPartners(layout);
   startAll(layout.witnesses);
-  // The profile comes last, because `deploy up` saves its bundle before the nodes have it.
+  // The profile marks this step as done, not the bundle, because `deploy up` saves its bundle before the nodes have
+  // it.
   if (!existsSync(at(FLEET_FILES.profile))) {
     await agentsListen(hosts);
     await ready(layout, [layout.accounts, ...layout.witnesses]);
@@ -137,8 +138,8 @@ async function bringUp(
 }
 
 /**
- * Ends `work` if a host ends, because `deploy up` would wait for it as long as for a real one. SIGTERM ends it too,
- * because `dev down` does not know its process.
+ * Runs `work`, and aborts it if a host exits, because `deploy up` would wait for that host as long as for a real
+ * one. SIGTERM aborts it too, because `dev down` does not know its process.
  */
 async function whileRunning<T>(
   hosts: readonly Member[],

@@ -43,7 +43,7 @@ export const LOADER = program(DISK_PATH, filePath('\\EFI\\BOOT\\BOOTX64.EFI'));
 /** The events that the TCG profile requires a firmware to measure before the image. */
 export const PLAIN_FIRMWARE: readonly LoggedEvent[] = [CALLING, SEPARATOR];
 
-/** What firmware and stub measure when they start this kernel. */
+/** The events that the firmware and the EFI stub measure when they start this kernel. */
 export function imageEvents(kernel: Buffer): LoggedEvent[] {
   const [started = [], ...others] = eventsOf(kernel);
   // Keep only the last two digests of PCR 4. The earlier ones are the firmware's own.

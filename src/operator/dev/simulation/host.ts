@@ -1,7 +1,6 @@
 /**
- * An appliance as a process: the real agent and a real node, on a software TPM. It has no kernel, no users and no
- * encrypted disk, and runs this program whatever its image measures. So it protects nothing.
- *
+ * Simulates an appliance as a process: the real agent and a real node, on a software TPM. It has no kernel, no
+ * users and no encrypted disk, and runs this program's code regardless of its image. So it protects nothing.
  *   host.json  tpm/  disk/  settings/  run/
  */
 import { mkdirSync } from 'node:fs';

@@ -18,7 +18,10 @@ export interface NodePorts {
 }
 
 export interface NodeProgram {
-  /** The arguments of Node, up to the file of `holdfast`. */
+  /**
+   * The arguments for the Node.js executable, ending with the path of the `holdfast` script. The subcommand is
+   * appended.
+   */
   readonly command: readonly string[];
   readonly measurement: string;
   /** Gives the node its own process group, so that SIGKILL ends its server too. */
@@ -52,7 +55,7 @@ export class NodeProcess {
 
   /**
    * Writes the node's configuration files.
-   * @param isAnchored whether the TPM has the token's PIN
+   * @param isAnchored whether the token is in TPM custody, so that the core reports its counters to the agent
    */
   apply(settings: Settings, image: Image, isAnchored: boolean, ports: NodePorts): void {
     const config = confinedConfig(settings, image);
@@ -106,7 +109,7 @@ export class NodeProcess {
     await once(child, 'exit');
   }
 
-  /** Leaves the file by which the node is asked for a repair at its next start. */
+  /** Creates the marker file that makes the node run a repair at its next start. */
   requestRepair(repair: 'heal' | 'resync'): void {
     writeAtomically(this.#at(repair === 'heal' ? 'disk/store/healing' : 'disk/core/resync'), '');
   }

@@ -1,4 +1,4 @@
-/** A TPM 2.0 in software (swtpm), with an endorsement certificate of a vendor that is made up here. */
+/** A TPM 2.0 in software (swtpm), with an endorsement certificate from a simulated vendor. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { fail } from '#protocol/base';
 
 const VENDOR_FILES = ['swtpm-localca-rootca-cert.pem', 'issuer.pem'];
 const SOCKETS = ['socket', 'socket.ctrl'];
-/** These commands leave no object in the TPM. */
+/** Matches the `tpm2` commands that leave no transient object in the TPM. */
 const LOADS_NOTHING = /^(nv|pcr|policy|flush|getcap)/;
 
 /**
@@ -49,7 +49,10 @@ export class SoftwareTpm {
     this.runFolder = join(hostFolder, 'run');
   }
 
-  /** No kernel manages this TPM's few slots, so empty them after each command that loads an object. */
+  /**
+   * Runs `tpm2`. No kernel resource manager frees this TPM's few object slots, so it flushes them after each
+   * command that loads an object.
+   */
   readonly tpm2: Tpm2 = async (args, input) => {
     const env = { PATH: process.env['PATH'], TPM2TOOLS_TCTI: 'swtpm:path=socket' };
     const options = { cwd: this.runFolder, env };

@@ -21,7 +21,7 @@ export interface VaultPageOptions {
   readonly port: number;
   /** The fleet's profile, which people use to set up their devices. */
   readonly profileFile: string;
-  /** The only address to which it relays. */
+  /** The only address to which the server relays requests. */
   readonly nodesHost?: string | undefined;
 }
 
