@@ -1,8 +1,8 @@
 /**
- * The operator's configuration for `holdfast operator publish`, `refresh` and `retire`: one JSON file. Paths
- * are relative to the file's folder. It names tokens and files, and contains no secret. Each key states the
- * worst that an attacker who controls it can do. docs/reference/operator-configuration.md is made from this file, and a
- * test compares them.
+ * The operator's configuration for `holdfast operator publish`, `refresh` and `retire`: one JSON file. Paths are
+ * relative to the file's folder. It names tokens and files, and contains no secret. Each key's documentation states
+ * the worst that an attacker who controls that setting can do. docs/reference/operator-configuration.md is
+ * generated from this file, and a test compares them.
  */
 
 import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/config';
@@ -33,7 +33,7 @@ const releaseToken = v.pipe(
   ),
 );
 
-/** The signature of a retired host over `node/destroyed`. */
+/** A retired host's proof that it destroyed its keys: its signature over `node/destroyed`. */
 export const destroyedToken = v.strictObject({ node: id, incarnation: v.int(0), signature: word });
 export type DestroyedToken = v.Output<typeof destroyedToken>;
 

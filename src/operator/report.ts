@@ -20,7 +20,7 @@ export interface Duty {
   readonly what: string;
   /** The deadline, in ISO 8601. Absent if the duty has none. */
   readonly due?: string;
-  /** What happens if nobody does it. */
+  /** The consequence of neglecting the duty. */
   readonly otherwise: string;
   readonly command: string;
 }
@@ -47,8 +47,8 @@ export class Report {
   }
 
   /**
-   * Runs a check of one of the programs, and records its error instead of stopping there.
-   * @param passed what to say if it passes; by default nothing
+   * Runs a check, and records its error as a finding instead of throwing it.
+   * @param passed the message if the check passes; by default none
    * @returns undefined if it failed
    */
   async check<T>(subject: string, work: () => T | Promise<T>, passed?: string): Promise<T | undefined> {

@@ -1,8 +1,7 @@
 /**
- * Changes the nodes of a fleet one at a time. If two nodes are unavailable at once, the fleet can lose what it
- * remembers of a third (docs/spec/protocol.md, "Rollback"). So a node is changed only while all others vote, and the
- * next one only when this one votes again.
- *
+ * Changes the nodes of a fleet one at a time. If two nodes are unavailable at once, the fleet can lose the records
+ * with which it detects a rollback of a third (docs/spec/protocol.md, "Rollback"). So a node is changed only while
+ * all others vote, and the next one only when this one votes again.
  * Nothing is stored between runs: after an interruption, the nodes' own answers show how far it got.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -39,7 +38,7 @@ export async function rollingRestart(
   const { fleet, nodes } = listed;
   const present = nodes.filter((node) => !isAbsent(listed, node));
   const needed = listed.rejoinAnswers ?? answersToRejoin(fleet);
-  // A node that restarts votes again only if this many others tell it what they know of its token.
+  // A restarted node votes again only after `needed` other nodes have reported the last known state of its token.
   if (present.length - 1 < needed)
     fail(
       'not-allowed',

@@ -17,7 +17,7 @@ const sOf = (signature: Uint8Array): bigint =>
   BigInt(`0x${Buffer.from(signature.subarray(32)).toString('hex')}`);
 const isLowS = (signature: Uint8Array): boolean => sOf(signature) <= ORDER / 2n;
 
-/** Returns the signature with the low s. HSMs return either. */
+/** Normalises an ECDSA signature to its low-s form. HSMs may return either form. */
 export function toLowS(signature: Uint8Array): Uint8Array {
   if (isLowS(signature)) return signature;
   const s = (ORDER - sOf(signature)).toString(16).padStart(64, '0');

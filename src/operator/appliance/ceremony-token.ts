@@ -33,8 +33,9 @@ type Pin = Parameters<CeremonyToken['adopt']>[0];
 const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.file, 'the PIN file'));
 
 /**
- * Tells whether a listed vendor has certified the host's TPM. A host that gets a sealed policy must have a
- * valid endorsement certificate, as its spares must later. For other hosts, a vendor's root is enough.
+ * Tells whether a listed vendor has certified the host's TPM. A host that gets a sealed policy needs a certificate
+ * that is issued for an endorsement key, as its spares will later. For other hosts, any chain to a vendor's root is
+ * enough.
  */
 export const isCertified = (
   { certificate, intermediates }: Enrolment,
@@ -119,7 +120,7 @@ export class ApplianceToken implements CeremonyToken {
     return keys === undefined ? undefined : fromBase64url(keys);
   }
 
-  /** Changes the secret on the cards, which only approves ceremonies. The token's real PINs stay. */
+  /** Changes the secret on the cards, which only approves ceremonies. The token's real PINs do not change. */
   async changePin(whose: PinId['pin'], pin: Secret<string>, old = pin): Promise<void> {
     const approve = (by: Secret<string>) => this.#call('approve', pin.reveal(), by.reveal());
     if (whose === 'user') await approve(old).catch(() => approve(pin));

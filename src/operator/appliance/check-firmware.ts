@@ -24,7 +24,9 @@ const isProgram = ({ eventType }: LoggedEvent): boolean =>
   eventType === EVENT_TYPES.EV_EFI_BOOT_SERVICES_APPLICATION;
 const isSeparator = ({ eventType }: LoggedEvent): boolean => eventType === EVENT_TYPES.EV_SEPARATOR;
 
-/** Returns the first program of the boot option that worked. An appliance's image would take its place. */
+/**
+ * Returns the boot loader: the first program of the boot option that worked. An appliance's image would replace it.
+ */
 function loaderOf(log: EventLog): LoggedEvent | undefined {
   const events = eventsIn(log, BOOT_PCR);
   const begun = Math.max(events.findIndex(isSeparator), events.findLastIndex(isFailedBootAttempt));

@@ -81,8 +81,8 @@ export async function checkMachine(machine: CheckedMachine): Promise<Report> {
     if (!existsSync(file))
       report.add('warning', 'event log', 'it was not compared with the PCRs, which needs Linux 5.12');
     else if (readText(file).trim().toLowerCase() !== replay(log, pcr).toString('hex'))
-      // Report a mismatch as an error only for the boot PCR. The other two are pinned by their values, and
-      // their events only explain a change.
+      // Report a mismatch as an error only for the boot PCR. The other two PCRs are pinned by value, and their
+      // events serve only to explain a change.
       report.add(
         pcr === BOOT_PCR ? 'error' : 'warning',
         'event log',

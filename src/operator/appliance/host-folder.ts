@@ -56,9 +56,9 @@ async function attest({ url, node, fleet }: Settings): Promise<Attested> {
 }
 
 /**
- * Checks all that a custodian must know before giving a share.
- * @returns a function that gives it, to this boot of this host only
- * @throws `not-signed` or `not-allowed`, saying what answered
+ * Checks the host's image, firmware and settings before a custodian gives a share.
+ * @returns a function that sends the share, to this boot of this host only
+ * @throws `not-signed` or `not-allowed`, saying how the host differs
  */
 export async function checkForCustodian({ folder, settings }: Host) {
   const { url, node, ticket, releaseKeys, custody } = settings;

@@ -3,7 +3,7 @@ import { createPublicKey } from 'node:crypto';
 import type { AgentStatus, Cause } from '#appliance/operator-client';
 import { keyObjectOf } from '../signer.ts';
 
-/** What a host's TPM keeps the PIN of: the active token, the site's spare, or neither (`cards`). */
+/** Whose PIN a host's TPM keeps: the active token's, the spare's, or none, because custodians have it (`cards`). */
 export type HostRole = 'token' | 'spare' | 'cards';
 
 const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';
@@ -98,7 +98,7 @@ function allowanceTroubles(allowances: NonNullable<AgentStatus['allowances']>): 
   });
 }
 
-/** Whether the host's disk has another operator key than this one. */
+/** Whether the host's disk has an operator key other than the one in `line`. */
 export function refusesOperator({ operatorKey }: AgentStatus, line: string): boolean {
   try {
     return operatorKey !== undefined && !createPublicKey(operatorKey).equals(keyObjectOf(line));

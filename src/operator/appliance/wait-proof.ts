@@ -13,7 +13,7 @@ import { Web } from '../clients/https.ts';
 export const logAccess = v.strictObject({
   url: v.httpsUrl(255),
   authority: v.optional(v.string()),
-  /** The newest root. */
+  /** The newest root.json. */
   root: v.string(),
   /** Cosigned checkpoints that the operator has kept. The witness serves only the latest cosignatures. */
   checkpoints: v.array(v.string()),
@@ -80,9 +80,9 @@ export async function fetchWaitProof(
 const sizeOf = (checkpoint: string): number => parseCheckpoint(parseNote(checkpoint).text).size;
 
 /**
- * Builds the Merkle proofs of a wait.
- * @param first the index of the first entry to show
- * @param seen as `Challenge.size`
+ * Builds the Merkle proofs that show a change's wait in the log.
+ * @param first the index of the first entry to prove
+ * @param seen the log's size when the host last saw it
  */
 export async function merkleProofs(
   leaves: readonly Uint8Array[],

@@ -1,5 +1,5 @@
 /**
- * Manages the folder of all publications. Writes a publication to a temporary folder, renames that into
+ * Manages the folder of all evidence publications. Writes a publication to a temporary folder, renames that into
  * place, and then adds it to the index. Never changes a publication afterwards. Checks all older publications
  * before it adds another one, so that a change to one of them is not covered up.
  */
@@ -36,7 +36,7 @@ import { readStylesheet } from './stylesheet.ts';
 
 /** Prefix of the temporary folders. */
 const STAGING_PREFIX = '.making-';
-/** Web servers read the files as another user. */
+/** The modes are world-readable, because web servers read the files as another user. */
 const MODES = { folder: 0o755, file: 0o644 } as const;
 
 export class EvidenceArchive {

@@ -1,6 +1,6 @@
 /**
- * Collects what a publication consists of, from the operator's configuration. Checks it as any verifier
- * would, and asks the nodes for their TLS certificates.
+ * Collects the files of an evidence publication, from the operator's configuration. Checks the bundle as any
+ * verifier would, and asks the nodes for their TLS certificates.
  */
 
 import { existsSync, readFileSync } from 'node:fs';

@@ -30,7 +30,7 @@ type SigningOptions = Parameters<typeof openCosigningKey>[2];
 export interface PublishEvidenceOptions extends CollectOptions {
   /** How to wait for the PIN of the operator's key. Without it, the publication is unsigned. */
   readonly signing: SigningOptions | undefined;
-  /** Adds nothing while the newest publication has this entry, and is recent. */
+  /** Whether to add nothing if the newest publication is recent and has this entry. */
   readonly keepsRecent?: boolean;
 }
 
@@ -42,7 +42,7 @@ const RECENT_MS = 3 * DAY_MS;
 
 export interface PublishedEvidence {
   readonly listed: Listed;
-  /** False if the folder had it already. */
+  /** False if the folder already had this publication. */
   readonly added: boolean;
   readonly notice: TokenNotice | undefined;
 }

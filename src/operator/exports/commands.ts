@@ -57,7 +57,7 @@ export const snapshotCommands = (openStorage: OpenStorage): Commands => ({
   },
 });
 
-/** Undefined in a release, which has no services for development (scripts/release/stage.ts). */
+/** The commands for development. Undefined in a release, which leaves out their code (scripts/release/stage.ts). */
 export const developmentCommands: Commands | undefined = existsSync(new URL('../dev', import.meta.url))
   ? {
       dev: {

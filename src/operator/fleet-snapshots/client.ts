@@ -14,7 +14,7 @@ import type * as v from '#protocol/schema';
 import { REPORTED_ERA_MAX } from '#protocol/votes';
 import { bearer, clientFor, type Endpoint, errorIn, pageUrl } from '../clients/node-pages.ts';
 
-/** The timeout is long, because one call may compare a whole store with its token. */
+/** The timeout is long, because one call may check a node's whole store against its token. */
 const TIMEOUT_MS = 30 * 60_000;
 
 export interface SnapshotNode {
@@ -35,7 +35,7 @@ export interface NodeAccess {
 
 /**
  * Reads and validates a snapshot secret.
- * @param key what errors call the file
+ * @param key the file's name in error messages
  */
 export function readSnapshotSecret(secretFile: string, key: string): Secret<string> {
   const secret = new Secret(readSecret(secretFile, key));
@@ -55,8 +55,8 @@ export function parseListener(text: string): { readonly node: string | undefined
 }
 
 /**
- * Returns a client for each listener, with its node's secret. A listener is never asked which node it is: it could
- * name another, and so get that node's secret.
+ * Returns a client for each listener, with its node's secret. A listener is never asked which node it is, because
+ * it could claim to be another node, and so get that node's secret.
  */
 export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode[] {
   const isPerNode = statSync(secretFile, { throwIfNoEntry: false })?.isDirectory();

@@ -28,7 +28,7 @@ type Kind = keyof typeof KINDS;
 
 /**
  * Lists when the next snapshot and drills are due.
- * @param runsSinceMs a time at which the fleet existed, from which the first snapshot is due
+ * @param runsSinceMs a time at which the fleet existed. The first snapshot's deadline is counted from it.
  */
 export async function snapshotDuties(
   metrics: readonly Endpoint[],
@@ -71,7 +71,10 @@ export async function sitesWithRecentSnapshot(
 const siteNames = (answers: readonly SiteAges[]): string[] =>
   [...new Set(answers.flat().map(({ name }) => name))].sort();
 
-/** Returns the latest time that more than half of the answers reach. One node may have missed a report, or may lie. */
+/**
+ * Returns the latest time that a majority of the answers confirm, because one node may have missed a report, or may
+ * lie.
+ */
 function majorityTime(
   answers: readonly SiteAges[],
   name: string,

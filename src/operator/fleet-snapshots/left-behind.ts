@@ -5,10 +5,10 @@ import { fetchCounts } from '../clients/shares.ts';
 import { parseListener } from './client.ts';
 
 /**
- * Has the nodes count the keys that a restore has left with too few shares. The snapshot says only how many keys
- * some spare cannot open, and the rest depends on the sites that took part.
+ * Has the nodes count the keys that a restore has left with too few shares. The snapshot says only how many keys at
+ * least one spare cannot decrypt. Whether those are lost depends on the sites that took part.
  * @param metrics the listeners of the restored nodes, as in `--metrics`
- * @returns a sentence, unless every key has enough shares
+ * @returns a message, unless every key has enough shares
  */
 export async function keysLeftBehind(
   { parts }: FleetSnapshot,

@@ -14,9 +14,14 @@ import { weakQuorum } from '#protocol/votes';
 import { describe } from '../report.ts';
 import type { SnapshotNode } from './client.ts';
 
-/** How often a node's part is tried, because a deposit at the moment of its count looks like a lost record. */
+/**
+ * How often a node's part is tried, because a key that is deposited while the node counts looks like a lost record.
+ */
 const TRIES = 3;
-/** Once there are enough parts, the others get this many times as long as those took, and at least `GRACE_MIN_MS`. */
+/**
+ * Once enough parts have arrived, the remaining nodes get this many times the elapsed time, and at least
+ * `GRACE_MIN_MS`.
+ */
 const GRACE_FACTOR = 4;
 const GRACE_MIN_MS = 10 * 60_000;
 
@@ -33,7 +38,7 @@ interface Fetching extends Omit<FetchedPart, 'part'> {
 
 /**
  * Fetches the parts of all nodes.
- * @param fileOf where the pages of the node with this index go
+ * @param fileOf returns the file for the pages of the node with this index
  * @param afterPart runs after each part. If it fails, that node's part is left out.
  */
 export async function fetchParts(
@@ -92,7 +97,7 @@ async function fetchOnce({ fleet, node, file, isLate }: Fetching): Promise<Verif
       const isIntact = part.pages === pages && part.last === digest;
       return isIntact ? part : fail('malformed', `${node.url} sent other pages than it signed`);
     }
-    // Refuse a page with other characters, because each page must be one line of the file.
+    // Refuse a page that is not base64url, because each page must be one line of the file.
     if (page === undefined || !/^[\w-]+$/.test(page)) return fail('malformed', `${node.url} sent no page`);
     await appendFile(file, `${page}\n`);
     digest = nextPartDigest(digest, page);

@@ -15,7 +15,10 @@ const restorePlan = v.strictObject({
   restore: v.strictObject({ snapshot: idSchema, tokens: tokensSchema }),
   /** The nodes that were not asked. */
   absent: v.array(v.strictObject({ id: idSchema, name: v.string() })),
-  /** The latest readmission that the snapshot or a node knows. A token would ignore a number up to this one. */
+  /**
+   * The number of the latest readmission that the snapshot or a node knows. A new one needs a higher number, or a
+   * token would ignore it.
+   */
   above: v.exactOptional(v.int(0)),
 });
 export type RestorePlan = v.Output<typeof restorePlan>;
@@ -83,7 +86,7 @@ export function planRestoreBy(
     if (isNewSuccessor && !recipients.some(({ to }) => equalBytes(to, sealingKey))) withoutShares.push(name);
   }
   if (running.size < fleet.quorum) fail('no-quorum', `a restore needs ${fleet.quorum} running nodes`);
-  // Match tokens by key, because the replacement of a withdrawn spare has the same incarnation.
+  // Match tokens by key, because the replacement of a withdrawn spare has the same incarnation number.
   const tokens = recipients
     .filter(({ node, to }) => equalBytes(running.get(node) ?? new Uint8Array(), to))
     .map(({ node, incarnation }) => ({ node, incarnation }));
@@ -104,7 +107,7 @@ export function planRestoreBy(
 
 /**
  * Adds a restore or readmission to the entry for the nodes of a pinned fleet.
- * @param entry the one that they have now
+ * @param entry the nodes' current entry
  */
 export function pinnedEntryFor(
   entry: FleetEntry,

@@ -6,7 +6,7 @@ import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 
 const POLL_MS = 250;
-/** How long to wait for the nodes to vote. They first read each other's feeds. */
+/** How long to wait for the nodes to vote. They first replicate each other's changes. */
 const VOTE_MS = 15 * 60_000;
 const PAGES_PER_REPORT = 100;
 

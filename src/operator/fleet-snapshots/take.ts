@@ -18,7 +18,7 @@ import { withTemporaryFile, withUnnamedFiles } from './temporary-file.ts';
 
 export interface Taken extends FleetSnapshot {
   readonly records: number;
-  /** Whether the spares together open every registration in it. */
+  /** Whether the spares together can decrypt every registration in the snapshot. */
   readonly sparesAreCurrent: boolean;
   /** Whether the spares are current, and the snapshot also lacks no record. */
   readonly isRestorable: boolean;
@@ -58,7 +58,7 @@ export async function takeSnapshot(
 }
 
 /**
- * Takes a snapshot that nobody wants to keep on this disk. No folder lists the snapshot or its parts.
+ * Takes a temporary snapshot. The snapshot and its parts are unlinked files, which no folder lists.
  * @param file from `withUnnamedFiles`
  * @throws `no-quorum` with the cause at each node
  */
@@ -103,7 +103,7 @@ function assess({ fleet, nodes }: EntryFleet, snapshot: FleetSnapshot, failures:
   const { parts, recipients } = snapshot;
   const most = (count: 'records' | 'incomplete' | 'unrestorable'): number =>
     Math.max(...parts.map((part) => part[count]));
-  // Leave out successors without a spare, which are their own recipients.
+  // Leave out successors without a spare, for which the snapshot is encrypted to the active token itself.
   const spares = recipients.filter(
     ({ node, incarnation }) =>
       !parts.some(({ signer, signed }) => signer === node && incarnationOf(signed) >= incarnation),
@@ -118,7 +118,8 @@ function assess({ fleet, nodes }: EntryFleet, snapshot: FleetSnapshot, failures:
     warnings.push(`registrations that some spare cannot open: ${most('incomplete')}`);
   if (most('unrestorable') > 0)
     warnings.push(`registrations that too few spares can open: ${most('unrestorable')}`);
-  // Each node has counted for its own recipients, so its count holds only if all of those are spares.
+  // Each node counted unrestorable registrations against the recipients of its own snapshot part. That count is
+  // exact only if the recipients are exactly the spares.
   const isCountExact = parts.every(({ key }) => key.recipients.length === spares.length);
   const sparesAreCurrent =
     spares.length >= fleet.quorum && most(isCountExact ? 'unrestorable' : 'incomplete') === 0;

@@ -1,4 +1,4 @@
-/** Provides temporary files for a copy of a snapshot, which must not stay behind. */
+/** Provides temporary files for snapshots, which must not be left on the disk. */
 import { randomUUID } from 'node:crypto';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,8 +7,8 @@ import { join } from 'node:path';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Lets `use` create files that have no name in any folder, and frees them afterwards. They also end with this process,
- * even after SIGKILL. `createFile` returns a path that works only in this process.
+ * Lets `use` create unlinked files, and closes them afterwards. They also vanish with this process, even after
+ * SIGKILL. `createFile` returns a path that works only in this process.
  */
 export async function withUnnamedFiles<T>(use: (createFile: () => string) => Promise<T>): Promise<T> {
   const files = new DisposableStack();
@@ -25,9 +25,9 @@ export async function withUnnamedFiles<T>(use: (createFile: () => string) => Pro
 }
 
 /**
- * Runs `use` with the path of a temporary file that it can rename. Removes what is left afterwards, also if a signal
- * ends the process.
- * @param prefix that of the private folder around the file
+ * Runs `use` with the path of a temporary file that it can rename. Cleans up afterwards, even if a signal ends the
+ * process.
+ * @param prefix the path prefix of the private folder that holds the file
  */
 export async function withTemporaryFile<T>(use: (file: string) => Promise<T>, prefix: string): Promise<T> {
   const remove = (): void => {

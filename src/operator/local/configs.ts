@@ -1,6 +1,6 @@
 /**
- * A development fleet as a deployment, from which its configurations are generated like those of a real one.
- * Its `node` and `profile` say all that differs: one machine, one user, and a service that trusts everybody.
+ * Describes a development fleet as a deployment, so that its configurations are generated like those of a real one.
+ * Its `node` and `profile` hold the differences: one machine, one user, and a service that trusts everybody.
  */
 
 import {
@@ -61,8 +61,8 @@ export function developmentDeployment(
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],
       // A node that missed a bundle gets it from the others within seconds.
       ...(overTheAir && { transparency: { rootFile: `../${FLEET_FILES.root}`, intervalMs: 5000 } }),
-      // All nodes start at the same time, and should be ready soon. No slow phone needs a long lock delay
-      // here, and people who watch want to see a lock happen.
+      // Use short timings. All nodes start at the same time, and should be ready soon. No slow phone needs a long
+      // lock delay here, and a demonstration should show a lock quickly.
       timing: { rejoinIntervalMs: 500, lockDelayMs: 3000, lockRetryMs: 3000 },
     },
     profile: {

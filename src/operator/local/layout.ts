@@ -1,6 +1,6 @@
 /**
- * Knows where everything is in a development fleet's folder, and which programs the fleet consists of. It
- * derives both from the ceremony's transcript, or in TPM custody from rehearsal.ts.
+ * Describes the files and programs of a development fleet. It derives both from the ceremony's transcript, or in
+ * TPM custody from rehearsal.ts.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -20,15 +20,15 @@ import { hostsOf, readRehearsal, type SimulatedHost } from './rehearsal.ts';
 export const PROJECT = join(import.meta.dirname, '../../..');
 export const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /**
- * The default folder of a development fleet. An installed program keeps nothing in its own folder, because
- * the next upgrade replaces that. scripts/fleet names the checkout's folder for its bundle.
+ * The default folder of a development fleet. An installed program uses the working directory, because the next
+ * upgrade replaces its own folder. scripts/fleet sets the variable, so that its bundle uses the checkout's folder.
  */
 export const DEFAULT_FOLDER =
   process.env['HOLDFAST_DEV_DIR'] ?? resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
 
 /**
- * One program of the fleet: a node or the account service. In a fleet whose keys are published over the air,
- * also the witness and the cosigner.
+ * One program of the fleet: a node or the account service. In a fleet with a log, also the witness and the
+ * cosigner.
  */
 export interface Member {
   /** `node-1`, `accounts`, `witness` or `third-party`: also the name of its folder. */
@@ -38,7 +38,7 @@ export interface Member {
   /** Arguments of `holdfast` that start it. */
   readonly command: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** The command that runs Node for it, if its module needs one. */
+  /** A wrapper command that runs Node.js, if the member's PKCS#11 module needs one. */
   readonly launcher?: readonly string[];
   readonly url: string;
   /** URL that answers 200 when the program is ready. */
@@ -56,10 +56,7 @@ export interface FleetLayout {
   /** In TPM custody, the hosts of the spares. They run no node. */
   readonly spares: readonly Member[];
   readonly accounts: Member;
-  /**
-   * The witness and the cosigner, who cosign keys that are published over the air. Empty in a pinned
-   * fleet.
-   */
+  /** The witness and the cosigner of the fleet's log. Empty in a pinned fleet. */
   readonly witnesses: readonly Member[];
   /** URL of the web client. Older fleets have none. */
   readonly vaultPage?: string;
@@ -67,7 +64,7 @@ export interface FleetLayout {
   readonly authority: string;
 }
 
-/** Names of the files and folders that a fleet with keys over the air has besides its nodes. */
+/** Names of the additional files and folders of a fleet whose keys are published in a log. */
 export const TRANSPARENCY_FILES = {
   operator: 'operator',
   witness: 'witness',
@@ -75,7 +72,7 @@ export const TRANSPARENCY_FILES = {
   /** Configuration of the witness and of the cosigner. */
   config: 'witness.json',
   operatorConfig: 'operator.json',
-  /** PEM: the authority that issued their TLS certificates. */
+  /** The CA that issued the TLS certificates of the operator, the witness and the cosigner, in PEM. */
   authority: 'witness-ca.pem',
 } as const;
 

@@ -13,7 +13,7 @@ import type { Folder } from '../ceremony/run/folder.ts';
 export interface DevelopmentModule {
   /** The number of random bytes in a PIN. */
   readonly pinBytes: number;
-  /** The token's block in a configuration, without the PIN. @param folder the node's, an absolute path */
+  /** Returns the token's block in a configuration, without the PIN. @param folder the node's absolute path */
   readonly location: (
     folder: string,
     label: string,
@@ -22,7 +22,7 @@ export interface DevelopmentModule {
   /** The command through which a program must run to use the token; empty if it needs none. */
   readonly launcher: (folder: string) => readonly string[];
   /**
-   * Makes the token in `tokens/` of the folder `staging`. It must work after it was moved to the node's
+   * Makes the token in `tokens/` of the folder `staging`. The token must still work after a move to the node's
    * folder.
    */
   readonly initialise: (workspace: Folder, node: string, staging: string) => Promise<void>;

@@ -8,7 +8,9 @@ import { fail } from '#protocol/base';
  * sets another range, so that programs that make fleets at the same time do not choose the same ports.
  */
 const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768').split('-').map(Number);
-/** Ports that this process has tried already. One that it handed out would look free while its program is down. */
+/**
+ * Ports that this process has tried already. A port that it handed out would look free while its program is down.
+ */
 const allocated = new Set<number>();
 
 /**

@@ -14,7 +14,7 @@ export const REHEARSAL_FILE = 'rehearsal.json';
 
 const rehearsal = v.strictObject({
   fleet: developmentParameters,
-  /** The ports of the agents: for each node, that of its host and that of its spare's host. */
+  /** The ports of the agents, two per node: one for its host and one for its spare's host. */
   agentPorts: v.array(port),
 });
 export type Rehearsal = v.Output<typeof rehearsal>;

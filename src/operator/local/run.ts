@@ -22,8 +22,8 @@ const NODES_DEFAULT = 5;
 const VALID_MS = 10 * 365 * 24 * HOUR_MS;
 
 /**
- * How clients learn the fleet's keys: from a file that they are given, or over the air, with a proof from the
- * log.
+ * How clients learn the fleet's keys: from a file that they are given (`pinned`), or from the nodes, with a proof
+ * from the log (`over-the-air`).
  */
 export type Mode = 'pinned' | 'over-the-air';
 
@@ -79,7 +79,7 @@ export interface Choices {
   readonly firstPort?: number | undefined;
   /** The IPv4 address at which clients reach the nodes. */
   readonly address?: string | undefined;
-  /** The PKCS#11 modules of the nodes, in turn (modules.ts). */
+  /** The PKCS#11 modules, assigned to the nodes in rotation (modules.ts). */
   readonly modules?: readonly string[] | undefined;
 }
 

@@ -74,7 +74,7 @@ export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, T
 
   /**
    * Opens a node's token, or returns undefined if it does not exist yet.
-   * @param label the token's, if it has come to this folder from another
+   * @param label the token's label, if it differs from the node's name, as for a spare that was moved here
    */
   token(node: string, label = node): RemoteToken | undefined {
     if (!existsSync(this.path(node, 'tokens'))) return undefined;

@@ -31,7 +31,7 @@ function offsetOf(text: string, document: Document, { path, successor }: FoundKe
 export function renameKeys(text: string, document: Document, found: readonly FoundKey[]): string {
   const byOffset = new Map(found.map((key) => [offsetOf(text, document, key), key]));
   let renamed = text;
-  // The last key goes first, so that the other offsets stay valid.
+  // Rename from the end of the text, so that the earlier offsets stay valid.
   for (const [offset, { path, successor }] of [...byOffset].sort(([a], [b]) => b - a))
     renamed = renamed.slice(0, offset) + successor + renamed.slice(offset + (path.at(-1) ?? '').length);
   return renamed;

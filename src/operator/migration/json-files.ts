@@ -24,7 +24,7 @@ function replaceKey(object: Json, oldKey: string, replacement: Json, prefix = ''
   );
 }
 
-/** Release 0.1 had one tenant, with one account service. */
+/** Converts the single tenant and account service of release 0.1 into the list `tenants`. */
 function withTenantList({ guessDelaysMs, ...config }: Json): Json {
   if (config['passes'] === undefined) {
     if (guessDelaysMs !== undefined) fail('configuration', 'guessDelaysMs: move it into each of the tenants');
@@ -35,7 +35,10 @@ function withTenantList({ guessDelaysMs, ...config }: Json): Json {
   return replaceKey(config, 'passes', { tenants: [{ name, accountServices, guessDelaysMs }] });
 }
 
-/** The people in `keys` could both look at accounts and erase them. */
+/**
+ * Splits `keys` into `supportKeys` and `erasureKeys`. The people in `keys` could both look at accounts and erase
+ * them.
+ */
 function withSeparateRights(config: Json): Json {
   const { tenants } = config;
   if (!Array.isArray(tenants)) return config;
@@ -59,7 +62,9 @@ function withTransparency(config: Json): Json {
   return { ...config, transparency: withMinCosigners(section, 'transparency.') };
 }
 
-/** Releases 0.3 to 0.8 used the limit in place of a longer interval. */
+/**
+ * Caps `catchUpIntervalMs` at its maximum, which releases 0.3 to 0.8 silently used instead of a longer interval.
+ */
 function withCatchUpLimit(config: Json): Json {
   const timing = propertiesOf(config['timing']);
   const { catchUpIntervalMs } = timing;
@@ -68,8 +73,8 @@ function withCatchUpLimit(config: Json): Json {
 }
 
 /**
- * A number of proxies has no equivalent. Trusting no address would put all users under one rate limit, and trusting
- * every address would let each user choose their own. So the operator must name the proxies.
+ * Replaces a count of proxies by their addresses, which the operator must name. Trusting no address would put all
+ * users under one rate limit, and trusting every address would let each user choose their own address.
  */
 function withProxyList(config: Json, addresses: readonly string[] | undefined): Json {
   const listener = propertiesOf(config['public']);

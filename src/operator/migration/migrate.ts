@@ -20,7 +20,7 @@ import { renameKeys } from './deployment-file.ts';
 import { type Migration, migrateNode, migrateOperator, migrateWitness } from './json-files.ts';
 
 interface JsonKind {
-  /** A key that each file of this kind has, and no file of a kind before it in the list. */
+  /** A key that every file of this kind has, and that the earlier kinds in the list lack. */
   readonly marker: string;
   readonly oldKeys: readonly OldKey[];
   readonly migrate: Migration;
@@ -35,7 +35,7 @@ const JSON_KINDS: readonly JsonKind[] = [
 
 export interface MigrationPlan {
   readonly file: string;
-  /** The old keys of the file. If there is none, `text` is not written. */
+  /** The old keys in the file. If there are none, `text` is not written. */
   readonly found: readonly FoundKey[];
   readonly text: string;
 }
@@ -59,7 +59,7 @@ export function planMigration(file: string, proxies?: readonly string[]): Migrat
   return fail('configuration', `${file} would be invalid: ${path.join('.') || 'the file'}: ${message}`);
 }
 
-/** The file may still be incomplete, so it is not validated. */
+/** Plans the migration of a deployment file. It is not validated, because it may still be incomplete. */
 function planDeployment(file: string, text: string): MigrationPlan {
   const document = documentOf(file, text);
   if (!document.has('sites'))
@@ -77,7 +77,9 @@ function naming<T>(file: string, work: () => T): T {
   }
 }
 
-/** Replaces the file in one step. It keeps its owner and its mode, because a service reads it under another user. */
+/**
+ * Replaces the file atomically. It keeps the owner and the mode, because a service reads the file as another user.
+ */
 export function applyMigration({ file, found, text }: MigrationPlan): void {
   if (found.length === 0) return;
   const target = realpathSync(file);

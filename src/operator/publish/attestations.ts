@@ -1,4 +1,6 @@
-/** Puts vendors' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
+/**
+ * Adds HSM vendors' key attestations to a fleet. Each file goes to the token whose sealing key it contains. Pure.
+ */
 
 import { fail, fromBase64url } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
@@ -39,7 +41,7 @@ export function withAttestations(fleet: PlannedFleet, files: readonly Attestatio
 }
 
 /**
- * Checks that every hardware token has an attestation, as the witness's item `attestation` does before it fetches
+ * Checks that every hardware token has an attestation, as the witness's rule `attestation` does before it fetches
  * anything.
  */
 export function checkAttested({ nodes, successions = [] }: EntryFleet | PlannedFleet): RuleResult {

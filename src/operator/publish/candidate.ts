@@ -10,7 +10,7 @@ import * as v from '#protocol/schema';
 import type { OperatorState } from './state.ts';
 
 export interface Candidate {
-  /** When the entry was drafted. A draft with this time must give the same entry again. */
+  /** When the entry was drafted. Drafting again with this time must give the same entry. */
   readonly draftedMs: number;
   readonly entry: FleetEntry;
   readonly signatures: readonly NoteSignature[];

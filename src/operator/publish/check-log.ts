@@ -1,8 +1,8 @@
 /**
- * The operator checks the log before it countersigns. The signed tree must contain the one that was seen
- * before, and every entry since then must be the operator's own. (Attacks: the witness, or somebody with its
- * keys, logs a fleet of their own with stolen entry-signing keys; somebody rolls back the log, or shows two trees.)
- * What is refused is kept as evidence. An accepted checkpoint is saved before it is returned.
+ * The operator checks the log before it countersigns. The signed tree must contain the one that was seen before,
+ * and every entry since then must be the operator's own. (Attacks: the witness, or somebody with its keys, logs a
+ * fleet of their own with stolen entry-signing keys; somebody rolls back the log, or shows two trees.) A refused
+ * checkpoint is kept as evidence. An accepted one is saved before it is returned.
  */
 
 import { alarm, type Clock } from '#protocol/base';
@@ -27,7 +27,7 @@ export interface CheckedLog {
   readonly last: { readonly note: string; readonly index: number; readonly proof: readonly Uint8Array[] };
 }
 
-/** One check of the log: what it shows now, and what was seen before. */
+/** The inputs of one check of the log: its current checkpoint, and the one that was seen before. */
 interface LogCheck {
   readonly log: LogReader;
   readonly state: OperatorState;

@@ -1,6 +1,6 @@
 /**
- * Everything that an operator's command works with: keys, state, the witness and the nodes. open-context.ts
- * makes it from the configuration. Tests pass other witnesses and nodes, and stop a command at any step.
+ * Everything that an operator's command works with: keys, state, the witness and the nodes. open-context.ts builds
+ * it from the configuration. Tests substitute the witness and the nodes, and can stop a command at any step.
  */
 import type { Clock } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
@@ -32,7 +32,10 @@ export interface OperatorContext {
   readonly validDays: number;
   /** Whether another machine publishes with the same keys. */
   readonly sharedLog?: boolean;
-  /** Whether the last entry must reach the nodes only so that a restore can follow it. */
+  /**
+   * Whether the last entry is delivered only so that a restore can follow it. It then needs no majority of
+   * cosigners.
+   */
   readonly isRepairing?: boolean;
   /** Whether releases stay permitted while a node may run them (running-releases.ts). */
   readonly keepRunningReleases?: boolean;
@@ -51,7 +54,7 @@ export interface OperatorContext {
   readonly report: (progress: Progress) => void;
 }
 
-/** What a command is doing, for its user. */
+/** A progress message of a command, for its user. */
 export interface Progress {
   readonly step:
     | 'look'

@@ -1,8 +1,7 @@
 /**
- * Decides how many cosigners a bundle needs before the nodes get it.
- *
- * Nobody can register with a bundle that lacks the root's threshold, so an ordinary new entry waits for it. A repair
- * does not wait, because recoveries depend on it.
+ * Decides how many cosigners a bundle needs before the nodes get it. Nobody can register with a bundle that lacks
+ * the root's threshold, so an ordinary new entry waits for that many. A repair (a restore, a readmission or a
+ * replaced token) does not wait, because recoveries depend on it.
  */
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { replacementsOf } from '#protocol/spares';
@@ -23,8 +22,8 @@ export function isRepair(entry: FleetEntry, delivered: FleetEntry | undefined): 
 }
 
 /**
- * Returns how many cosigners a bundle with this entry needs. The last bundle's entry needs no majority, because
- * newer cosignatures for it take nothing from users.
+ * Returns how many cosigners a bundle with this entry needs. The entry that was delivered last needs no majority,
+ * because refreshing its cosignatures leaves users no worse off.
  */
 export function cosignersNeeded(
   entry: FleetEntry,

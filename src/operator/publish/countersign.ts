@@ -106,7 +106,10 @@ async function awaitCosignatures(
   }
 }
 
-/** Checks the bundle as a client that pins the first root. @param isShort whether it may serve only recoveries */
+/**
+ * Verifies the bundle as a client that pins the first root would.
+ * @param isShort whether it lacks the root's cosigner threshold, and so serves only recoveries
+ */
 function requireValidBundle(
   { roots, minCosigners, clock, verify }: OperatorContext,
   bundle: Bundle,

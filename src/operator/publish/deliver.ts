@@ -1,6 +1,6 @@
 /**
- * Delivers a bundle to the nodes. One node of a fleet is enough, because the others ask it
- * (src/node/server/replication/bundle.ts). Nodes that cannot be reached are reported. If no node of a fleet takes the
+ * Delivers a bundle to the nodes. One node of a fleet is enough, because the other nodes fetch it from that one
+ * (src/node/server/replication/bundle.ts). Unreachable nodes are reported. If no node of a fleet accepts the
  * bundle, that is an error.
  */
 import { fail, HoldfastError } from '#protocol/base';

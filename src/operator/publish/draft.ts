@@ -50,8 +50,8 @@ const WEIGHT = 'fleets.weight';
 const SUCCESSIONS = 'fleets.successions';
 
 /**
- * Merges the successions of a fleet's ceremonies. Each states all tokens of its node so far, and the one that it
- * destroyed.
+ * Merges the successions from a fleet's ceremonies. Each lists all tokens of its node so far, and the token that
+ * its ceremony destroyed.
  * @param retired the proofs of hosts that destroyed their tokens themselves
  */
 export function mergeSuccessions(
@@ -87,12 +87,12 @@ export interface DraftOptions {
   readonly namespace: string;
   readonly fleets: readonly PlannedFleet[];
   readonly change?: Change | undefined;
-  /** Additional nodes that will not sign, and absent nodes that will sign again. */
+  /** `without`: further nodes that will not sign. `counting`: absent nodes that will sign again. */
   readonly without?: readonly Id[] | undefined;
   readonly counting?: readonly Id[] | undefined;
   /**
-   * Nodes that are readmitted (docs/spec/protocol.md, "Readmission"). In a fleet that has none of them, the last
-   * readmission continues.
+   * Nodes that are readmitted (docs/spec/protocol.md, "Readmission"). A fleet that contains none of them keeps its
+   * current readmission.
    */
   readonly readmit?: readonly Id[] | undefined;
   /** The fleets whose readmission ends. */
@@ -179,7 +179,7 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
   });
 }
 
-/** Marks spares as replaceable. A spare stays so once a replacement has waited for it. */
+/** Marks the spares for which a replacement is proposed as replaceable. The mark stays in later entries. */
 function withReplaceable(fleet: PlannedFleet, lastFleet: FleetInput | undefined): PlannedFleet {
   const wanted =
     fleet.proposed?.flatMap((change) => (change.kind === 'spare' && change.replaces) || []) ?? [];
@@ -193,8 +193,8 @@ function withReplaceable(fleet: PlannedFleet, lastFleet: FleetInput | undefined)
 }
 
 /**
- * Decides which nodes the entry lists as absent. A node stays absent until `counting` names it. The entry describes
- * it as the last one did, because it cannot agree to anything new.
+ * Decides which nodes the entry lists as absent. A node stays absent until `counting` names it. The entry repeats
+ * the last entry's description of it, because an absent node cannot sign a new one.
  */
 function absence(
   { nodes, successions = [] }: PlannedFleet,
@@ -231,7 +231,9 @@ function absence(
   };
 }
 
-/** Decides which successors are absent, as `absence` does for nodes. A new successor signs again. */
+/**
+ * Decides which successors are absent, as `absence` does for nodes. A new successor does not inherit the absence.
+ */
 function absentSuccessors(
   { successions }: PlannedFleet,
   lastFleet: FleetInput | undefined,
@@ -278,8 +280,8 @@ function withRestore(
 }
 
 /**
- * Adds or ends a readmission. Successors are readmitted in their successions, because earlier releases take them
- * for absent.
+ * Adds or ends a readmission. Successors are readmitted in their successions, because earlier releases treat their
+ * nodes as absent.
  */
 function withReadmission(
   fleet: FleetInput,
@@ -327,7 +329,8 @@ function applyChange(
   since: string,
   now: string,
 ): Pick<FleetInput, 'state' | 'since'> {
-  // A state never goes back, because the sealing keys are destroyed, or devices have begun to move.
+  // A fleet never returns to an earlier state, because its sealing keys are destroyed, or devices have begun to
+  // move.
   if (ORDER[to] < ORDER[state])
     fail('configuration', `this fleet is ${state}: it cannot become ${to} again`, { fleet });
   return to === state ? { state, since } : { state: to, since: now };

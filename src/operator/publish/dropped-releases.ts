@@ -1,6 +1,7 @@
 /**
- * Keeps a release that the log has stopped permitting from coming back. An outdated configuration still names it,
- * and the release may have been dropped for a flaw. Only the log decides, so a rebuilt machine refuses it too.
+ * Keeps a release that the log has stopped permitting from being permitted again. An outdated configuration still
+ * names it, and the release may have been dropped for a flaw. The check uses only the log, so it also works on a
+ * rebuilt machine.
  */
 import { fail, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
@@ -9,8 +10,8 @@ import { parseSignedEntry, signingFleets } from '#protocol/trust';
 import type { OperatorState } from './state.ts';
 
 /**
- * Returns the log's entries, newest first. `checkLog` has found each among the submitted ones, and their chain of
- * digests leaves out those that missed the log.
+ * Returns the log's entries, newest first. `checkLog` has found each among the submitted ones. Following the
+ * `previous` digests leaves out submitted entries that never reached the log.
  */
 function loggedEntries(state: OperatorState, last: FleetEntry): FleetEntry[] {
   const submitted = state.allSubmitted.flatMap((note) => tryVerify(() => parseSignedEntry(note).entry) ?? []);

@@ -46,7 +46,7 @@ export async function withContext<T>(
 ): Promise<T> {
   const closers = new AsyncDisposableStack();
   try {
-    // Nothing aborts the wait for custodians. A signal ends the whole process.
+    // The abort signal is never fired, because a process signal ends the whole process anyway.
     const pinOptions = { logger, stop: new AbortController().signal };
     const roots = rootsIn(config);
     const fleets = config.fleets.flatMap(plannedOf);

@@ -55,7 +55,7 @@ export interface PublishResult extends DeliveryResult {
   readonly size: number;
   /** Whether a new entry went into the log. */
   readonly admitted: boolean;
-  /** When the entry and the newest root end. */
+  /** When the entry and the newest root expire. */
   readonly validUntil: string;
   readonly rootExpires: string;
   /** Warnings about what somebody must do soon. */
@@ -72,7 +72,7 @@ export interface PublishOptions extends ReadmissionFlags {
   readonly readmit?: readonly Id[] | undefined;
   readonly endReadmission?: DraftOptions['endReadmission'];
   readonly restore?: DraftOptions['restore'];
-  /** Permits only the releases of the configuration, whatever an unreachable node runs. */
+  /** Permits only the releases in the configuration, even if an unreachable node may run another. */
   readonly dropReleases?: boolean | undefined;
   /** Permits a release although an earlier entry has dropped it. */
   readonly permitDroppedRelease?: boolean | undefined;
@@ -131,7 +131,8 @@ async function requireReadmissible(
   const fleets = fleetsWith(entryOf(checked), options.readmit ?? []);
   const [refusal] = fleets.flatMap((listed) => whyNoSecond(listed, options) ?? []);
   if (refusal !== undefined) {
-    // Deliver the readmission that exists, as the timer would, because its command may have been interrupted.
+    // Deliver the existing readmission, as the timer would, because the command that began it may have been
+    // interrupted.
     const outcome = await distribute(context, checked, false).then(
       ({ serving }) => `Nodes that have it: ${serving.join(', ')}`,
       (error: unknown) => `It could not be delivered now: ${describe(error)}`,
@@ -146,8 +147,8 @@ async function requireReadmissible(
 }
 
 /**
- * Whether an unfinished entry of an earlier command is too old for this command. Repeating a renewal within a
- * day makes no second one.
+ * Whether an unfinished entry of an earlier command is too old for this command. Repeating a renewal within a day
+ * does not make a second entry.
  */
 function needsRenewal({ entry, draftedMs }: Candidate, { renew }: PublishOptions, nowMs: number): boolean {
   return validityLeft(entry, nowMs) <= RENEW_BELOW || (renew === true && nowMs - draftedMs > DAY_MS);
@@ -164,9 +165,9 @@ function asksForMore(
 }
 
 /**
- * Gets new cosignatures for the log as it is. If this machine has the PINs of the entry-signing keys anyway, it also
- * renews an entry that is due.
- * @throws `missing` if nothing was published yet; `configuration` if the entry or the root has ended
+ * Gets new cosignatures for the log as it is. If this machine has the PINs of the entry-signing keys anyway, it
+ * also renews an entry that is due.
+ * @throws `missing` if nothing was published yet; `configuration` if the entry or the root has expired
  */
 export async function refresh(context: OperatorContext): Promise<PublishResult> {
   const check = async () =>
@@ -197,8 +198,8 @@ export async function publishRestore(
 }
 
 /**
- * Whether a timer may renew the entry. It only extends what people published: changes of the configuration wait for
- * `publish`.
+ * Whether a timer may renew the entry. A timer only extends the validity of what people published: changes to the
+ * configuration wait for `publish`.
  */
 function isRenewable(context: OperatorContext, last: FleetEntry): boolean {
   const { isReleaseUnattended, fleets, validDays, clock } = context;
@@ -237,8 +238,8 @@ function draft(
   const { namespace } = roots.latest;
   const entryAt = (nowMs: number) =>
     nextEntry(last?.entry, { namespace, fleets, validDays, nowMs, ...options });
-  // The entry was admitted, and then the command was interrupted. If it waits for a majority, a repair passes it.
-  // If it has ended, it can no longer be delivered, and a new one follows.
+  // Continue with an entry that was admitted before its command was interrupted. There are two exceptions, in which
+  // a new entry follows: it still waits for a majority of cosigners and the new one is a repair, or it has expired.
   if (
     unfinished !== undefined &&
     unfinished.entry.digest === last?.entry.digest &&

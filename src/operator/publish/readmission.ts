@@ -1,6 +1,6 @@
 /**
- * The rules for beginning a readmission, in pinned and logged fleets alike. Each new one lets an attacker who rolled a
- * token back guess again, so it must be needed, and must not be a repeated command.
+ * The rules for beginning a readmission, in pinned and logged fleets alike. Each new one gives more guesses to an
+ * attacker who rolled a token back. So it must be needed, and must not come from repeating a command.
  */
 import { fail, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
@@ -11,9 +11,12 @@ export const READMISSION_COST =
   'An attacker who has rolled a token back gains up to three guesses at each passcode.';
 
 export interface ReadmissionFlags {
-  /** The number of the active readmission, which a second one must name. So repeating that command adds no third. */
+  /**
+   * The number of the active readmission, which a second one must name. So repeating that command adds no third
+   * one.
+   */
   readonly again?: number | undefined;
-  /** Readmits although the fleet serves. */
+  /** Readmits even though the fleet is in service. */
   readonly force?: boolean | undefined;
 }
 
@@ -23,7 +26,7 @@ export function describeReadmission({ readmitted, nodes }: EntryFleet): string |
   return readmitted && `the readmission ${readmitted.entry} of ${names.join(', ')} is active`;
 }
 
-/** Returns why no readmission begins, if the fleet has one that `again` does not name. */
+/** Returns the reason for refusing a new readmission, if the fleet has an active one that `again` does not name. */
 export function whyNoSecond(listed: EntryFleet, { again }: ReadmissionFlags): string | undefined {
   const number = listed.readmitted?.entry;
   if (number === undefined || number === again) return undefined;
@@ -31,7 +34,7 @@ export function whyNoSecond(listed: EntryFleet, { again }: ReadmissionFlags): st
 }
 
 /**
- * Refuses to readmit a fleet that serves. Its other nodes can then return without any cost to users.
+ * Refuses to readmit a fleet that is in service. Its remaining nodes can then rejoin without costing users guesses.
  * @throws `not-allowed`
  */
 export async function requireOutage(

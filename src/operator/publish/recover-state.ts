@@ -1,6 +1,7 @@
 /**
- * `holdfast operator recover-state`: rebuilds a lost or old state from the log. The operator countersigns only trees
- * of its own entries, so its own cosignature says which those are. It trusts neither the witness nor the nodes.
+ * `holdfast operator recover-state`: rebuilds the operator's lost or outdated state from the log. The operator
+ * countersigns only trees of its own entries, so its cosignature identifies those entries. It trusts neither the
+ * witness nor the nodes.
  */
 
 import { alarm, fail, fromUtf8, type Id, utf8 } from '#protocol/base';
@@ -42,8 +43,8 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   const { size, root } = head;
   const read = tileReader(size, (tile) => witness.tile(tile));
 
-  // Ignore trees that the log did not sign. (Attack: with a stolen key that was replaced, a node makes up a tree, and
-  // so stops the recovery.)
+  // Ignore trees that the log did not sign. (Attack: a node uses a stolen, since replaced key to countersign a
+  // made-up tree, and so blocks the recovery.)
   const texts = [shown, ...served].filter((text) =>
     roots.logs.some((log) => tryVerify(() => openCheckpoint(text, log))),
   );
@@ -57,8 +58,8 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
       alarm('the log does not contain a tree that this operator has countersigned', { size, oldSize });
   }
 
-  // Count only the trees countersigned under the newest root. A replaced key may be a thief's, so it proves
-  // no entry to be the operator's own.
+  // Count only the trees countersigned under the newest root. A replaced key may have been stolen, so its signature
+  // does not prove that an entry is the operator's own.
   const ownSize = Math.max(0, ...treesUnder(roots.latest).map((tree) => tree.size));
   for (let index = 0; index < size; index += 1) {
     const bytes = await leafAt(index, head.size, (tile) => witness.tile(tile));
@@ -80,8 +81,8 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
 }
 
 /**
- * Takes over the entries that the operator's other machine has published. An entry that the operator's key has not
- * countersigned stays foreign, so `checkLog` refuses it.
+ * Imports the entries that the operator's other machine has published. An entry that the operator's key has not
+ * countersigned is not imported, so `checkLog` refuses it.
  * @throws as `recoverState`
  */
 export async function adoptCountersigned(context: OperatorContext): Promise<void> {
@@ -99,10 +100,9 @@ export async function adoptCountersigned(context: OperatorContext): Promise<void
 }
 
 /**
- * Takes over the newest bundle that the operator's other machine has delivered. Otherwise this machine would
- * mistake a repair that the nodes already have for a new one, and let the next entry pass without a majority
- * of the cosigners.
- * @param size of the log, which `checkLog` has verified
+ * Imports the newest bundle that the operator's other machine has delivered. Otherwise this machine would mistake a
+ * repair that the nodes already have for a new one, and deliver the next entry without a majority of the cosigners.
+ * @param size the size of the log, which `checkLog` has verified
  */
 export async function adoptDelivered(context: OperatorContext, size: number): Promise<void> {
   const { state, roots, nodes, fleets, minCosigners, clock, verify } = context;
@@ -139,8 +139,8 @@ function countersigned({ log, operator }: Root, text: string): Checkpoint | unde
 }
 
 /**
- * Fetches the checkpoints that the nodes serve. (Attack: the witness uses the loss to roll its log back, to an
- * older tree that the operator has countersigned.)
+ * Fetches the checkpoints that the nodes serve. (Attack: the witness exploits the loss of the operator's state to
+ * roll its log back to an older tree that the operator has countersigned.)
  */
 async function checkpointsOfNodes({ fleets, nodes }: OperatorContext): Promise<string[]> {
   const answers = await Promise.all(

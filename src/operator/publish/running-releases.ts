@@ -1,6 +1,6 @@
 /**
- * Keeps the releases of the last entry permitted while a node may still run them. So an upgrade needs no list of the
- * old release, and the next publication after it drops that release by itself.
+ * Keeps the releases of the last entry permitted while a node may still run them. So an upgrade need not list the
+ * old release, and the first publication after the upgrade drops it automatically.
  */
 import { HoldfastError, type Id, systemRandom } from '#protocol/base';
 import type { EntryFleet, EntryNode, FleetEntry } from '#protocol/fleet';

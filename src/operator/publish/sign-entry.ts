@@ -76,7 +76,7 @@ async function requestNodeSignature(
     roots: [...context.roots.chain],
   });
   const line = nodeSignature(fleet, signerOf(fleet, node), signature);
-  // Verifies the signature now, and not only at the witness. The address may belong to another node.
+  // Verify the signature now, and not only at the witness, because the address may belong to another node.
   if (!isSignedByNode(makeSignedEntry(entry, [...signatures, line]), fleet, node, context.verify))
     fail('alarm', 'a signature was not found where it stands');
   return line;

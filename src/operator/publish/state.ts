@@ -67,7 +67,7 @@ export class OperatorState {
     this.#write('bundle.json', text);
   }
 
-  /** Saves the first checkpoint with each set of cosigners, because one of them may come late. */
+  /** Saves the first checkpoint with each set of cosigners, because one cosigner may sign later than the others. */
   saveCheckpoint(sequence: number, text: string): void {
     const signers = parseNote(text).signatures.map(({ name, keyId }) => `${name}+${keyId}`);
     const name = join('waiting', `${sequence}-${hash(utf8(signers.sort().join()))}.checkpoint`);

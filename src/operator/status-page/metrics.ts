@@ -53,7 +53,7 @@ function eventCountsIn(numbers: Metrics): EventCounts {
 }
 
 export class MetricSamples {
-  /** The samples hold nothing from before this time. */
+  /** The time at which counting began. The samples hold nothing from before it. */
   sinceMs = Number.POSITIVE_INFINITY;
   readonly #before = new Map<string, EventCounts>();
   #samples: readonly Sample[] = [];

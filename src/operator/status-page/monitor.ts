@@ -46,7 +46,7 @@ interface NodeMetrics {
 }
 
 export class FleetMonitor {
-  /** The code that each node last said it runs, by the node's name. */
+  /** The measurement that each node last reported, by the node's name. */
   readonly measurements = new Map<string, string>();
   readonly #options: MonitorOptions;
   readonly #metrics = new MetricSamples();
@@ -111,7 +111,8 @@ export class FleetMonitor {
   }
 
   /**
-   * Asks the listener of the metrics. It says more than the public one, and needs neither TLS nor the token.
+   * Fetches a node's troubles from its metrics listener, which gives more detail than the public one, and needs
+   * neither TLS nor the token.
    */
   async #fetchTroubles(name: string): Promise<readonly string[] | undefined> {
     const endpoint = this.#options.metrics.get(name);
@@ -143,7 +144,7 @@ export class FleetMonitor {
     return textOf(url, await this.#options.read(url), other);
   }
 
-  /** Returns the bundle of the first node that serves one. */
+  /** Returns the expiry dates in the bundle of the first node that serves one. */
   async #keys(): Promise<BundleExpiries> {
     const { fleet, root, clock } = this.#options;
     if (root === undefined) return { endings: [] };
@@ -196,7 +197,7 @@ interface BundleExpiries {
  * @param root the text of the root.json that clients pin
  */
 function bundleExpiries(bundle: string, root: string, nowMs: number): BundleExpiries {
-  // Accepts simulated tokens, because the operator knows whether this is a development fleet.
+  // Accept simulated tokens, because the operator knows whether this is a development fleet.
   const policy = { minCosigners: 1, allowSimulated: true };
   const { checks, unverified } = verifyBundle(bundle, {
     roots: root,

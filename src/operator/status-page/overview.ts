@@ -24,19 +24,19 @@ export interface NodeOverview extends NodeState {
   readonly name: string;
   readonly region: string;
   readonly operator: string;
-  /** Number of recovery methods that it keeps, of all accounts. */
+  /** The number of recovery methods that the node stores, over all accounts. */
   readonly slots?: number;
   /** Calls that wait for the token. */
   readonly waiting?: number;
 }
 
-/** Something that somebody has to renew. */
+/** A certificate, entry, root or set of cosignatures that somebody has to renew before it expires. */
 export interface Expiry {
   readonly what: 'tls' | 'cosignatures' | 'entry' | 'root';
   /** The node, for `tls`. */
   readonly node?: string;
   readonly atMs: number;
-  /** For how long a certificate was issued. */
+  /** The total length of a certificate's validity. */
   readonly lifeMs?: number | undefined;
 }
 

@@ -11,7 +11,7 @@ type Key = Exclude<keyof Sample, 'atMs'>;
 interface Line {
   readonly key: Key;
   readonly label: string;
-  /** A custom property of skeleton.ts. */
+  /** The name of a CSS custom property that skeleton.ts defines. */
   readonly colour: string;
   readonly dash?: number[];
 }
@@ -145,7 +145,8 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
 }
 
 /**
- * Computes a colour with an element, because a canvas supports neither custom properties nor light-dark().
+ * Returns a hidden element from which the colour can be read, because a canvas supports neither custom properties
+ * nor light-dark().
  */
 function probe(name: string, container: HTMLElement): HTMLElement {
   const made =

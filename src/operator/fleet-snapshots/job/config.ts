@@ -30,5 +30,8 @@ export const jobConfig = v.strictObject({
 });
 export type JobConfig = v.Output<typeof jobConfig>;
 
-/** Names a fleet's folder in the store, and its job, because fleets may share a store and a machine. */
+/**
+ * Shortens a fleet's id, to name its folder in the store and its job. Several fleets may share a store and a
+ * machine.
+ */
 export const shortFleetId = (fleet: string): string => fleet.slice(0, 16);

@@ -14,14 +14,16 @@ export const snapshotInfo = v.object({
   takenMs: v.int(0),
   storedMs: v.int(0),
   records: v.int(0),
-  /** Whether the spares together open every key, and whether any majority of them does. */
+  /**
+   * `isWhole`: whether the spares together can restore every key. `hasAllCopies`: whether any majority of them can.
+   */
   isWhole: v.boolean(),
   hasAllCopies: v.boolean(),
   /** For each site, the sealing key of the spare that opens it. */
   spares: v.record(v.string(), v.string()),
   /** The tokens that wrote the snapshot's parts. */
   signers: v.array(v.string()),
-  /** All events so far at which the fleet may have lost records without knowing it. */
+  /** All events so far, such as readmissions, at which the fleet may have lost records without knowing it. */
   incidents: v.array(v.string()),
 });
 export type SnapshotInfo = v.Output<typeof snapshotInfo>;
@@ -38,7 +40,7 @@ export const sequenceOf = (info: SnapshotInfo | undefined): number => Number.par
 
 /**
  * Builds a new snapshot's metadata.
- * @param earlier what was stored before this snapshot began, oldest first
+ * @param earlier the snapshots that were stored before this one began, oldest first
  */
 export function infoOf(
   { readmissions, ...facts }: SnapshotFacts,
@@ -55,8 +57,8 @@ export function infoOf(
     ...earlier.flatMap((info) => info.incidents),
     ...readmissions.filter((entry) => entry > 0).map((entry) => `readmission ${entry}`),
   ]);
-  // A change of all tokens is an incident too: a pinned fleet numbers its readmissions by hand, and new tokens accept a
-  // number that was used before.
+  // A change of all tokens is an incident too. Readmission numbers may not reveal it: a pinned fleet assigns them
+  // by hand, and new tokens accept a number that was used before.
   if (previous && !previous.signers.some((token) => facts.signers.includes(token)))
     incidents.add(`the change of tokens at number ${sequence}`);
   if (previous && facts.records <= previous.records / 2 && previous.records > 0)

@@ -1,4 +1,4 @@
-/** Applies the retention to a store. */
+/** Applies the retention policy to a snapshot store. */
 import { describe } from '../../report.ts';
 import type { SnapshotInfo } from './info.ts';
 import { exemptions, isExpired, isOverdue, lastOf } from './retention.ts';
@@ -6,15 +6,15 @@ import type { Listing, SnapshotStore } from './store.ts';
 
 export interface Pruned {
   readonly deleted: string[];
-  /** A message for each snapshot that stays, and needs a person. */
+  /** A message for each snapshot that was not deleted, and needs a person's attention. */
   readonly overdue: string[];
   readonly warnings: string[];
 }
 
 /**
- * Verifies the snapshots that are exempt from expiry, and chooses the exemptions again without those that
- * fail. So a damaged snapshot never displaces an intact one.
- * @param verified a snapshot that has just been read
+ * Verifies the snapshots that are exempt from expiry. If one fails, it chooses the exemptions again without that
+ * one, so a damaged snapshot never displaces an intact one.
+ * @param verified a snapshot that has just been verified, and is not read again
  */
 export async function verifiedExemptions(
   store: SnapshotStore,
@@ -68,9 +68,9 @@ export async function prune(
 }
 
 /**
- * Deletes what has expired, without a new snapshot. Otherwise a full store would stay full.
+ * Deletes expired snapshots although no new one was stored. Otherwise a full store would stay full.
  * @param askNodesTime asks the nodes for their time, which is costly
- * @returns the names of those that it has deleted
+ * @returns the names of the deleted snapshots
  */
 export async function makeRoom(
   store: SnapshotStore,
@@ -79,7 +79,7 @@ export async function makeRoom(
   askNodesTime: () => Promise<number>,
   storedMs = Date.now(),
 ): Promise<string[]> {
-  // Keep the last snapshots, which carry the sequence number and the incidents.
+  // Keep the last snapshots, from which the next one takes its sequence number and the list of incidents.
   const kept = new Set([...lastOf(before.all), ...before.unfinished]);
   const expiredAt = (takenMs: number): SnapshotInfo[] =>
     before.all.filter((info) => !kept.has(info) && isExpired(info, { takenMs, storedMs }, keepDays));

@@ -2,7 +2,10 @@
 import { DAY_MS } from '#protocol/base';
 import { type SnapshotInfo, sequenceOf } from './info.ts';
 
-/** The grades of snapshots. The newest of each grade is kept, so a worse snapshot never displaces a better one. */
+/**
+ * The quality grades of snapshots. The newest of each grade is kept, so a worse snapshot never displaces a better
+ * one.
+ */
 const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
   'whole one': ({ isWhole }) => isWhole,
   'one with copies for all spares': ({ isWhole, hasAllCopies }) => isWhole && hasAllCopies,
@@ -10,8 +13,8 @@ const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
 };
 
 /**
- * Returns all snapshots with the last sequence number. Concurrent runs get the same number, and nothing says which
- * saw the later state.
+ * Returns all snapshots with the last sequence number. Concurrent runs get the same number, and it is unknown which
+ * of them saw the later state.
  */
 export const lastOf = (infos: readonly SnapshotInfo[]): SnapshotInfo[] =>
   infos.filter((info) => sequenceOf(info) === sequenceOf(infos.at(-1)));
@@ -35,7 +38,7 @@ export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, s
         (info) => hasGrade(info) && !info.incidents.includes(incident),
       );
   }
-  // Consider all sites, because one that later snapshots leave out may still have its spare.
+  // Consider the sites of all stored snapshots, because a site that later snapshots omit may still have its spare.
   for (const site of new Set(stored.flatMap(({ spares }) => Object.keys(spares))))
     for (const latest of lastOf(stored.filter(({ spares }) => Object.hasOwn(spares, site))))
       keepLast(
@@ -58,8 +61,8 @@ export const isExpired = (info: Times, newest: Times, keepDays: number): boolean
   agesInDays(info, newest).every((days) => days > keepDays);
 
 /**
- * Whether a person should look at a snapshot that is still stored. One clock is enough for that. The limit is
- * a day longer here, because the two clocks pass the limit at slightly different times.
+ * Whether a snapshot that is still stored needs a person's attention. One clock is enough for that. The limit is a
+ * day longer here, because the two clocks pass it at slightly different times.
  */
 export const isOverdue = (info: SnapshotInfo, newest: SnapshotInfo, keepDays: number): boolean =>
   isExpired(info, newest, keepDays) ||

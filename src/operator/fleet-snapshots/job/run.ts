@@ -16,7 +16,7 @@ export interface Job {
   readonly keepDays: number;
 }
 
-/** Takes, stores and prunes snapshots. It deletes nothing while the nodes give no snapshot. */
+/** Takes, stores and prunes snapshots. It deletes nothing while the nodes fail to provide a snapshot. */
 export async function runJob(job: Job, nodes: readonly SnapshotNode[], warn: (message: string) => void) {
   const { entryFleet, store, keepDays } = job;
   const before = await store.list();
@@ -40,8 +40,8 @@ async function takeAndStore(
   file: string,
 ) {
   const readmissions: number[] = [];
-  // Ask for each node's readmission after its part, so that no part from after a readmission passes for one from
-  // before.
+  // Ask for each node's readmission number after fetching its part, so that a part from after a readmission is
+  // never taken for one from before.
   const taken = await takeUnnamedSnapshot(entry, entryFleet, nodes, file, async (node) => {
     readmissions.push((await node.call('readmission', {})).entry);
   });

@@ -34,11 +34,11 @@ export interface Listing {
   readonly all: readonly SnapshotInfo[];
   /** The snapshots whose file is still being written, or whose run was interrupted. */
   readonly unfinished: ReadonlySet<SnapshotInfo>;
-  /** The names of snapshots whose info.json is missing, damaged, or that of another. */
+  /** The names of snapshots whose info.json is missing, damaged, or belongs to another snapshot. */
   readonly unknown: readonly string[];
 }
 
-/** Checks a whole file. */
+/** Verifies a whole snapshot file, and returns its digest. */
 type Scan = (bytes: AsyncIterable<Uint8Array>) => Promise<{ readonly digest: string }>;
 
 export class SnapshotStore {
@@ -80,7 +80,7 @@ export class SnapshotStore {
       await folder.write(INFO_FILE, Readable.from([utf8(jsonText(info))]));
       await sized.write(SNAPSHOT_FILE, chunksOf(file));
     } catch (error) {
-      // Keep a file that did arrive, because another run may count on it already.
+      // Keep the file if it was stored despite the error, because another run may rely on it already.
       const isThere = await this.hasFile(info.name).catch(() => true);
       if (!isThere) await this.remove(info.name).catch(() => undefined);
       throw error;
@@ -133,7 +133,7 @@ export class SnapshotStore {
   }
 }
 
-/** Opens the file only when somebody reads it, because a store may refuse before that. */
+/** Opens the file lazily, because the storage may reject the write before it reads any data. */
 async function* chunksOf(file: string): AsyncGenerator<Uint8Array> {
   yield* createReadStream(file, { highWaterMark: 1 << 20 });
 }
