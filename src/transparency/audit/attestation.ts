@@ -16,7 +16,7 @@ interface QuoteOptions {
   readonly verify: Verify;
 }
 
-/** @returns nothing for a node without an enrolled host, which can only say what it runs */
+/** Verifies a fresh quote from a node's host. @returns no findings for a node without an enrolled host */
 export async function auditImage(
   fleet: EntryFleet,
   node: EntryNode,
@@ -67,8 +67,8 @@ function assess(
     return ['bad', 'Its host runs another image than the published one.'];
   if (host === undefined || ![host.firmware, ...waitingFirmwares].includes(attested.firmware))
     return ['bad', 'Its host has other firmware or boot drivers than at its enrolment.'];
-  // Require that this host has opened the node's token. (Attack: a good host stands idle and gives quotes,
-  // while the token works for another machine.)
+  // Require that this host has opened the node's token. (Attack: an unmodified host idles and answers with quotes,
+  // while another machine uses the token.)
   if (attested.node !== id || attested.state !== 'running')
     return ['unknown', "Its host has booted the published image, but has not opened this node's token."];
   const caveat = host.simulated ? ' That TPM is software, so whoever runs it can forge this.' : '';

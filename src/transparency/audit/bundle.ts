@@ -34,11 +34,11 @@ export interface BundleAudit {
    * they are stale.
    */
   readonly trusted?: Pick<Trusted, 'bundle' | 'entry' | 'roots' | 'seenAfter'>;
-  /** For showing a refused bundle. Do not rely on it. */
+  /** The bundle's unverified contents, only for displaying a refused bundle. */
   readonly unverified: Verdict['unverified'];
 }
 
-/** What even a good bundle does not prove. Show this with the findings. */
+/** The things that even a good bundle does not prove. Show them with the findings. */
 export const BUNDLE_PROVES_NOT: readonly string[] = [
   'that a node runs the code it names: each node reports its own measurement, and a compromised node can report anything. Fewer compromised nodes than the threshold still learn nothing of any key.',
   'that a security module does what its vendor says. The attestation, where the entry names one, is as good as its vendor.',
@@ -102,8 +102,8 @@ function checkFleets(
   for (const fleet of entry === undefined ? [] : signingFleets(entry)) {
     checklist.check('spread', [fleet], (listed) => ({
       ...checkFleetSpread(listed, roots),
-      // Warn if one organisation seems to run t nodes. The check itself passes if the root allows that, or if
-      // the names differ only by a number.
+      // Warn if one organisation seems to run a threshold of the nodes. The check itself passes if the root allows
+      // that, or if the names differ only by a number.
       ...(sharedOrganisation(listed.nodes, listed.fleet.threshold).length > 0 && { warning: true as const }),
     }));
     checklist.check('simulated', [fleet], (listed) => checkSimulated(listed, roots, policy));
@@ -152,8 +152,8 @@ function findingOf(check: Check, recovering: Check | undefined, shown: Verdict['
     case 'skipped':
       return found('unknown');
     case 'failed':
-      // There are enough cosigners for a recovery. The missing ones may be down, or may have been shown
-      // another log.
+      // Report `unknown` if there are enough cosigners for a recovery. The missing ones may be down, or may have
+      // been shown another log.
       if (name === 'third-parties' && recovering?.result === 'passed') return found('unknown');
       return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
   }
@@ -227,8 +227,8 @@ function auditReadmission({ fleet, nodes, readmitted }: EntryFleet): readonly Fi
 }
 
 /**
- * Describes a restore, and warns that the lost tokens still count, even though the restore was approved.
- * (Attack: the operator calls its tokens dead, and keeps them.)
+ * Describes a restore, and warns that the lost tokens still count as a risk, even though the restore was approved.
+ * (Attack: the operator reports its tokens as dead, and keeps them.)
  */
 function describeRestore({ restored }: EntryFleet): string {
   return restored === undefined

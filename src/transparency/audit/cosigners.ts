@@ -1,6 +1,6 @@
 /**
  * Compares a log with the checkpoints that its cosigners show (c2sp.org/tlog-witness, "Monitors"). A log that hides
- * entries from its auditors, or has a second history, cannot make a cosigner show the same.
+ * entries from its auditors, or has a second history, then differs from what its cosigners have seen.
  */
 import { equalBytes, HoldfastError, utf8 } from '#protocol/base';
 import type { Vkey } from '#protocol/notes';
@@ -10,7 +10,7 @@ import type { Root } from '#protocol/trust';
 import { type LogSource, readCheckpoint, Unreadable } from './log-source.ts';
 import { type Finding, finding } from './report.ts';
 
-/** Opens the files below an address. */
+/** Returns a reader for the files below a URL. */
 export type OpenUrl = (url: string) => LogSource;
 
 /** A cosigner's checkpoint, or why there is none. */
@@ -20,8 +20,8 @@ export interface CosignerView {
 }
 
 /**
- * Fetches the checkpoint that a cosigner shows, or the reason why there is none. A checkpoint that the log
- * did not sign is only such a reason, and no fault of the log.
+ * Fetches the checkpoint that a cosigner shows, or the reason why there is none. A checkpoint that the log did not
+ * sign is returned as such a reason, because it is not the log's fault.
  */
 async function viewAt(url: string | undefined, log: Vkey, open: OpenUrl): Promise<CosignerView['shown']> {
   if (url === undefined) return 'the root does not say where it shows its checkpoint';

@@ -30,7 +30,7 @@ export interface CurrentOptions
 }
 
 export interface CurrentAudit {
-  /** The given bundle, or a node's newer one. Its own findings are not among `findings`. */
+  /** The given bundle, or a newer one from a node. The findings of its own audit are not included in `findings`. */
   readonly current: Audited;
   /** Whether `current` follows the given bundle, and what each node answered. */
   readonly findings: readonly Finding[];
@@ -49,7 +49,7 @@ const BY_ROOT_KEYS: readonly string[] = ['release', 'inclusion', 'witness', 'ope
 export function auditGiven(text: string, options: Parameters<typeof auditBundle>[1]): BundleAudit {
   const audit = auditBundle(text, options);
   const { roots } = audit.unverified;
-  // The chain in a bundle has all roots after the first.
+  // A bundle contains all roots after the first, so their number gives the version of its newest root.
   if (roots === undefined || parseBundle(text).roots.length + 1 >= roots.version) return audit;
   const message = `This is from before version ${roots.version} of the root, and signed by other keys than it names. Check newer evidence, or a node.`;
   const findings = audit.findings.map((other) =>
@@ -60,7 +60,10 @@ export function auditGiven(text: string, options: Parameters<typeof auditBundle>
   return { ...audit, findings };
 }
 
-/** The address of the log that published evidence names. Whatever it serves is checked. */
+/**
+ * Returns the log's address from published evidence. It need not be trusted, because all that it serves is
+ * verified.
+ */
 export function logAddressIn(files: Files | undefined): string | undefined {
   const about = files?.get(ABOUT_FILE);
   return about && tryVerify(() => parseAbout(about).log);

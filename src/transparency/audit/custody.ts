@@ -24,7 +24,7 @@ const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} d
 
 /**
  * Lists who or what can open a token.
- * @returns an empty list if the entry lists no residual access, and a wait of at least a week
+ * @returns an empty list if the entry lists no residual access, and its waiting time is at least a week
  */
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
@@ -70,7 +70,7 @@ function policyDoubts({ policy }: EntryFleet, root: Root | undefined): string[] 
 
 /**
  * Reports how many guesses the operator can make at most.
- * @returns no finding if people can open a token, because no bound holds for them
+ * @returns no finding if people can open a token, because they could guess without limit
  */
 function auditGuesses(fleet: EntryFleet): Finding[] {
   const isSealed = fleet.nodes.every((node) =>

@@ -1,4 +1,4 @@
-/** Puts a change that waits into words. */
+/** Describes a change that waits in the log. */
 
 import type { Change } from '#protocol/attestation';
 import { firmwareId, programsIn } from '#protocol/attestation';

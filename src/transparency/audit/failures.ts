@@ -6,7 +6,7 @@ import type { CheckName } from '#protocol/trust';
 import type { Finding, Outcome } from './report.ts';
 
 export interface Failure {
-  /** What is wrong, in one sentence. */
+  /** The problem, in one sentence. */
   readonly problem: string;
   /** What to do. */
   readonly next: string;
@@ -63,7 +63,7 @@ const OTHERS: Readonly<Record<string, (what: string) => string>> = {
 /** Whether the finding is about software tokens in a fleet that is not for development. */
 export const hasSoftwareTokens = ({ evidence }: Finding): boolean => 'softwareTokens' in evidence;
 
-/** The finding that explains an outcome. Any other failure matters more than simulated tokens. */
+/** Picks the finding that best explains an outcome. Any other failure matters more than simulated tokens. */
 export function worstOf(findings: readonly Finding[], outcome: Outcome): Finding | undefined {
   const worst = findings.filter(({ result }) => result === outcome);
   return worst.find(({ name }) => name !== 'simulated') ?? worst[0];

@@ -6,8 +6,8 @@ import { ALLOWANCES } from '#protocol/trust';
 import { GUESSES_LEFT } from '#protocol/votes';
 
 /**
- * Computes the bounds on guesses. `now` and `ever` apply for each success of the owner, and `ever` includes
- * the destroyed tokens.
+ * Computes the bounds on guesses. `now` and `ever` apply anew after each correct passcode entry by the owner.
+ * `ever` also counts the destroyed tokens.
  */
 export function guessBound(fleet: EntryFleet): { now: number; ever: number; monthly: number } {
   // Count a spare for every site: one that names no spare may still have certified a proposed one.

@@ -26,13 +26,15 @@ import { type Finding, finding } from './report.ts';
 export interface LiveOptions {
   /** Returns the body of an answer. @throws if there is none, or it is too long */
   readonly fetchText: (url: string) => Promise<string>;
-  /** As `fetchText`, for the agent of an appliance, whose certificate no authority signs. */
+  /** As `fetchText`, for the agent of an appliance, whose certificate is self-signed. */
   readonly fetchFromAgent?: (url: string) => Promise<string>;
   readonly random: Random;
   readonly verify: Verify;
   /** Accepts nodes that run unmeasured code. Set it only for development fleets. */
   readonly allowSimulated: boolean;
-  /** Digests of entries before this one. A node that still serves one is only noted. */
+  /**
+   * Digests of entries before this one. A node that still serves one of them gets the result `noted`, not `bad`.
+   */
   readonly earlier?: readonly Id[];
 }
 
@@ -78,7 +80,7 @@ async function auditNode(
   try {
     const { live, incarnation } = verifyLive(text, fleet, node, nonce, options.verify);
     const found = assess(name, live, entry, fleet, options);
-    // An answer by the spare is only noted: the entry names that spare, and the node's own token certified
+    // An answer signed by the spare is only `noted`: the entry names that spare, and the node's own token certified
     // it.
     if (incarnation === replacementsOf(fleet, node) || !['good', 'noted'].includes(found.result))
       return [found];
@@ -154,6 +156,6 @@ function assess(
   return finding(name, 'bad', 'The node says that it runs code which the entry does not permit.', evidence);
 }
 
-/** What the answers of nodes do not prove. Show this with the findings. */
+/** The thing that the answers of nodes do not prove. Show it with the findings. */
 export const LIVE_PROVES_NOT =
   'that a node reports its own code truthfully: the report reveals drift, and is no attestation.';

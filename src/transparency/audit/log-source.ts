@@ -24,7 +24,7 @@ export interface LogSource {
   read(path: string): Promise<Uint8Array | undefined>;
 }
 
-/** A file is missing or cannot be read, so the audit cannot tell. */
+/** Thrown if a file is missing or cannot be read. The audit's result is then `unknown`. */
 export class Unreadable extends Error {
   override readonly name = 'Unreadable';
 }

@@ -39,9 +39,9 @@ export interface AuditLogOptions {
   readonly root: string;
   readonly log: LogSource;
   readonly mirrors: readonly LogSource[];
-  /** Opens an address. With it, the audit also compares with each cosigner whose address the root has. */
+  /** Returns a reader for a URL. If set, the audit also compares with each cosigner whose URL is in the root. */
   readonly openUrl?: OpenUrl | undefined;
-  /** From an earlier audit, or from a client. */
+  /** The state of the log that an earlier audit, or a client, has seen. */
   readonly seen?: Seen | undefined;
   /** How many different cosigners must have cosigned. The default is one. */
   readonly minCosigners?: number;

@@ -1,4 +1,4 @@
-/** Shows who may log in at an appliance. The operator sets that alone, so the public must see it. */
+/** Reports an appliance's login settings. The operator alone controls them, so they must be public. */
 import type { Attested, LoginSettings } from '#protocol/attestation';
 import { escapeInvisible } from '#protocol/base';
 import type { EntryNode } from '#protocol/fleet';

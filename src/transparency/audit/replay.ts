@@ -94,7 +94,7 @@ export class Replay {
           },
       checkSequence(entry, this.latest),
       checkPrevious(entry, this.latest),
-      // Checks only the length of the validity, because the entry may have ended long ago.
+      // Check only the length of the validity, because the entry may have expired long ago.
       checkValidity(entry, entry.validFrom),
       checkKeys(entry, this.#entries),
       checkContinuity(entry, this.#entries),
@@ -110,7 +110,7 @@ export class Replay {
 
   #signatures(signed: SignedEntry): readonly RuleResult[] {
     const results: RuleResult[] = [];
-    // A false signature throws, and must not end the audit of the entries that follow.
+    // Catch the error of an invalid signature, which must not end the audit of the entries that follow.
     const falseSignature = this.#violationOf(() => results.push(...this.#underRoots(signed)));
     return [...results, falseSignature, this.#violationOf(() => this.#nodes(signed))];
   }

@@ -27,7 +27,7 @@ export type Outcome = Exclude<Result, 'noted'>;
 export interface Report {
   readonly outcome: Outcome;
   readonly findings: readonly Finding[];
-  /** What the audit does not prove. Show it, so that nobody expects more. */
+  /** The things that the audit does not prove. Show them, so that nobody expects more. */
   readonly doesNotProve: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Says what a root allows, for `verify`, `doctor` and a partner that joins. */
+/** Describes a root's cosigner threshold and who runs its log, for `verify`, `doctor` and a partner that joins. */
 import type { Root } from '#protocol/trust';
 
 /** Whether two cosigners could each sign another history, and clients would accept both. */

@@ -1,4 +1,7 @@
-/** Tells a development fleet from one that runs a release on software tokens, and says what the latter protects. */
+/**
+ * Distinguishes a development fleet from a production fleet on software tokens, and describes what the latter
+ * protects.
+ */
 import { NO_ID } from '#protocol/base';
 import { type EntryFleet, type FleetEntry, simulatedNodes } from '#protocol/fleet';
 import { signingFleets } from '#protocol/trust';

@@ -1,4 +1,4 @@
-/** Tells a reader of a standby witness, because it is one more party that clients trust. */
+/** Reports a standby witness, because it is one more party that clients trust. */
 import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import { errorFinding } from './log-source.ts';

@@ -1,7 +1,7 @@
 /**
- * Writes what this project demands of a checkpoint as a policy that other tools read (c2sp.org/tlog-policy):
- * the log's signature, and cosignatures of the witness, the operator and some cosigners. A policy says
- * nothing about how fresh they must be.
+ * Writes this project's requirements for a checkpoint as a policy that other tools read (c2sp.org/tlog-policy): the
+ * log's signature, and cosignatures of the witness, the operator and some cosigners. The format cannot say how
+ * fresh they must be.
  */
 import { fail } from '#protocol/base';
 import type { Root } from '#protocol/trust';

@@ -1,4 +1,4 @@
-/** Checks what an evidence folder or page holds besides the bundle. */
+/** Checks the files of an evidence folder or page, other than the bundle. */
 
 import { fromUtf8, HoldfastError, type Id, sentence } from '#protocol/base';
 import type { EntryNode, FleetEntry } from '#protocol/fleet';
@@ -10,7 +10,8 @@ import { ABOUT_FILE, LIST_FILE, parseAbout } from '../evidence/publication.ts';
 import type { FoundBundle } from './find-bundle.ts';
 
 /**
- * Repeats the checks of a ceremony's plan on its transcript. The plans are the operator package's.
+ * Repeats the checks of a ceremony's plan on its transcript. The operator package, which has the plans, implements
+ * it.
  * @throws if the transcript is incomplete, forged or of an unknown plan
  */
 export type VerifyTranscript = (text: string) => {
@@ -32,7 +33,7 @@ export function auditEvidence(
 ): readonly Finding[] {
   if (files === undefined) return findings;
   const named = certain === undefined ? [] : auditFiles(certain.entry, digestsOf(files));
-  // A folder that somebody put together by hand has no list.
+  // A folder that somebody put together by hand has no checksum list.
   if (!files.has(LIST_FILE)) return [...findings, ...named];
   return [
     ...findings,

@@ -14,7 +14,7 @@ export interface FoundBundle {
   readonly text: string;
   /** All files of the evidence folder, if the bundle came from one. */
   readonly files?: Files;
-  /** What was found about the other files of the folder. */
+  /** The findings about the other files of the folder. */
   readonly findings?: readonly Finding[];
 }
 

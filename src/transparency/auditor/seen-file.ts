@@ -1,5 +1,6 @@
 /**
- * Keeps what an audit saw in a file, so that the next audit detects a log that was rolled back or rewritten.
+ * Saves the state of the log that an audit saw, so that the next audit detects a log that was rolled back or
+ * rewritten.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { fail, HoldfastError } from '#protocol/base';

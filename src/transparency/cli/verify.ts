@@ -107,7 +107,7 @@ async function run(
   }
 }
 
-/** Adds what an option of this command can do about a failure. */
+/** Extends the advice for a failure with an option of this command that can help. */
 function adviceFor(found: Finding, { live }: Options): Failure | undefined {
   const failure = failureOf(found);
   if (failure === undefined) return undefined;
@@ -152,7 +152,7 @@ function identify(newest: Audited | undefined): VerifiedEntry {
   };
 }
 
-/** Names the entry. It is printed first, so that nobody takes the result for another entry's. */
+/** Names the entry that was checked. It is printed first, so that nobody applies the result to another entry. */
 function describeEntry({ from, entry, sequence, namespace }: VerifiedEntry): string {
   return `Looked at entry ${sequence} of ${namespace}, from ${from}: ${entry}`;
 }

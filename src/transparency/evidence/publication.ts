@@ -30,8 +30,8 @@ const about = v.strictObject({
   entry: id,
   bundle: id,
   /**
-   * Whether tokens are simulated, even in a fleet that is not for development. Released verifiers compare it
-   * with the entry.
+   * Whether the entry has simulated tokens. Despite its name, it is also set for a fleet that is not for
+   * development, because released verifiers compare it with the entry.
    */
   development: v.boolean(),
   /** The address of the log. */

@@ -1,6 +1,6 @@
 /**
  * Reads a publication from a folder or an address, without trusting it. If the location has an index of
- * publications, it reads the newest. For the others it compares the digest of their checksum list with the
+ * publications, it reads the newest. For the older ones it compares the digest of their checksum list with the
  * index and with the next publication.
  */
 

@@ -1,7 +1,7 @@
 /**
- * The top-level files of an evidence site: the index page, and the feed (Atom, RFC 4287), which announces
- * each publication with the digest of its list. Both are generated from `index.json` each time, and keep what
- * they said about earlier publications.
+ * The top-level files of an evidence site: the index page, and the feed (Atom, RFC 4287), which announces each
+ * publication with the digest of its checksum list. Both are regenerated from `index.json` each time, and their
+ * text about earlier publications does not change.
  */
 
 import { id } from '#protocol/api';
@@ -44,8 +44,8 @@ export interface ListedWithChanges extends Listed {
 }
 
 /**
- * Generates the top-level files of the site, by name. The index comes last, because it has the digests of the
- * others.
+ * Generates the top-level files of the site, by name. The index comes last, because it has the digests of the other
+ * files.
  */
 export function indexFiles(
   listedWithChanges: readonly ListedWithChanges[],

@@ -6,7 +6,7 @@ import { describeSoftwareTokens, hasDevelopmentFleet } from '../audit/software-t
 const DEVELOPMENT =
   'THIS IS A DEVELOPMENT FLEET. Its tokens are simulated and protect nothing: anyone with access to the machine has every key. It is published so that publishing can be tried. Do not trust it with a backup.';
 
-/** What a reader must know of a fleet's tokens before anything else. */
+/** A warning about a fleet's simulated or software tokens, which readers see first. */
 export interface TokenNotice {
   /** A short form for page titles. */
   readonly label: string;
@@ -25,7 +25,7 @@ export const labelled = (title: string, notice: TokenNotice | undefined): string
 export const ABOUT_PAGE =
   'A page that the audited party serves proves less than the command run from elsewhere: anyone who can replace the evidence can also replace the page that checks it. Take the page from a publication whose digest you know, or better run "holdfast verify" from a copy of the program that you did not get here.';
 
-/** For a publication without the operator's signature. */
+/** The warning for a publication without the operator's signature. */
 export const UNSIGNED =
   'NOBODY SIGNED THE LIST: this was published without the operator\'s key. What follows from the bundle is checked by its own signatures; these pages, certificates and transcripts rest on the list alone. So "holdfast verify" says that it could not tell.';
 

@@ -1,4 +1,4 @@
-/** The commands of auditors and witnesses. */
+/** The CLI commands of auditors and witnesses. */
 import type { Commands } from '#platform/output';
 import type { VerifyTranscript } from '../auditor/evidence.ts';
 

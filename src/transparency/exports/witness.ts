@@ -1,4 +1,7 @@
-/** A witness's configuration, the files that it exchanges with an operator, and what cosigners report of it. */
+/**
+ * Exports a witness's configuration, the files that it exchanges with an operator, and the cosigners' reports on
+ * it.
+ */
 
 export { isSafeUrl } from '../witness/admission/url-guard.ts';
 export { type ConfigFile, configSchema } from '../witness/config.ts';

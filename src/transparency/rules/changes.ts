@@ -1,4 +1,7 @@
-/** Which changes an entry may list as waiting, and that none took effect without waiting (docs/spec/custody.md). */
+/**
+ * The rules for changes that must wait in the log: which ones an entry may list as waiting, and that none takes
+ * effect without the wait (docs/spec/custody.md).
+ */
 
 import type { CustodyPolicy, SpareChange } from '#protocol/attestation';
 import {
@@ -118,7 +121,7 @@ function whyNoSpare(
     : undefined;
 }
 
-/** Whether the policy names the root's log, and none but its cosigners, its witness and its standby. */
+/** Whether the policy names the root's log, and only cosigners, a witness and a standby that the root names. */
 export function isPolicyOf(root: Root, { origin, cosigners, standby, successors }: CustodyPolicy): boolean {
   const named = standby && tryVerify(() => standbyWitnessOf(root));
   const successor = successors?.at(-1);
@@ -131,8 +134,8 @@ export function isPolicyOf(root: Root, { origin, cosigners, standby, successors 
 }
 
 /**
- * Checks that a fleet's policy is that of the previous entry, one that waited there, or one of these after a
- * standby's takeover. A first policy for tokens that were already in TPM custody must have `isAdopted`.
+ * Checks that a fleet's policy is that of the previous entry, one that was listed there as waiting, or one of these
+ * after a standby's takeover. A first policy for tokens that were already in TPM custody must have `isAdopted`.
  */
 export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, policy } of entry.fleets) {
@@ -156,7 +159,7 @@ export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefine
   return undefined;
 }
 
-/** The ids of the firmwares that wait for the host of this token. */
+/** The ids of the firmwares that are listed as waiting for the host of this token. */
 export function firmwaresWaitingFor(fleet: EntryFleet, sealingKey: Uint8Array): Id[] {
   return changesOf(fleet).flatMap((change) =>
     change.kind === 'firmware' && change.sealingKey === toBase64url(sealingKey)
@@ -165,7 +168,7 @@ export function firmwaresWaitingFor(fleet: EntryFleet, sealingKey: Uint8Array): 
   );
 }
 
-/** Checks that each host's firmware is that of the previous entry, or one that waited there. */
+/** Checks that each host's firmware is that of the previous entry, or one that was listed there as waiting. */
 export function checkFirmwares(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, custody = [] } of entry.fleets) {
     const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id);

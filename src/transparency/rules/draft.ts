@@ -1,4 +1,4 @@
-/** Lets an operator find, before anybody signs, what the witness would refuse. */
+/** Lets an operator check a draft entry against the witness's rules, before anybody signs it. */
 import type { FleetEntry } from '#protocol/fleet';
 import { checkPresent, type RuleResult, signingFleets } from '#protocol/trust';
 import { checkChanges, checkFirmwares, checkPolicies } from './changes.ts';

@@ -1,6 +1,7 @@
 /**
- * How an entry must follow the earlier entries of its log (docs/spec/transparency.md). The witness refuses entries
- * by these rules, and audits of the log repeat them. Each returns the fault, or undefined.
+ * The rules by which an entry must follow the earlier entries of its log (docs/spec/transparency.md). The witness
+ * refuses entries by these rules, and audits of the log repeat them. Each check returns the fault, or undefined.
+ * Its comment begins with the rule's name in the admission policy.
  */
 
 import type { Restored } from '#protocol/attestation';
@@ -11,7 +12,7 @@ import { hash } from '#protocol/statements';
 import { isReplacedUnlogged, type RuleResult, violation } from '#protocol/trust';
 
 /**
- * `sequence`: must be exactly one more.
+ * `sequence`: must be one more than in the previous entry.
  * @param previous undefined for the first entry of a log
  */
 export function checkSequence(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
@@ -93,9 +94,9 @@ export function checkContinuity(entry: FleetEntry, admitted: readonly FleetEntry
 }
 
 /**
- * `nodes`, compared with earlier entries: an absent node is described exactly as in the previous entry, and
- * the entry that it signed last is in the log. So an entry says nothing about a node that the node did not
- * sign once. (Attack: somebody changes the token or the operator of a node that can no longer object.)
+ * `nodes`, compared with earlier entries: an absent node is described exactly as in the previous entry, and the
+ * entry that it signed last is in the log. So an entry says nothing about a node that the node has never signed.
+ * (Attack: somebody changes the token or the operator of a node that can no longer refuse to sign.)
  * @param admitted all earlier entries, in order
  */
 export function checkAbsent(entry: FleetEntry, admitted: readonly FleetEntry[]): RuleResult {
@@ -202,8 +203,9 @@ export function isSameRestore(
 }
 
 /**
- * `nodes`: a restore continues as in the previous entry, or another begins, for active tokens that this entry
- * readmits. (Attacks: use one approval twice; drop the restore, and with it the wait of the restored owner keys.)
+ * `nodes`: a restore continues as in the previous entry, or a new one begins, for active tokens that this entry
+ * readmits. (Attacks: using one approval twice; dropping the restore, and with it the waiting time that it imposes
+ * on restored owner keys.)
  */
 export function checkRestored(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const listed of entry.fleets) {

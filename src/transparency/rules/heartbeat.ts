@@ -41,7 +41,7 @@ export function openHeartbeat(text: string, nonce: Id): Root {
 
 /** What a cosigner knows of a witness from which it has received at least one heartbeat. */
 export interface Observation {
-  /** From the last heartbeat. */
+  /** The root in the last heartbeat. */
   readonly root: Root;
   readonly silentMs: number;
 }
@@ -62,7 +62,7 @@ export function observe(
   return before && { root: before.root, silentMs: before.silentMs + watchedMs };
 }
 
-/** @returns the silence that the cosigner may state now */
+/** @returns the silence that the cosigner may attest now; undefined if it is too short, or there is no standby */
 export function observedSilence({ root, silentMs }: Observation): Silence | undefined {
   const silence = standbyWitnessOf(root) && silenceFor(root);
   return silence && silentMs >= silence.seconds * 1000 ? silence : undefined;

@@ -1,4 +1,4 @@
-/** For how long an entry may be valid. */
+/** The limits on an entry's validity period. */
 
 import { DAY_MS } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';

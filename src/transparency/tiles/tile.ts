@@ -67,9 +67,8 @@ function tileAt(level: number, position: number, size: number): Tile {
 }
 
 /**
- * Lists the tiles and entry bundles that a tree of `size` leaves has, and that a tree of `oldSize` leaves
- * lacks or has less wide. A log writes them before it signs `size`. Somebody who has seen `oldSize` fetches
- * them.
+ * Lists the tiles and entry bundles that are new or wider in a tree of `size` leaves, compared with `oldSize`. A
+ * log writes them before it signs `size`. A client that has seen `oldSize` fetches them.
  */
 export function newTiles(oldSize: number, size: number): Tile[] {
   const tiles: Tile[] = [];
@@ -121,7 +120,7 @@ export function tileReader(size: number, fetchTile: FetchTile): HashReader {
   };
 }
 
-/** The root over adjacent hashes. Their number is a power of two. */
+/** Computes the Merkle root of adjacent hashes. Their number must be a power of two. */
 function subtree(hashes: Uint8Array): Uint8Array {
   if (hashes.length === HASH_BYTES) return hashes.slice();
   const middle = hashes.length / 2;

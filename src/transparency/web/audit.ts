@@ -16,9 +16,9 @@ import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
 
 export interface AuditInput {
   readonly address?: string | undefined;
-  /** A bundle that was saved. */
+  /** A saved bundle, to audit instead of fetching one from `address`. */
   readonly bundle?: string | undefined;
-  /** root.json, and the digest of one. */
+  /** `rootFile`: the text of a root.json. `root`: the digest of one, from a link. */
   readonly rootFile?: string | undefined;
   readonly root?: Id | undefined;
   readonly minCosigners: number;
@@ -32,14 +32,14 @@ export interface AuditResult {
   /** The previous entry. Absent if there is none, or it could not be read. */
   readonly previous?: FleetEntry;
   /**
-   * The digest of the root that the audit relied on. If it is `borrowed`, the user must still compare the
-   * safety number.
+   * The digest of the root that the audit relied on. If the root came from the audited address (`borrowed`), the
+   * user must still compare the safety number.
    */
   readonly root?: Id;
   readonly borrowed: boolean;
 }
 
-/** @throws when there is nothing to look at */
+/** @throws if the address has nothing to audit */
 export async function runAudit({
   address = '',
   bundle,
@@ -85,9 +85,9 @@ export async function runAudit({
 }
 
 /**
- * Rewrites the findings of unreachable nodes. They do not change the outcome as long as the others are a
- * quorum. If no node answers, the cause is more likely in this browser, which does not tell a page why a
- * request failed.
+ * Rewrites the findings of unreachable nodes. They do not change the outcome as long as the remaining nodes are a
+ * quorum. If no node answers, the cause is more likely in this browser, which does not tell a page why a request
+ * failed.
  */
 function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly Finding[] {
   const live = findings.filter(({ name }) => name.startsWith('live '));
@@ -132,16 +132,15 @@ async function previousOf(
   return undefined;
 }
 
-// Chooses the trust anchor for a bundle: a root that the person trusts already, or one that they still have
-// to compare.
+// The trust anchor for a bundle: a root that the user trusts already, or one that still has to be confirmed.
 
 interface Anchor {
   /** The text of a root.json. */
   readonly text: string;
   /**
-   * True if the root came from the party that is being checked. (Attack: whoever answers at the address makes
-   * up a root, a log and a fleet that go together.) What the nodes signed under their own keys still holds
-   * for those who compare the safety number.
+   * True if the root came from the party that is being checked. (Attack: whoever answers at the address makes up a
+   * consistent root, log and fleet.) A user who compares the safety number can still trust the statements that the
+   * nodes signed with their own keys.
    */
   readonly borrowed: boolean;
 }

@@ -1,4 +1,4 @@
-/** The fleet that takes new backups: who runs it and where, its safety number, and what changed. */
+/** Renders the fleet that takes new backups: who runs it and where, its safety number, and what changed. */
 
 import { badge, card, element, table } from '#platform/web-ui';
 import { escapeInvisible } from '#protocol/base';
@@ -14,7 +14,7 @@ export const mainFleet = ({ fleets }: FleetEntry): EntryFleet | undefined =>
 
 const count = (n: number, singular: string): string => `${n} ${n === 1 ? singular : `${singular}s`}`;
 
-/** @param reachedAny if none was reached, the cause is probably not at the nodes */
+/** @param reachedAny whether any node answered. If none did, the cause is probably not at the nodes. */
 function answerOf(live: Finding | undefined, reachedAny: boolean): HTMLElement {
   if (live === undefined || !reachedAny) return badge('info', 'not checked');
   if (isUnreachable(live)) return badge('warn', 'no answer');
@@ -68,8 +68,8 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
 }
 
 /**
- * Renders the safety number, which is derived from the fleet's id. That id is the hash of all its keys, and
- * each node signed with its key who runs it and where.
+ * Renders the safety number, which is derived from the fleet's id. That id is the hash of all its keys, and each
+ * node has signed the names of its operator and its region with its key.
  */
 export function numberCard({ fleet }: EntryFleet, ...actions: readonly HTMLElement[]): HTMLElement {
   return card(

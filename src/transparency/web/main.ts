@@ -19,7 +19,7 @@ const byId = (id: string): HTMLInputElement => document.getElementById(id) as HT
 const textOf = (id: string): Promise<string> | undefined => byId(id).files?.[0]?.text();
 
 /**
- * The number of the latest request. Only that one may show a result, because an earlier one can finish later.
+ * The number of the latest request. Only that request may show a result, because an earlier one can finish later.
  */
 let latest = 0;
 
@@ -81,7 +81,7 @@ function showError(message: string): void {
   byId('address').setAttribute('aria-invalid', `${message !== ''}`);
 }
 
-/** Audits what the form names. */
+/** Runs the audit with the form's values. */
 async function submit(): Promise<void> {
   const bundle = await textOf('file');
   const rootFile = await textOf('root');
@@ -112,8 +112,8 @@ async function scan(): Promise<void> {
 }
 
 /**
- * Starts the audit if an address is known. It puts a link into the field whole, because the link also names
- * the root.
+ * Starts the audit if an address is known. It puts the whole link into the field, not only its address, because the
+ * link also names the root.
  */
 function begin(): void {
   const linked = parseLink(location.hash) === undefined ? '' : location.hash;

@@ -23,7 +23,7 @@ export interface ReportOptions {
   readonly address: string | undefined;
   readonly compared: Compared;
   readonly onCompared: (result: Compared) => void;
-  /** The person accepts simulated tokens. */
+  /** Called when the user accepts simulated tokens. */
   readonly onAllowSimulated: () => void;
 }
 
@@ -88,7 +88,7 @@ function signersCard(findings: readonly Finding[]): HTMLElement[] {
   return [made];
 }
 
-/** Passed checks are collapsed, so that a person sees the others first. */
+/** Passed checks are collapsed, so that the user sees the remaining ones first. */
 function checksCard(findings: readonly Finding[]): HTMLElement {
   const open = ORDER.flatMap((result) => findings.filter((finding) => finding.result === result));
   const passed = findings.filter(({ result }) => result === 'good');
@@ -160,8 +160,8 @@ function limitsCard(passed: boolean): HTMLElement {
 
 /**
  * Renders a link and a QR code that repeat this audit with the same root. If the root came from the audited
- * address, the link does not name it. (Attack: a made-up root goes with the vault's true keys today, and with
- * others tomorrow. The safety number does not cover the root.)
+ * address, the link does not name it. (Attack: a made-up root vouches for the vault's true keys today, and for
+ * other keys tomorrow. The safety number does not cover the root.)
  */
 function linkCard(fragment: string): HTMLElement {
   const link = `${location.href.replace(/#.*$/s, '')}${fragment}`;

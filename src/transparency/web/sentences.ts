@@ -38,7 +38,7 @@ export const TONES: Readonly<Record<Result, Tone>> = {
 export const isUnreachable = ({ name, evidence }: Finding): boolean =>
   name.startsWith('live ') && 'why' in evidence;
 
-/** Whether the finding says that a fleet protects nothing, and that this was allowed. */
+/** Whether the finding is about a development fleet, which protects nothing, and the user has allowed that. */
 export const isOfDevelopment = ({ name, result, evidence }: Finding): boolean =>
   name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence || 'softwareTokens' in evidence);
 

@@ -1,7 +1,4 @@
-/**
- * Fetches what an address serves: a bundle, the evidence published beside it, and the roots to verify it
- * with.
- */
+/** Fetches a bundle from an address, with any evidence and roots that are published beside it. */
 import { fromUtf8, readAtMost } from '#protocol/base';
 import type { LogSource } from '../audit/log-source.ts';
 import type { Finding } from '../audit/report.ts';

@@ -1,9 +1,8 @@
 /**
- * A witness's configuration: one JSON file, read once at the start. Paths are relative to the file's folder.
- * Each key states what it is for, and the worst that an attacker who controls it can do. The table in
- * docs/reference/witness-configuration.md is made from this file, and a test compares them. With the section `log`, the witness keeps
- * its own log. Without it, it cosigns the logs of others.
- *
+ * A witness's configuration: one JSON file, read once at the start. Paths are relative to the file's folder. Each
+ * key's documentation states its purpose, and the worst that an attacker who controls that setting can do. The
+ * table in docs/reference/witness-configuration.md is generated from this file, and a test compares them. With the
+ * section `log`, the witness keeps its own log. Without it, it cosigns the logs of others.
  * A witness refuses to start with an invalid configuration, and names the key.
  */
 
@@ -29,7 +28,7 @@ const digest = v.pipe(
   v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'),
   v.transform(toId),
 );
-/** A name in signed-note has neither white space nor a plus sign. */
+/** A key name in the signed-note format, which may contain neither white space nor a plus sign. */
 const keyName = v.pipe(
   v.string(),
   v.regex(/^[^\s+\p{Cc}]{1,255}$/u, 'expected a name without white space or plus signs'),
@@ -240,11 +239,13 @@ const config = v.strictObject({
 
 export const configSchema = config;
 export type Config = v.Output<typeof config> & {
-  /** The file that it was read from. An installer leaves its record beside it. */
+  /**
+   * The file that the configuration was read from. An installer leaves its installation record beside that file.
+   */
   readonly file?: string;
 };
 export type LogConfig = NonNullable<Config['log']>;
-/** The configuration as it is written. */
+/** The configuration as written in the file, before defaults are applied. */
 export type ConfigFile = v.Input<typeof config>;
 
 /** @throws `configuration` naming the file and the key */

@@ -1,10 +1,10 @@
-/** The folder of a witness. Each change is on disk when its call resolves. */
+/** Durable file operations in a witness's data folder. Each change is on disk when its call resolves. */
 import { existsSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sync, writeAtomically } from '#platform/system';
 
-/** The files of one folder, by name. Others may read them. */
+/** The files of one folder, by name. They are written world-readable. */
 export class Files {
   readonly folder: string;
   readonly #step: (what: string) => void;

@@ -1,4 +1,4 @@
-/** The first configuration of a witness, and for a trial its tokens. `holdfast witness init` calls this. */
+/** Makes the first configuration of a witness and, for a trial, its tokens. `holdfast witness init` calls this. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ export interface InitOptions {
   /** With `log`, for a standby: the offer file of the witness that it may replace. */
   readonly standby?: string;
   readonly operatorPort: number;
-  /** Without one, the tokens are SoftHSM's. */
+  /** The path of the PKCS#11 module. If omitted, the tokens are SoftHSM tokens. */
   readonly module?: string;
   /**
    * The name of the ceremony that made the custodians' cards for the tokens. Without one, the PINs are in
@@ -39,7 +39,7 @@ export function parseAddress(url: string): URL {
     : fail('configuration', '--url: expected an address such as https://witness.example.org, without a path');
 }
 
-/** What a standby takes from the witness's offer. @throws `configuration` */
+/** Reads the log's origin and the witness's key id from its offer, for a standby. @throws `configuration` */
 export function standbyKeys(file: string): { origin: string; standbyFor: string } {
   const { log = fail('configuration', `--standby: ${file} is the offer of a cosigner, not of the witness`) } =
     readOffer(file);

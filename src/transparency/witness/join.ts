@@ -1,7 +1,7 @@
 /**
- * Takes an operator's request: `holdfast witness join`. The witness signs the root in it, and admits the
- * operator. A cosigner begins to cosign the log. Both do it again for each later root. A standby only checks
- * its keys, until a request asks it to take over.
+ * Implements `holdfast witness join`, which accepts an operator's request. The witness signs the root in it, and
+ * lets the operator submit entries. A cosigner begins to cosign the log. Both join again for each later root. A
+ * standby only checks its keys, until a request asks it to take over.
  */
 import { dirname, join } from 'node:path';
 import type { PinOptions } from '#hsm/config';
@@ -69,7 +69,7 @@ export async function joinDeployment(
 export const withConfigLock = (file: string, run: () => Promise<void>): Promise<void> =>
   withLockFile(`${file}.lock`, run);
 
-/** The file as it is written, with its relative paths and without defaults. */
+/** Reads the configuration as written in the file, with its relative paths and without defaults. */
 const readWritten = (file: string): ConfigFile => readJson(file) as ConfigFile;
 
 async function cosignLog(file: string, root: Root, takeover: Takeover | undefined): Promise<void> {
@@ -88,8 +88,8 @@ async function cosignLog(file: string, root: Root, takeover: Takeover | undefine
 }
 
 /**
- * Tests a standby without taking over: the root's takeover must name this standby's keys, and its root token
- * must open.
+ * Tests a standby without taking over: the takeover root that follows this root must name this standby's keys, and
+ * its root token must open.
  */
 async function checkStandbyWitness(
   config: Config,
@@ -129,7 +129,7 @@ async function takeOver(
     // Another run may have finished meanwhile, and the log may have grown since.
     if (!isStandingBy(log)) return;
     await importLog(new Files(dataDir), before, takeover, reports);
-    // Write the newest root first, so that after an interruption the folder is still that of a standby.
+    // Write the newest root first, so that after an interruption the standby still counts as not having taken over.
     for (const root of takeover.roots.map(openRoot).reverse()) saveRoot(log, root);
   } finally {
     lock.release();

@@ -34,7 +34,7 @@ export interface RunningWitness {
   readonly public: Address;
   /** Only if the witness keeps a log. */
   readonly operator?: Address;
-  /** Resolves with the reason when this process cannot continue and must be replaced. */
+  /** Resolves with the reason when this process cannot continue and must be restarted. */
   readonly spent: Promise<RestartReason>;
   /** Accepts nothing new, lets running requests finish within the configured time, and stops. */
   close(): Promise<void>;

@@ -23,7 +23,9 @@ import { ensureSelfSigned } from './self-signed.ts';
 import { setUpWitness } from './setup.ts';
 import { importLog } from './standby/import-log.ts';
 
-/** The files of such a folder. A certificate and its request are for one host name. */
+/**
+ * Returns the paths of the files in the log's key folder. The certificate and its request are named after the host.
+ */
 export function ownLogPaths(folder: string, url: string) {
   const host = (name: string): string => join(folder, 'host', name);
   const { hostname } = parseAddress(url);
@@ -65,7 +67,9 @@ function withOwnRootKey<T>(
   return withSoftHsm(root, (options) => withRootKey(config, options, work));
 }
 
-/** Makes what is missing, and never replaces a key. The first address gives the log its permanent origin. */
+/**
+ * Creates the missing keys and files, and never replaces a key. The first URL gives the log its permanent origin.
+ */
 export async function setUpOwnLog(folder: string, url: string, operatorPort: number): Promise<void> {
   const paths = ownLogPaths(folder, url);
   if (!existsSync(paths.config)) {
@@ -92,7 +96,7 @@ export async function setUpOwnLog(folder: string, url: string, operatorPort: num
 }
 
 /**
- * Writes an existing log into the folder from which a new host starts.
+ * Writes an existing log into the data folder that a new log host is installed from.
  * @throws `not-signed` unless the log signed these entries
  */
 export function restoreOwnLog(

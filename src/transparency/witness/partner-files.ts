@@ -1,6 +1,6 @@
 /**
- * The two files by which a witness or a cosigner joins a deployment (docs/operate/witness.md). Each sends
- * the operator an offer, and all get the same request back. Both are public.
+ * The two files by which a witness or a cosigner joins a deployment (docs/operate/witness.md). Each partner sends
+ * the operator an offer with its keys and URL, and all get the same request back. Both files are public.
  */
 
 import { readConfiguration, readJson } from '#platform/system';
@@ -32,7 +32,7 @@ export const rootKey = v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/));
 const cosigner = {
   vkey: vkey(false),
   url: v.httpsUrl(255),
-  /** PEM: the authority of its TLS certificate, if that is not a public one. */
+  /** The CA of the partner's TLS certificate in PEM, if that is not a public CA. */
   authority: v.optional(v.text(65_536)),
 };
 
@@ -56,7 +56,7 @@ const takeoverSchema = v.strictObject({
   roots: v.list(v.text(ROOT_BYTES_MAX), 1),
   /** The cosigners' statements about the witness's silence. */
   statements: v.list(v.text(4096), 0, 32),
-  /** The log as the witness left it. */
+  /** The replaced witness's last checkpoint, and the log's entries. */
   checkpoint: v.string(),
   entries: v.array(v.string()),
 });

@@ -1,4 +1,6 @@
-/** A TLS certificate that needs no authority, because the witness's offer carries it to those who connect. */
+/**
+ * Makes a self-signed TLS certificate. It needs no CA, because those who connect get it from the witness's offer.
+ */
 import 'reflect-metadata';
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -10,7 +12,7 @@ import type { Config } from './config.ts';
 
 const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** Writes the certificate, unless it is there. @returns PEM @throws `configuration` */
+/** Writes the certificate, unless it exists. @returns the certificate in PEM @throws `configuration` */
 export async function ensureSelfSigned({ public: listener }: Config, { hostname }: URL): Promise<string> {
   const { tlsCertificateFile: file, tlsKeyFile } = listener;
   if (file === undefined || tlsKeyFile === undefined)

@@ -10,7 +10,7 @@ export interface Acme {
   readonly server?: string | undefined;
   /** PEM: the certificate authority of a private ACME server. */
   readonly authority?: string | undefined;
-  /** PEM: the request to certify. */
+  /** The certificate signing request, in PEM. */
   readonly request: string;
 }
 
@@ -54,7 +54,7 @@ function acmeFiles({ email, server, authority, request }: Acme): Record<string, 
   };
 }
 
-/** @throws `configuration` for a path that a unit would read as something else */
+/** Generates the service's files. @throws `configuration` for a path that a systemd unit would misread */
 export function serviceFiles(paths: ServicePaths, acme: Acme | undefined): Record<string, string> {
   const odd = Object.values(paths).find((path) => !/^(\/[\w.+@-]+)+$/.test(path));
   if (odd !== undefined)

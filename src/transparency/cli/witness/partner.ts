@@ -1,4 +1,4 @@
-/** `holdfast witness init` and `join`: all that a witness or a cosigner does to take part in a deployment. */
+/** `holdfast witness init` and `join`: the steps by which a witness or a cosigner joins a deployment. */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-/** `holdfast witness service`: writes what runs a witness under systemd. It opens no token. */
+/** `holdfast witness service`: writes the files that run a witness under systemd. It opens no token. */
 import { rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';

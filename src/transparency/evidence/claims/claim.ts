@@ -6,7 +6,7 @@ export interface Claim {
   readonly expect: readonly string[];
   /** Additional information for the reader. */
   readonly note?: string;
-  /** The command takes minutes. The expected lines are the last that it prints. */
+  /** Set if the command takes minutes. `expect` then has only the last lines that it prints. */
   readonly slow?: true;
 }
 

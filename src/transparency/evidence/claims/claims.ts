@@ -29,7 +29,7 @@ export function claimsOf(publication: Publication): readonly Section[] {
   ].filter(({ claims }) => claims.length > 0);
 }
 
-// The claim that `holdfast verify` passes, which checks the folder's keys, signatures and files at once.
+// The claim that `holdfast verify` succeeds. That command checks the folder's keys, signatures and files at once.
 
 function wholeFolder({ about, derived }: Publication): Claim {
   const outcome = about.signer === undefined ? OUTCOMES.unknown : OUTCOMES.good;

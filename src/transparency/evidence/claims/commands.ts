@@ -7,9 +7,9 @@ import { COSIGNATURE_KEY } from '#protocol/notes';
 import type { Signer } from '../derived.ts';
 import { LIST_NOTE_FILE } from '../publication.ts';
 
-/** What OpenSSL prints for a signature by Ed25519. */
+/** OpenSSL's output for a valid Ed25519 signature. */
 export const VERIFIED = 'Signature Verified Successfully';
-/** What OpenSSL prints for a signature by P-256. */
+/** OpenSSL's output for a valid P-256 signature. */
 export const VERIFIED_OK = 'Verified OK';
 
 /** Quotes data for a shell, so that it cannot act as code. */
@@ -39,7 +39,8 @@ export const VERIFY_LIST_NOTE = [
 ].join('; ');
 
 /**
- * Counts the lines of a root that hold the signer's vkey, which is made here from its PEM file.
+ * Returns a command that derives the signer's vkey from its PEM file, and counts the lines of a root that contain
+ * it.
  * @param member the member of root.json that holds only this key; undefined if the key is in a list
  */
 export function countVkey({ file, vkey }: Signer, root: string, member?: string): string {
@@ -58,7 +59,7 @@ const encodedKey = (pem: string): string => `openssl pkey -pubin -in ${pem} -out
 const encodedKeyOfCertificate = (pem: string): string =>
   `openssl x509 -in ${pem} -noout -pubkey | openssl pkey -pubin -outform DER ${TO_BASE64URL}`;
 
-/** Counts the lines of a JSON file in which the member is the key of this PEM file. */
+/** Returns a command that counts the lines of a JSON file in which `member` has the key of this PEM file. */
 export const countKey = (member: string, pem: string, file: string): string =>
   countText(member, encodedKey(pem), file);
 export const countCertifiedKey = (member: string, certificate: string, file: string): string =>

@@ -1,13 +1,11 @@
 /**
  * Verifies a vendor's attestation of a sealing key, for vendors who use X.509. The attestation is a chain of
- * certificates, in PEM or PKCS#7, from a root of the vendor to one for the sealing key, such as the "public
- * key confirmation" of Thales Luna. policy.ts calls it with the roots that the witness published. UNTRIED: it
- * was tested only with chains that we made, never with those of an HSM.
- *
- * It does not show that the private key cannot leave the HSM. Vendors state that in extensions of their own,
- * or issue such certificates only for such keys. It also does not show that an HSM was not reported stolen,
- * because vendors publish no revocations. Other forms are not verified (Entrust nShield's bundles are not
- * X.509).
+ * certificates, in PEM or PKCS#7, from a root of the vendor to one for the sealing key, such as the "public key
+ * confirmation" of Thales Luna. policy.ts calls it with the roots that the witness published. UNTRIED: it was
+ * tested only with chains that we made, never with those of an HSM.
+ * It does not prove that the private key cannot leave the HSM. Vendors state that in their own extensions, or issue
+ * such certificates only for such keys. It also does not prove that an HSM was not reported stolen, because vendors
+ * publish no revocations. Other formats are not verified (Entrust nShield's bundles are not X.509).
  */
 import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
@@ -43,8 +41,8 @@ function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
 }
 
 /**
- * @param sealingKey 33 bytes, P-256 @returns the reason why the file does not attest this key; undefined if
- * it does
+ * @param sealingKey 33 bytes, P-256
+ * @returns the reason why the file does not attest this key; undefined if it does
  */
 export function whyNotAttested(
   file: Uint8Array,

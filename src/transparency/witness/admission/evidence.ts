@@ -6,7 +6,7 @@ import { namedTokensOf } from '#protocol/spares';
 export interface EvidenceFile {
   readonly url: string;
   readonly digest: Id;
-  /** The subject, in the entry's words. */
+  /** The file's subject, as the entry describes it. */
   readonly about: string;
   readonly attests: boolean;
 }
@@ -18,9 +18,9 @@ export interface EvidenceFile {
 export type Fetched = { readonly digest: Id; readonly bytes?: Uint8Array } | { readonly problem: string };
 
 /**
- * Lists the files to fetch before an entry is admitted: all files of fleets that are not retired, and of
- * retired fleets only those that no earlier entry named. (Files need not outlive their fleet. Otherwise a
- * single host that shuts down would block all new entries.)
+ * Lists the files to fetch before an entry is admitted: all files of fleets that are not retired, and of retired
+ * fleets only those that no earlier entry named. Files need not outlive their fleet, because otherwise a single web
+ * server that shuts down would block all new entries.
  */
 export function filesOf({ fleets }: FleetEntry, admitted: readonly FleetEntry[]): readonly EvidenceFile[] {
   const known = new Set(admitted.flatMap(allFiles).map(keyOf));

@@ -15,9 +15,9 @@ export interface FetchLimits {
   /** Limits for all files together. */
   readonly bytesMax: number;
   readonly limitMs: number;
-  /** For development: also from this machine and its network. */
+  /** For development: also allows fetching from this machine and its network. */
   readonly internal: boolean;
-  /** A TLS authority, if the system's do not suffice. */
+  /** A CA certificate for TLS, if the system's CAs do not suffice. */
   readonly authority?: string | undefined;
 }
 
@@ -27,7 +27,7 @@ const REDIRECTS_MAX = 3;
 const ATTESTATION_BYTES_MAX = 1_000_000;
 
 /**
- * Returns the results by URL. Never throws because of a host.
+ * Returns the results by URL. A host's failure is returned as a result, never thrown.
  * @param connect opens every socket, for tests
  */
 export async function fetchEvidence(

@@ -67,7 +67,7 @@ export interface PolicyContext {
 
 interface PolicyRule {
   readonly item: string;
-  /** What must hold, as published. */
+  /** The rule's description, as published. */
   readonly description: string;
   readonly needsFetched?: true;
   readonly check: (signed: SignedEntry, context: PolicyContext) => RuleResult;

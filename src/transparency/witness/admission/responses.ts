@@ -10,7 +10,7 @@ export const admissionItem = v.object({
   item: v.string(),
   /** `unchecked`: the item was not checked, because an item before it failed. Never treat it as passed. */
   result: v.picklist(['passed', 'failed', 'unchecked']),
-  /** What must hold, or what does not hold. */
+  /** The rule's description or, if it failed, the reason. */
   words: v.string(),
   evidence: v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])),
 });

@@ -36,12 +36,14 @@ export function formatAddCheckpoint(old: number, proof: readonly Uint8Array[], c
 /** A log that this witness cosigns. */
 export interface WitnessedLog {
   readonly origin: string;
-  /** More than one while the log replaces its key. Either may sign, and there is only one tree. */
+  /**
+   * The log's keys. There are several while the log replaces its key: any of them may sign, and all share one tree.
+   */
   readonly vkeys: readonly Vkey[];
 }
 
 /**
- * The reason for not cosigning, with the status of the specification. 409 also returns the size that was
+ * The reason for not cosigning, with the HTTP status from the specification. 409 also returns the size that was
  * cosigned last.
  */
 export type Refusal =

@@ -31,14 +31,14 @@ import { type RollbackGuard, requireNoRollback } from './rollback-guard.ts';
 import { parseSignSubtree, subtreeRefusalOf } from './sign-subtree.ts';
 
 export interface CosignerOptions {
-  /** A key of type 0x04. */
+  /** The witness's Ed25519 cosignature key (signed-note type 0x04). */
   readonly vkey: Vkey;
   /** Signs with the witness key in the token. */
   readonly sign: SignBytes;
   readonly mlDsa?: MlDsaKey | undefined;
   readonly logs: readonly WitnessedLog[];
   readonly files: Files;
-  /** The record in the token. */
+  /** The token's copy of the record of cosigned trees. */
   readonly rollbackGuard: RollbackGuard;
   readonly clock: Clock;
   /**
@@ -73,8 +73,8 @@ export class Cosigner {
   }
 
   /**
-   * Cosigns a checkpoint if the specification allows it. No other request for this log runs between the check
-   * and the record.
+   * Cosigns a checkpoint if the specification allows it. No other request for this log runs between the check and
+   * the write of the record.
    */
   async cosign(request: AddCheckpoint): Promise<CosignResult> {
     const witnessed = this.#logs.get(request.checkpoint.origin);
@@ -104,8 +104,8 @@ export class Cosigner {
   }
 
   /**
-   * Handles the body of a request. It records nothing, because the request contains a checkpoint that was
-   * recorded before.
+   * Handles the body of a `sign-subtree` request. It records nothing, because the request contains a checkpoint
+   * that was recorded before.
    * @throws `malformed`, `too-large`; `not-found` without an ML-DSA-44 key
    */
   signSubtree(body: string): CosignResult {
@@ -114,7 +114,7 @@ export class Cosigner {
       return fail('not-found', 'this witness signs no subtrees: its configuration has no keys.mlDsa');
     const request = parseSignSubtree(body);
     const { origin } = request.checkpoint;
-    // The time is zero, because the checkpoint may be old: its tree need not be the largest any more.
+    // Sign with the time zero, because the checkpoint may be old: its tree need not be the largest any more.
     return (
       subtreeRefusalOf(request, this.#logs.has(origin), mlDsa.vkey) ?? {
         lines: [mlDsa.cosign({ ...request.subtree, origin }, 0)],

@@ -1,7 +1,6 @@
 /**
- * What the two requests of c2sp.org/tlog-witness have in common. add-checkpoint.ts and sign-subtree.ts read
- * the first lines.
- *
+ * Parses and formats the part that the two requests of c2sp.org/tlog-witness have in common. add-checkpoint.ts and
+ * sign-subtree.ts read the first lines.
  *   <the first lines>
  *   <base64 of one hash>            a proof, at most 63 lines
  *                                   an empty line

@@ -47,8 +47,9 @@ function encodeTreeHead({ size, root }: TreeHead): Uint8Array {
 }
 
 /**
- * @param recorded from the folder, which is written before the token
- * @throws `alarm` if the token knows a later tree, or another one
+ * Checks the folder's record against the token's copy.
+ * @param recorded the folder's record, which is written before the token's
+ * @throws `alarm` if the token has a larger tree, or another tree of the same size
  */
 export function requireNoRollback(origin: string, recorded: TreeHead, inToken: TreeHead | undefined): void {
   if (inToken === undefined || recorded.size > inToken.size) return;

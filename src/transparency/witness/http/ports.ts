@@ -1,4 +1,4 @@
-/** The interfaces of the witness behind its listeners. src/transparency/witness implements them. */
+/** The interfaces through which the HTTP listeners call the witness. src/transparency/witness implements them. */
 
 import type { Id } from '#protocol/base';
 import type { NoteSignature } from '#protocol/notes';
@@ -7,7 +7,7 @@ import type { AdmissionItem } from '../admission/responses.ts';
 import type { Refusal } from '../cosigner/add-checkpoint.ts';
 import type { SilenceReport } from '../standby/reports.ts';
 
-/** The cosignatures, or the reason and the status of tlog-witness. */
+/** The cosignatures, or a refusal with its reason and its HTTP status from c2sp.org/tlog-witness. */
 export type CosignResponse = { readonly lines: readonly NoteSignature[] } | Refusal;
 
 export interface WitnessPort {
@@ -20,20 +20,20 @@ export interface WitnessPort {
   signSubtree(body: string): CosignResponse;
   /** Returns the latest cosigned checkpoint of the log whose origin has this hash. */
   cosignedCheckpoint(originHash: Id): Promise<string | undefined>;
-  /** @returns undefined unless it watches this witness of this log */
+  /** Reports whether that log's witness is silent. @returns undefined unless this cosigner watches that witness */
   silence(originHash: Id, witness: Id): Promise<SilenceReport | undefined>;
   tokenState(): 'up' | 'away' | 'dead';
 }
 
 export interface LogPort {
-  /** Undefined before the first checkpoint. */
+  /** Returns the published checkpoint; undefined before the first one. */
   checkpoint(): Promise<string | undefined>;
   tile(tile: Tile): Promise<Uint8Array | undefined>;
   /** Signs the newest tree for a host's nonce. @throws `not-allowed` unless the change is approved */
   head(nonce: Id, change: Id): Promise<string>;
   /** Signs the newest root for a cosigner's nonce. */
   heartbeat(nonce: Id): Promise<string>;
-  /** The admission policy, for JSON. */
+  /** Returns the admission policy, to be served as JSON. */
   policy(): object;
   root(version: number): string | undefined;
   metrics(): LogMetrics;
@@ -44,7 +44,7 @@ export interface LogMetrics {
   readonly entries: number;
   /** Number of leaves of the published checkpoint. */
   readonly published: number;
-  /** When each cosigner of the roots cosigned it, in seconds since 1970; 0 if it did not. */
+  /** When each cosigner of the roots cosigned the published checkpoint, in seconds since 1970; 0 if it did not. */
   readonly cosigned: readonly { readonly name: string; readonly seconds: number }[];
   /** The images that the newest entry lists as waiting. */
   readonly waiting: readonly Id[];
@@ -52,7 +52,10 @@ export interface LogMetrics {
   readonly refused: ReadonlyMap<string, number>;
 }
 
-/** An entry that is in the log now, or the first item of the policy that it failed. `items` lists all. */
+/**
+ * The result of a submission: the entry's place in the log, or the first rule of the policy that it failed. `items`
+ * has the results of all rules.
+ */
 export type Submitted =
   | { readonly index: number; readonly checkpoint: string; readonly items: readonly AdmissionItem[] }
   | { readonly failed: AdmissionItem; readonly items: readonly AdmissionItem[] };

@@ -21,7 +21,7 @@ export const SEED_LABEL = utf8('holdfast/v1/token/ml-dsa-44');
 const PKCS8_BEFORE_SEED = Buffer.from('3034020100300b060960864801650304031104228020', 'hex');
 
 export interface MlDsaKey {
-  /** Type 0x06. */
+  /** The ML-DSA-44 cosignature key (signed-note type 0x06). */
   readonly vkey: Vkey;
   /** @param timeSeconds must be 0 unless the subtree is the largest tree that the witness has seen */
   cosign(subtree: LogSubtree, timeSeconds: number): NoteSignature;

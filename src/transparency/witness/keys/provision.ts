@@ -1,10 +1,12 @@
-/** Makes a witness's keys in a process that can be killed, so that a silent HSM ends a command with an error. */
+/**
+ * Makes a witness's keys in a child process that can be killed, so that a hung HSM ends a command with an error.
+ */
 import type { KeySpec } from '#hsm/config';
 import { RemoteToken } from '#hsm/provisioning';
 import type { TokenConfig } from '#hsm/token';
 import { fromBase64url } from '#protocol/base';
 
-/** Logs in for the time of `work`. @throws `token-unavailable`, `pin-refused`, `configuration` */
+/** Logs in to the token while `work` runs. @throws `token-unavailable`, `pin-refused`, `configuration` */
 export async function withToken<T>(
   { module, label, serial, initString, profile, pin }: TokenConfig,
   work: (token: RemoteToken) => Promise<T>,

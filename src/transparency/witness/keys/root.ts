@@ -14,7 +14,10 @@ export interface RootKey {
   readonly sign: (bytes: Uint8Array) => Promise<Uint8Array>;
 }
 
-/** Makes the key if the token has none. @throws `configuration`; errors of the token */
+/**
+ * Runs `work` with the root key, which it creates if the token has none. @throws `configuration`; errors of the
+ * token
+ */
 export async function withRootKey<T>(
   { rootToken }: LogConfig,
   pinOptions: PinOptions,

@@ -65,7 +65,7 @@ function parseOrFail(file: string): KeyObject {
 }
 
 export interface OpenTlsKey {
-  /** For `fileCredentials`. Empty if the key is in a file, which that function reads. */
+  /** The key to pass to `fileCredentials`. Empty if the key is in a file, which that function reads. */
   readonly key: TlsKey;
   readonly token: Pick<Signers, 'died'> | undefined;
   close(): Promise<void>;

@@ -1,8 +1,8 @@
 /**
  * The witness's keys, in their own token: one for the log, and one for cosignatures. `holdfast witness setup`
- * (setup.ts) makes them once. The log's key signs only checkpoints of this log, and the witness key signs
- * only what cosigner/cosigner.ts has recorded. If the configuration asks for it, the token also has the secret of
- * ml-dsa.ts.
+ * (setup.ts) makes them once. The log's key signs only checkpoints of this log, and the witness key signs only what
+ * cosigner/cosigner.ts has recorded. If the configuration asks for it, the token also has the secret from which
+ * ml-dsa.ts derives its key.
  */
 
 import type { KeySpec, PinOptions } from '#hsm/config';
@@ -20,11 +20,13 @@ export const mlDsaSecret = ({ keys }: Config): KeySpec | undefined =>
   keys.mlDsa === undefined ? undefined : { label: keys.mlDsa, kind: 'mac' };
 
 export interface WitnessKeys {
-  /** Type 0x04. */
+  /** The Ed25519 cosignature key (signed-note type 0x04). */
   readonly witness: Vkey;
-  /** Type 0x01, with the log's origin as name. Only if the witness keeps a log. */
+  /**
+   * The log's Ed25519 key (signed-note type 0x01), named after the log's origin. Only if the witness keeps a log.
+   */
   readonly log?: Vkey;
-  /** Type 0x06. Only if the configuration has `keys.mlDsa`. */
+  /** The ML-DSA-44 cosignature key (signed-note type 0x06). Only if the configuration has `keys.mlDsa`. */
   readonly mlDsa?: Vkey;
 }
 
@@ -33,7 +35,9 @@ const specsOf = (config: Config): KeySpec[] => [
   ...(config.log === undefined ? [] : [logKey(config)]),
 ];
 
-/** Adds the names from the configuration. @param publicKeys in the order of `specsOf` */
+/**
+ * Turns public keys into vkeys, with the names from the configuration. @param publicKeys in the order of `specsOf`
+ */
 function toVkeys(
   { name, log: logConfig }: Config,
   [witness, log]: readonly (Uint8Array | undefined)[],

@@ -12,7 +12,9 @@ export function withSignatures({ text, signatures }: Note, lines: readonly NoteS
   return { text, signatures: [...byKey.values()] };
 }
 
-/** Clients refuse cosignatures that are further in the future (docs/spec/transparency.md, `freshness`). */
+/**
+ * How far in the future a cosignature may be dated. Clients refuse more (docs/spec/transparency.md, `freshness`).
+ */
 const AHEAD_MAX_MS = 3_600_000;
 
 /**

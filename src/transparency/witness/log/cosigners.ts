@@ -28,11 +28,11 @@ import { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from 
 import { formatAddCheckpoint } from '../cosigner/add-checkpoint.ts';
 
 export interface RemoteCosigner {
-  /** A key of type 0x04 or 0x06. */
+  /** The cosigner's key: Ed25519 (signed-note type 0x04) or ML-DSA-44 (type 0x06). */
   readonly vkey: Vkey;
-  /** The submission prefix. */
+  /** The cosigner's base URL, which c2sp.org/tlog-witness calls the submission prefix. */
   readonly url: string;
-  /** A TLS authority, if the system's do not suffice. */
+  /** A CA certificate for TLS, if the system's CAs do not suffice. */
   readonly authority: string | undefined;
   readonly mirror?: boolean | undefined;
 }
@@ -56,7 +56,7 @@ interface Connection {
 interface WitnessResponse {
   readonly status: number;
   readonly text: string;
-  /** The size of the tree that the cosigner names instead of cosigning. */
+  /** The size of the tree that the cosigner has, if it answered with that instead of a cosignature. */
   readonly size?: number;
 }
 
@@ -189,7 +189,7 @@ async function post(
   return { status: answer.status, text: fromUtf8(answer.body) };
 }
 
-/** Ignores lines of other keys. @throws `malformed`, `not-signed` */
+/** Extracts and verifies this key's cosignature, ignoring lines of other keys. @throws `malformed`, `not-signed` */
 function cosignatureOf(answer: string, text: string, vkey: Vkey): NoteSignature {
   const signatures = answer.split('\n').slice(0, -1).map(parseSignatureLine);
   const [line] = signaturesOf({ signatures }, vkey);

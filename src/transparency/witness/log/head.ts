@@ -1,8 +1,7 @@
 /**
- * Records which entry comes next in a log. The record is on disk before any tile is written or any key signs.
- * After a crash the log continues from it. Without it, nothing has happened. So no index ever has two
+ * Records which entry comes next in a log. The record is on disk before any tile is written or any key signs. After
+ * a crash the log continues from it, and an entry that was not recorded has left no trace. So no index ever has two
  * entries, and no size two trees.
- *
  *   log/decided.json   {"size", "root", "entry"?}: the tree with its last entry; the empty tree has no entry
  */
 

@@ -60,7 +60,7 @@ import type { LogRoots } from './roots.ts';
 import { CHECKPOINT, publishTiles, readTile, removePartialTiles } from './tiles.ts';
 
 export interface LogOptions {
-  /** A key of type 0x01. Its name is the origin. */
+  /** The log's Ed25519 key (signed-note type 0x01). Its name is the log's origin. */
   readonly vkey: Vkey;
   readonly sign: SignBytes;
   readonly roots: Pick<LogRoots, 'newest' | 'logKeys' | 'replaced' | 'text' | 'follow'>;
@@ -77,7 +77,9 @@ export interface LogOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** A countersignature renews the other cosignatures only if they are older than this. */
+/**
+ * The operator's countersignature triggers a renewal of the other cosignatures only if they are older than this.
+ */
 const RENEW_AFTER_MS = 60_000;
 
 export class TransparencyLog implements LogPort, SubmitPort {
@@ -225,7 +227,10 @@ export class TransparencyLog implements LogPort, SubmitPort {
     await this.#inTurn.idle();
   }
 
-  /** Evaluates the policy twice, so that nothing is fetched for an entry that fails anyway. */
+  /**
+   * Evaluates the policy first without and then with the evidence, so that nothing is fetched for an entry that
+   * fails anyway.
+   */
   async #evaluate(text: string): Promise<PolicyResult> {
     const { roots, verify, measurements, clock, evidence, attestationRoots } = this.#options;
     const context: PolicyContext = {
@@ -279,7 +284,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
     if (stored !== undefined && before === size && signaturesOf(stored, vkey).length > 0) return;
     await publishTiles(files, before ?? 0, this.#tree, this.#leaves);
     const text = checkpointText({ origin: vkey.name, size, root: await treeRoot(size, this.#tree.read) });
-    // Cosignatures of others stay valid if the tree is the same.
+    // Keep the existing cosignatures if the tree is the same, because they stay valid.
     const note = {
       text,
       signatures: [await signNote(text, vkey, sign), ...(stored?.text === text ? stored.signatures : [])],
@@ -289,7 +294,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
     await this.#collectCosignatures();
   }
 
-  /** Cosigns with this witness. Its record tells which tree it cosigned last. */
+  /** Cosigns the checkpoint with this witness's own key. The cosigner's record says which tree it cosigned last. */
   async #cosignature(note: Note): Promise<NoteSignature> {
     const { cosigner, vkey, clock } = this.#options;
     const checkpoint = parseCheckpoint(note.text);

@@ -31,10 +31,9 @@ export interface Recovered {
 }
 
 /**
- * @param keys all keys that the log had, the newest last; a checkpoint from before a key was replaced is
- * valid
+ * @param keys all keys that the log has had, the newest last. A checkpoint under an earlier one is still valid.
  * @param cosigned the tree of this log that the witness cosigned last
- * @throws `alarm` naming what does not fit
+ * @throws `alarm` naming the inconsistency
  */
 export async function recoverLog(
   files: Files,

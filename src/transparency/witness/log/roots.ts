@@ -89,8 +89,8 @@ export class LogRoots {
   }
 
   /**
-   * Checks that the roots name this token's keys before anything is signed, because clients would refuse the
-   * checkpoints.
+   * Checks that the roots name this token's keys before anything is signed, because clients would otherwise refuse
+   * the checkpoints.
    */
   #requireOurs(chain: RootChain): void {
     const { log, witness } = newestOf(chain);

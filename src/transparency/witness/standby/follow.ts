@@ -1,6 +1,6 @@
 /**
- * Computes what `holdfast witness join` changes in a cosigner's configuration: whose log it cosigns, and
- * which witness it watches. It does no I/O.
+ * Computes how `holdfast witness join` changes a cosigner's configuration: which logs it cosigns, and which witness
+ * it watches. It does no I/O.
  */
 
 import { fail } from '#protocol/base';
@@ -40,7 +40,10 @@ const POLLS_MIN = 10;
 export const watchOf = ({ watched }: Followed, { log }: Root): Watched | undefined =>
   watched.find(({ origin, replacedBy }) => origin === log.name && replacedBy === undefined);
 
-/** @throws `not-allowed` if the root brings another witness without cause; as `rootBeforeTakeover` */
+/**
+ * Returns the cosigner's configuration after it has joined with this root.
+ * @throws `not-allowed` if the root names another witness without a valid takeover; as `rootBeforeTakeover`
+ */
 export function followRoot(state: CosignerState, root: Root, takeover: Takeover | undefined): Followed {
   const ofLog = state.watched.filter(({ origin }) => origin === root.log.name);
   if (ofLog.some(({ witness, replacedBy }) => replacedBy && hasWitness(root, witness)))
@@ -52,8 +55,8 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
       fail('not-allowed', 'the request has another witness: join with the request for the takeover first');
   }
   const others = state.witnessed.filter(({ vkey }) => vkey !== root.log.text);
-  // After a takeover, refuse a new log key, because nothing has verified this root. (Attack: bring the old
-  // witness's log back under another root key.)
+  // After a takeover, refuse a new log key, because the root in this request is unverified. (Attack: an attacker
+  // sends a root with another root key, to make this cosigner cosign the replaced witness's log again.)
   const isNewKey = others.length === state.witnessed.length;
   const successor = ofLog.findLast(({ replacedBy }) => replacedBy)?.replacedBy?.standby;
   if (successor !== undefined && isNewKey)
@@ -61,8 +64,8 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
       'not-allowed',
       'the request has another log key than the standby that took over. Only if that standby confirms the key, add it to "witnessed"',
     );
-  // After a takeover, refuse to watch another witness. (Attack: have the cosigner watch a made-up witness,
-  // whose "standby" has the old log key, and let that witness fall silent.)
+  // After a takeover, refuse to watch another witness. (Attack: an attacker has the cosigner watch a made-up
+  // witness whose "standby" has the old log key, and then lets that witness fall silent.)
   if (successor !== undefined && standbyWitnessOf(root) && !hasWitness(root, watch?.witness ?? successor))
     fail(
       'not-allowed',
@@ -83,8 +86,8 @@ function watchFor(root: Root): Watched {
 }
 
 /**
- * Returns the configuration after a takeover. One write drops the old log keys and records the replacement,
- * so that no process states `replaced` while it still cosigns for the old witness.
+ * Returns the configuration after a takeover. A single write drops the old log keys and records the replacement, so
+ * that no process attests `replaced` while it still cosigns for the old witness.
  */
 function replaceWitness(
   state: CosignerState,
@@ -124,8 +127,8 @@ function requireSilence(state: CosignerState, before: Root, statements: readonly
     'When the witness has been silent for long enough, the operator runs "holdfast deploy root" again';
   if (!attesters.some(({ text }) => state.keys.includes(text)))
     fail('not-allowed', `the request has no recent statement of silence by this cosigner. ${again}`);
-  // Require the threshold. If fewer cosigners switched to the standby, neither it nor the witness might have
-  // enough.
+  // Require the threshold. If fewer cosigners switched to the standby, both it and the witness might be left with
+  // too few.
   if (attesters.length < standby.threshold)
     fail('not-allowed', `the request has recent statements of too few cosigners. ${again}`);
   return silence;

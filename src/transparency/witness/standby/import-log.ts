@@ -1,4 +1,6 @@
-/** The standby takes the log of a witness that the cosigners have replaced (docs/spec/standby.md, "Takeover"). */
+/**
+ * Imports into a standby the log of a witness that the cosigners have replaced (docs/spec/standby.md, "Takeover").
+ */
 
 import { equalBytes, fail, utf8 } from '#protocol/base';
 import { formatNote, signaturesOf } from '#protocol/notes';
@@ -19,7 +21,10 @@ import { CHECKPOINT, publishTiles } from '../log/tiles.ts';
 import type { Takeover } from '../partner-files.ts';
 import { type CosignerReport, statementsIn, summariseReports } from './reports.ts';
 
-/** @param before the witness's last root @throws `not-allowed` */
+/**
+ * Requires that enough cosigners have replaced the witness.
+ * @param before the witness's last root @throws `not-allowed`
+ */
 export function requireReplaced(before: Root, reports: readonly CosignerReport[]): void {
   const silence = silenceFor(before);
   const statements = statementsIn(reports);
@@ -43,7 +48,8 @@ export function checkpointsOf({ log }: Root, texts: readonly (string | undefined
 
 /**
  * Writes the log as the witness left it. It may be interrupted and repeated, until the standby first starts.
- * @throws `not-signed` unless the witness signed exactly these entries; `not-allowed` if a cosigner knows others
+ * @throws `not-signed` unless the witness signed exactly these entries; `not-allowed` if a cosigner has cosigned
+ *   entries that they lack
  */
 export async function importLog(
   files: Files,

@@ -24,7 +24,7 @@ export interface CosignerReport extends SilenceReport {
   readonly name: string;
   /** The last checkpoint of the log that this cosigner has cosigned. */
   readonly checkpoint?: string | undefined;
-  /** For people: its name, and what it has heard. */
+  /** A summary for people: the cosigner's name, and whether it hears the witness. */
   readonly summary: string;
 }
 
@@ -57,8 +57,8 @@ async function askCosigner({ vkey, url, authority }: Cosigners[number], root: Ro
   };
   try {
     const text = await get(`silence/${witness}`);
-    // Fetch the checkpoint after the statement, because the cosigner may cosign for the witness until it
-    // states `replaced`.
+    // Fetch the checkpoint after the statement, because the cosigner may cosign for the witness until it attests
+    // `replaced`.
     const checkpoint = await get('checkpoint');
     if (text === undefined) return { name, checkpoint, summary: `${name} does not watch the witness` };
     const report = parseSilenceReport(text);

@@ -86,8 +86,8 @@ export class Watcher {
     const { files, monotonicMs, logger } = this.#ports;
     const { url, origin, intervalMs } = this.#watched;
     const before = this.#observation;
-    // Also poll the address in the last heartbeat's root. The configured address came from the operator, so
-    // it must not displace one that has answered.
+    // Also poll the address in the last heartbeat's root. The configured address came from the operator, so it must
+    // not replace an address that has answered.
     const urls = new Set([url, ...(before ? [witnessUrlOf(before.root)] : [])]);
     const roots = await Promise.all([...urls].map((url) => this.#hear(url)));
     const [heard] = roots.flatMap((root) => root ?? []).sort((a, b) => b.version - a.version);
@@ -109,8 +109,7 @@ export class Watcher {
     if (replacedBy) return { statement: await this.#state('replaced', { origin, witness, ...replacedBy }) };
     if (this.#observation === undefined) return {};
     const { root, silentMs } = this.#observation;
-    // State no silence before the first poll, because the witness may have come back while this process was
-    // down.
+    // Attest no silence before the first poll, because the witness may have come back while this process was down.
     const silence = this.#polledMs === undefined ? undefined : observedSilence(this.#observation);
     return {
       heard: { rootVersion: root.version, silentSeconds: Math.floor(silentMs / 1000) },
