@@ -8,7 +8,7 @@ export interface ToolOptions {
   readonly input?: Uint8Array | string | undefined;
 }
 
-/** @returns its standard output @throws `system` with the end of its error output */
+/** Runs a program. @returns its standard output @throws `system` with the end of its error output */
 export function runTool(
   program: string,
   args: readonly string[],

@@ -26,7 +26,10 @@ import { custodyCalls } from './custody-calls.ts';
 import { Custody, type TokenMachine } from './custody-driver.ts';
 import { type Call, tokenCalls } from './token-calls.ts';
 
-/** What the running node reports: its core has opened the token, it is ready, or the token refused the PIN. */
+/**
+ * The events that the running node reports: its core has opened the token, it is ready, or the token refused the
+ * PIN.
+ */
 export type NodeEvent = 'open' | 'ready' | 'refused';
 
 export interface Machine extends TokenMachine {
@@ -34,7 +37,7 @@ export interface Machine extends TokenMachine {
   readonly serial: number;
   /** Puts the settings where the node reads them. */
   apply(settings: Settings, storage: Slot['storage'] | undefined): void;
-  /** Runs core and server, and starts them again if they end. */
+  /** Runs the node's core and server, and restarts them if they exit. */
   startNode(pin: Secret<string>, report: (event: NodeEvent) => void): void;
   stopNode(): Promise<void>;
   /** Stores a new image, and has the firmware try it at the next boot only. */

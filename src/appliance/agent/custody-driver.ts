@@ -130,7 +130,7 @@ export class Custody {
       : fail('not-allowed', "these are not the cards of this appliance's token");
   }
 
-  /** Runs `work` on the token. Its process stays for the next call, because it takes seconds to start. */
+  /** Runs `work` on the token. The token's process is kept for the next call, because it takes seconds to start. */
   async use<T>(work: (token: CeremonyToken) => Promise<T>): Promise<T> {
     if (isErased(this.required)) fail('not-allowed', 'this host has retired, and its token is destroyed');
     clearTimeout(this.#idle);

@@ -125,7 +125,8 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
   override async commit(slot: Id, next: Counters): Promise<bigint> {
     const before = await this.read(slot);
     const votes = isVote(before, next);
-    // No anchor covers this start yet, so a rollback could hide its votes, even those on new generations.
+    // Refuse: the anchor has not been raised for this start yet, or it has stopped, so a rollback could hide its
+    // votes, even those on new generations.
     if (this.#phase === 'stopped' || (this.#phase === 'starting' && votes)) refuseGuess();
     const attemptsBefore = next.active === before.active ? before.tried : 0;
     const countsGuess = votes || (this.#phase === 'voting' && next.tried > attemptsBefore);

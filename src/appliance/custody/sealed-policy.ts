@@ -19,7 +19,7 @@ import { refuseUnless } from './refusals.ts';
 const fixedPolicySchema = v.strictObject({
   /** The fleet's first entry as a line of JSON, after `withoutHosts`. */
   entry: v.string(),
-  /** In base64url. */
+  /** The witness's root key, in base64url. */
   witnessRootKey: v.string(),
   waitSeconds: v.int(0),
   /**

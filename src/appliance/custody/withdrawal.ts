@@ -1,4 +1,7 @@
-/** How a token in TPM custody withdraws its spare, for a replacement that has passed the gate (docs/spec/spares.md). Pure. */
+/**
+ * Lets a token in TPM custody withdraw its spare, for a replacement that has waited in the log
+ * (docs/spec/spares.md). Pure.
+ */
 import { concatBytes, equalBytes, toBase64url } from '#protocol/base';
 import { verifyP256, WITHDRAWALS_MAX } from '#protocol/statements';
 import { verifyWithdrawal, type WithdrawalVotes } from '#protocol/votes';

@@ -10,7 +10,7 @@ import { CURRENT_KERNEL } from '../system/boot-slots.ts';
 import { IMAGE } from './build.ts';
 
 export interface DiskOptions {
-  /** PEM: the public key of whoever may install settings and upgrades, and read logs. */
+  /** The operator's public key in PEM. Its holder may install settings and upgrades, and read logs. */
   readonly operatorKey: string;
   readonly sizeGib: number;
   /** The IP address with prefix length, the router and the name server. If omitted, the host uses DHCP. */
