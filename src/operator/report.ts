@@ -8,10 +8,10 @@ export type Level = 'ok' | 'warning' | 'error';
 
 export interface Finding {
   readonly level: Level;
-  /** What was checked. */
+  /** The thing that was checked. */
   readonly subject: string;
   readonly message: string;
-  /** What to do, for a problem of a running node. */
+  /** The next step, for a problem of a running node. */
   readonly next?: string;
 }
 

@@ -25,7 +25,7 @@ export interface Condition {
 }
 
 interface ScriptTopic {
-  /** The title of its page in the script, if not that of the step. */
+  /** The title of this item's page in the printed script. By default the step's title. */
   readonly topic?: string;
 }
 

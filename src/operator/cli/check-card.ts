@@ -1,4 +1,4 @@
-/** `holdfast custodian check`: tests one custodian's card, without the others and without a token. */
+/** `holdfast custodian check`: tests one custodian's card, without other custodians' cards and without a token. */
 
 import { identityToRecipient } from 'age-encryption';
 import { Command } from 'commander';

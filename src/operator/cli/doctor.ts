@@ -1,4 +1,4 @@
-/** `holdfast doctor`: finds mistakes before they cost anything, and lists what people must do by when. */
+/** `holdfast doctor`: finds configuration mistakes early, and lists the maintenance tasks with their deadlines. */
 
 import { execFile, spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';

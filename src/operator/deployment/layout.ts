@@ -18,7 +18,7 @@ export const HOSTS = 'hosts';
 export const SETTINGS = 'settings';
 export const CLIENTS = 'clients';
 export const SHEETS = 'sheets';
-/** Only a logged deployment has these two folders. */
+/** Only a logged deployment has the folders ROOTS and OPERATOR. */
 export const ROOTS = 'roots';
 export const OPERATOR = 'operator';
 /** The folder for the publisher, the machine that stays online. */

@@ -7,7 +7,7 @@ import { checkFleet } from './fleet.ts';
 
 export interface CheckedFleet {
   readonly entryFile: string;
-  /** Absent for a pinned fleet. */
+  /** The root.json of a logged fleet. Absent for a pinned fleet. */
   readonly rootFile: string | undefined;
   readonly caFile: string | undefined;
   /** The nodes' operator routes, by name. */

@@ -1,4 +1,4 @@
-/** The style of published pages: the look of all pages, without that of controls. */
+/** Reads the CSS for published pages: the styles that all pages share, without those for controls. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROJECT } from '../deployment/layout.ts';

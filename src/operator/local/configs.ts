@@ -59,7 +59,7 @@ export function developmentDeployment(
       public: { host, requestsPerMinute: 1_000_000 },
       peer: { host: LOOPBACK },
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],
-      // A node that missed a bundle gets it from the others within seconds.
+      // A node that missed a bundle gets it from its peers within seconds.
       ...(overTheAir && { transparency: { rootFile: `../${FLEET_FILES.root}`, intervalMs: 5000 } }),
       // Use short timings. All nodes start at the same time, and should be ready soon. No slow phone needs a long
       // lock delay here, and a demonstration should show a lock quickly.

@@ -60,7 +60,7 @@ export interface FleetLayout {
   readonly witnesses: readonly Member[];
   /** URL of the web client. Older fleets have none. */
   readonly vaultPage?: string;
-  /** PEM: the certificate authorities that issued the members' TLS certificates. */
+  /** The CA certificates that issued the members' TLS certificates, in PEM. */
   readonly authority: string;
 }
 

@@ -13,7 +13,7 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 export interface StatusPageOptions
   extends Pick<MonitorOptions, 'fleet' | 'metrics' | 'root'>,
     Pick<OverviewListenerOptions, 'page' | 'clients' | 'address'> {
-  /** PEM: the authority of the nodes' TLS certificates, if the system does not trust it. */
+  /** The CA of the nodes' TLS certificates in PEM, if the system does not trust it. */
   readonly authority: string | undefined;
   readonly tls: { readonly tlsCertificateFile: string; readonly tlsKeyFile: string };
   readonly logger: Pick<OverviewListenerOptions['logger'], 'info' | 'warn'>;

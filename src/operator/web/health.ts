@@ -16,7 +16,7 @@ const OLD_MS = 60_000;
 export interface Alert {
   readonly tone: Exclude<Tone, 'good'>;
   readonly message: string;
-  /** What to do. */
+  /** The next step for the operator. */
   readonly next: string;
 }
 

@@ -44,8 +44,8 @@ interface AttendedKind {
   /** Returns warnings about what these parameters will make impossible later. */
   readonly warnings?: (parameters: unknown) => string[];
   /**
-   * Only for a ceremony that replaces PINs: returns who has the old cards, and by token label the ceremony
-   * that those cards name.
+   * Only for a ceremony that replaces PINs: returns the custodians of the old cards, and the ceremony name on each
+   * token's old cards.
    */
   readonly former?: (
     parameters: unknown,

@@ -18,7 +18,10 @@ export interface RootPlan {
   readonly operatorRootKeys: readonly Uint8Array[];
   readonly witnessRootKeys: readonly Uint8Array[];
   readonly threshold: number;
-  /** The following keys are vkeys as text: type 0x01 for release and log, type 0x04 for the others. */
+  /**
+   * The following keys are vkeys (signed-note verifier keys) as text: type 0x01 for release and log, type 0x04 for
+   * the rest.
+   */
   readonly release: { readonly threshold: number; readonly keys: readonly string[] };
   readonly log: string;
   readonly witness: string;
@@ -28,7 +31,7 @@ export interface RootPlan {
   readonly cosignerMajority?: boolean | undefined;
   readonly cosignerUrls?: Root['cosignerUrls'] | undefined;
   readonly operatorRunsLog?: boolean | undefined;
-  /** By default `regions-and-operators`. */
+  /** The rule for spreading nodes over regions and operators. By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
   /**
    * If set, the ids of the only fleets that may take registrations. They must be in TPM custody (`Root.custody`).

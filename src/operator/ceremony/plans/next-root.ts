@@ -154,7 +154,7 @@ function existingKeyStep(name: string, { before }: NextRoot, next: Root): Step<C
   };
 }
 
-/** Says what the root still lacks for clients to accept it. Returns undefined if it lacks nothing. */
+/** Returns why clients would refuse the root, such as missing signatures, or undefined if they would accept it. */
 function whyRefused(before: string, text: string): string | undefined {
   try {
     verifyNextRoot(parseRoot(before), parseRoot(text));

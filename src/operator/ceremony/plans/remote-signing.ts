@@ -21,7 +21,7 @@ const parseOuter = parametersParser(
   v.strictObject({
     /** The parameters of `release-signing`. */
     signing: v.unknown(),
-    /** By observer, the signature of their build attestation. */
+    /** The signature of each observer's build attestation, by the observer's name. */
     attestations: v.dictionary(v.string(), v.string()),
   }),
 );

@@ -58,7 +58,7 @@ export class Findings {
 
   /**
    * Returns the verdict of the check.
-   * @throws the first error, with the number of the others
+   * @throws the first error, with the number of further errors
    */
   conclude(): 'passed' | 'incomplete' {
     const [first, ...others] = this.#errors;

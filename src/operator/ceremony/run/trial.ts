@@ -19,7 +19,7 @@ export interface Trial {
   readonly configured: Extract<TokenLocation, { module: string }>;
   /** The token, opened so that it makes only temporary objects. */
   readonly token: RemoteToken;
-  /** What the token reports without a login. */
+  /** The slot information that the token reports without a login. */
   readonly slot: Facts;
   readonly findings: Subject;
 }

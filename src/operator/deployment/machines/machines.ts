@@ -39,7 +39,7 @@ export function loginOf(
   url?: string,
 ): Pick<Machine, 'name' | 'admin' | 'ssh' | 'remoteFolder'> {
   const { admin, ssh, folder } = machines[name] ?? {};
-  // The machine that takes snapshots is also the publisher, unless the file names another.
+  // The machine that takes snapshots is also the publisher, unless the deployment file names another.
   const shared = name === PUBLISHER && ssh === undefined ? machines[SNAPSHOT_JOB] : undefined;
   return {
     name,

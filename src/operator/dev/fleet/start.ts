@@ -111,8 +111,8 @@ export async function ready(
   for (;;) {
     requireRunning(awaited);
     const spentMs = systemClock() - beganMs;
-    // Wait for open ports before fetching the status. A status costs each node a TLS handshake and a scrape,
-    // which slows the start of the others.
+    // Wait for open ports before fetching the status. A status costs each node a TLS handshake and a scrape, which
+    // slows the start of the other members.
     if (
       spentMs <= limitMs &&
       (await Promise.all(awaited.map((member) => listens(member.ready)))).includes(false)

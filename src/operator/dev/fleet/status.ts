@@ -13,7 +13,7 @@ export interface MemberStatus {
   /** Absent if the process does not run. */
   readonly pid?: number;
   readonly ready: boolean;
-  /** Why it is not ready. */
+  /** The reason why the member is not ready. */
   readonly why?: string;
   readonly url: string;
   /** Whether a node votes, and if not, why. */
