@@ -8,7 +8,7 @@ import type { Finding, Outcome } from './report.ts';
 export interface Failure {
   /** The problem, in one sentence. */
   readonly problem: string;
-  /** What to do. */
+  /** The next step for the reader. */
   readonly next: string;
 }
 

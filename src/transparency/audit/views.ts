@@ -12,7 +12,7 @@ export interface Audited extends BundleAudit {
   readonly from: string;
 }
 
-/** Returns what a bundle shows of the log. */
+/** Returns the state of the log that a bundle shows. */
 export function viewIn({ entry, bundle, roots }: NonNullable<BundleAudit['trusted']>): Seen {
   return viewOf(entry, openCheckpoint(parseProof(bundle.proof).checkpoint, roots.log), roots);
 }

@@ -39,7 +39,7 @@ export function openHeartbeat(text: string, nonce: Id): Root {
   return root;
 }
 
-/** What a cosigner knows of a witness from which it has received at least one heartbeat. */
+/** A cosigner's record of a witness from which it has received at least one heartbeat. */
 export interface Observation {
   /** The root in the last heartbeat. */
   readonly root: Root;

@@ -13,7 +13,7 @@ export interface Verdict {
   readonly tone: Tone;
   readonly title: string;
   readonly message: string;
-  /** What to do about a failure. */
+  /** The next step after a failure. */
   readonly next?: string;
   /** The only problem is that the vault's tokens are simulated. */
   readonly isOnlySimulated?: boolean;

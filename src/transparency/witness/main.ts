@@ -32,7 +32,7 @@ export interface RunningWitness {
   readonly name: string;
   /** The actual address, even if the configured port was 0. */
   readonly public: Address;
-  /** Only if the witness keeps a log. */
+  /** The address of the operator's listener. Only if the witness keeps a log. */
   readonly operator?: Address;
   /** Resolves with the reason when this process cannot continue and must be restarted. */
   readonly spent: Promise<RestartReason>;

@@ -11,7 +11,7 @@ import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust'
 
 const FILE = /^([1-9][0-9]{0,6})\.root\.json$/;
 
-/** In ascending order of version; never empty. */
+/** The roots in ascending order of version; never empty. */
 export type RootChain = readonly [Root, ...Root[]];
 
 /** @param key the configuration key that errors name @throws `configuration` naming the file */

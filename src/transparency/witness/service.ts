@@ -8,7 +8,7 @@ export interface Acme {
   readonly email: string;
   /** The URL of the ACME directory. By default Let's Encrypt's. */
   readonly server?: string | undefined;
-  /** PEM: the certificate authority of a private ACME server. */
+  /** The CA certificate of a private ACME server, in PEM. */
   readonly authority?: string | undefined;
   /** The certificate signing request, in PEM. */
   readonly request: string;

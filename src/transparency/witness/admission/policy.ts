@@ -267,7 +267,7 @@ export const publishedItems: readonly { readonly item: string; readonly words: s
 
 export interface PolicyResult {
   readonly items: readonly AdmissionItem[];
-  /** Only if the entry is well formed. */
+  /** The parsed entry, if it is well formed. */
   readonly signed?: SignedEntry;
 }
 

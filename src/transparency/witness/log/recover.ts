@@ -26,7 +26,7 @@ export interface Recovered {
   readonly tree: MemoryTree;
   readonly leaves: readonly Uint8Array[];
   readonly entries: readonly FleetEntry[];
-  /** Undefined before the first checkpoint. */
+  /** The published checkpoint. Undefined before the first one. */
   readonly published: SignedCheckpoint | undefined;
 }
 

@@ -58,7 +58,7 @@ export class Watcher {
   readonly #watched: Watched;
   readonly #ports: WatcherPorts;
   #observation: Observation | undefined;
-  /** Undefined before the first poll of this process. */
+  /** The monotonic time of the last poll. Undefined before the first poll of this process. */
   #polledMs: number | undefined;
 
   /** @param observation from `readObservation` */
