@@ -65,12 +65,12 @@ function strictDecoder(): { decode(bytes: Uint8Array): string } {
   }
 }
 
-/** As `String.prototype.isWellFormed`, which React Native lacks: no surrogate is without its other half. */
+/** Whether the string has no lone surrogate. React Native lacks `String.prototype.isWellFormed`. */
 export const isWellFormed = (text: string): boolean => !/[\ud800-\udfff]/u.test(text);
 
 /**
- * @throws `malformed` for a surrogate without its other half. (Attack: UTF-8 has no form for it, so all such
- * texts would have the same bytes, and two logins the same account.)
+ * @throws `malformed` for a lone surrogate. (Attack: UTF-8 cannot encode one, so different strings would get the
+ *   same bytes, and two logins would map to the same account.)
  */
 export function utf8(text: string): Uint8Array {
   return isWellFormed(text) ? encoder.encode(text) : fail('malformed', 'expected well-formed Unicode text');
@@ -85,7 +85,7 @@ export function fromUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** `decode` throws unless the text is exactly what `encode` makes of the result. */
+/** `decode` throws unless its input is canonical: encoding the result must give the same string. */
 export interface Base64url {
   encode(bytes: Uint8Array): string;
   decode(text: string): Uint8Array;

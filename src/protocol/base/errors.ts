@@ -3,9 +3,8 @@
  * reader should do next. The message says what was expected and what was found, and the evidence holds
  * numbers. Neither ever holds a secret.
  *
- * There are four kinds of failure, and each has its own form: `assert` for a bug, `HoldfastError` for bad
- * outside data or for a refusal, and `HoldfastError` with the code `alarm` for a state that must be
- * impossible.
+ * Use `assert` for a bug, `HoldfastError` for invalid input or a refused request, and `HoldfastError` with the code
+ * `alarm` for a state that must be impossible.
  */
 
 interface CodeEntry {
@@ -13,7 +12,7 @@ interface CodeEntry {
   readonly http: number;
   /** What the reader should do next. */
   readonly next: string;
-  /** What the CLI prints instead, if `next` addresses a program. Empty if each message says what to do. */
+  /** The CLI's advice, if `next` is meant for programs. Empty if the error's message already gives advice. */
   readonly forPerson?: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Helpers for what comes over the network: reads a response up to a limit, and explains a failure. */
+/** Helpers for `fetch`: read a response up to a size limit, and explain a failed request. */
 import { utf8 } from './bytes.ts';
 import { fail } from './errors.ts';
 
@@ -41,7 +41,7 @@ export async function readAtMost(
   return whole;
 }
 
-/** Says why `fetch` got no answer. Its own message is only "fetch failed", or none: the cause names it. */
+/** Says why `fetch` failed. The error's message is only "fetch failed" or empty, so this reads its `cause`. */
 export function whyFetchFailed(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   const { message, cause } = error;
@@ -54,7 +54,7 @@ export function whyFetchFailed(error: unknown): string {
 }
 
 /**
- * Loads code on demand, which in a browser takes the network.
+ * Loads code on demand, which in a browser needs a network request.
  * @throws `unreachable`
  */
 export function loadScript<T>(load: () => Promise<T>): Promise<T> {

@@ -1,6 +1,6 @@
 /**
- * Reports a global that the platform lacks. Otherwise its use would look like an outage, which an app retries
- * for ever.
+ * Reports a global that the platform lacks. Otherwise the failure on using it would look like an outage, which an
+ * app retries for ever.
  */
 import { fail } from './errors.ts';
 

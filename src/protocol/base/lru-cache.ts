@@ -22,7 +22,8 @@ export class LruCache<K, V> {
   }
 
   /**
-   * Returns the cached value, or makes and keeps one. Keeps nothing if `make` throws or returns undefined.
+   * Returns the cached value, or computes it with `make` and caches it. Caches nothing if `make` throws or returns
+   * undefined.
    */
   get(key: K, make: () => V): V {
     const found = this.find(key);
@@ -52,7 +53,7 @@ export class LruCache<K, V> {
     for (const key of this.#entries.keys()) this.drop(key);
   }
 
-  /** Keeps a value, in place of the one that was kept under this key. */
+  /** Caches a value, replacing any earlier value for this key. */
   keep(key: K, value: V): void {
     this.drop(key);
     const entry = { key, value, older: undefined, newer: undefined };

@@ -1,4 +1,7 @@
-/** The rule by which the SDK in Node and the commands choose a proxy (docs/integrate/platforms.md#proxies). */
+/**
+ * Chooses the HTTP proxy from environment variables, for the CLI and the SDK in Node
+ * (docs/integrate/platforms.md#proxies).
+ */
 import { fail } from './errors.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -11,7 +14,7 @@ export interface HttpProxy {
 
 /** The variables in their order of precedence. A URL with `http:` uses only the last two. */
 const VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'http_proxy', 'HTTP_PROXY'];
-/** A proxy would reach its own loopback interface, and not that of this machine. */
+/** Loopback hosts bypass the proxy, which would reach its own loopback interface instead of this machine's. */
 const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
 
 /** Whether the environment names any proxy. */
@@ -48,7 +51,7 @@ export class ProxyError extends Error {
   readonly code: string | undefined;
 
   constructor({ variable }: HttpProxy, cause: Error & { readonly code?: string }) {
-    // Node's own message quotes the proxy's address.
+    // Strip the user name and password from the proxy's URL, which Node's error message quotes.
     const why = cause.message.replace(/\/\/[^/\s]*@/g, '//') || cause.code;
     super(`${why} (through the proxy in ${variable})`, { cause });
     this.code = cause.code;

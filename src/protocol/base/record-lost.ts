@@ -1,4 +1,4 @@
-/** The error for a status whose record the nodes have lost, as the SDK and apps raise and handle it. */
+/** Helpers to throw and catch `record-lost`: the error for a registration whose record the nodes have lost. */
 import { fail, HoldfastError } from './errors.ts';
 
 /**

@@ -1,7 +1,7 @@
 /**
- * What an operator does about each problem of a node or a fleet. The status page, `holdfast doctor` and a
- * node's log show these texts, and test/docs/remedies.test.ts writes them into docs/troubleshooting.md and
- * deploy/alerts.yml. A problem that is also an error of a node has the text of that error.
+ * The advice to the operator for each problem of a node or a fleet. The status page, `holdfast doctor` and a node's
+ * log show these texts, and test/docs/remedies.test.ts writes them into docs/troubleshooting.md and
+ * deploy/alerts.yml. A problem that is also an error code uses that code's advice.
  */
 import { codes } from './errors.ts';
 
@@ -93,7 +93,7 @@ export const troubleName = (trouble: string): string => trouble.replace(/:.*/s, 
 export const remedyFor = (name: string): string | undefined =>
   Object.hasOwn(REMEDIES, name) ? REMEDIES[name as Problem] : undefined;
 
-/** What expires, and how many days earlier the status page, doctor and alerts begin to warn. */
+/** The things that expire, and how many days before the expiry the status page, doctor and alerts begin to warn. */
 export const EXPIRIES = {
   tls: { problem: 'certificate-ends', warnDays: 30 },
   database: { problem: 'database-certificate-ends', warnDays: 30 },
@@ -101,7 +101,7 @@ export const EXPIRIES = {
   authority: { problem: 'authority-ends', warnDays: 180 },
   // Cosignatures last 14 days, so with 12 days left the daily renewal has failed twice.
   cosignatures: { problem: 'bundle-old', warnDays: 12 },
-  // Leaves time to call the custodians, and for a root also the witness.
+  // Leave time to gather the custodians who must sign the renewal. A root also needs the witness.
   entry: { problem: 'entry-ends', warnDays: 60 },
   root: { problem: 'root-ends', warnDays: 90 },
 } as const satisfies Record<string, { problem: Problem; warnDays: number }>;

@@ -5,13 +5,13 @@
 import * as v from 'valibot';
 import { assert } from './errors.ts';
 
-/** The parts of a schema that `encode` follows. A pipe has those of its first schema. */
+/** The schema properties that `encode` traverses. A valibot pipe inherits them from its first schema. */
 interface SchemaTree extends v.GenericSchema {
   readonly encode?: (value: never) => unknown;
   readonly entries?: Readonly<Record<string, SchemaTree>>;
   readonly item?: SchemaTree;
   readonly wrapped?: SchemaTree;
-  /** Of a variant: the member that tells its options apart, and the literal that each option has there. */
+  /** For a discriminated union: the discriminator's name. Each option has a `literal` value for it. */
   readonly key?: unknown;
   readonly options?: readonly SchemaTree[];
   readonly literal?: unknown;

@@ -1,6 +1,6 @@
 /**
- * Validates JSON values by their schemas (schema.ts), and writes the error messages. valibot's own messages
- * quote the value, which may be secret. These name only its type.
+ * Validates JSON values by their schemas (schema.ts), and writes the error messages. valibot's own messages quote
+ * the value, which may be secret. The messages written here name only its type.
  */
 import * as v from 'valibot';
 import { type Evidence, fail } from './errors.ts';
@@ -43,7 +43,7 @@ function message(issue: Issue): string {
 
 const FIRST = { message, abortEarly: true };
 
-/** Returns the value, or all that is wrong with it. */
+/** Validates a value without throwing. Returns the parsed value, or all validation issues. */
 export function examine<T>(
   schema: v.GenericSchema<unknown, T>,
   value: unknown,

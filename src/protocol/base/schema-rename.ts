@@ -1,10 +1,10 @@
-/** Formats never change, so some JSON members have other names than the program uses for them. */
+/** Maps JSON member names to the names used in the code. They can differ, because formats never change. */
 import * as v from 'valibot';
 import { codec } from './schema-encode.ts';
 
 type Names = Readonly<Record<string, string>>;
 
-/** Each member of a union is renamed by itself. */
+/** T with its properties renamed. If T is a union, each alternative is renamed separately. */
 export type Renamed<T, N extends Names> = { [K in keyof T as K extends keyof N ? N[K] : K]: T[K] };
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Schemas of JSON, made of valibot, which costs a page only 3 KB. This file adds what valibot lacks, and
- * replaces what it accepts too easily.
+ * JSON schemas, built on valibot, which adds only 3 KB to a web page. This file adds missing schemas, and stricter
+ * versions of those that are too lenient.
  */
 
 import * as v from 'valibot';
@@ -163,7 +163,7 @@ export function nonEmptyText(max = Number.POSITIVE_INFINITY): v.GenericSchema<st
   return v.pipe(v.string(), v.minLength(1), v.maxCodePoints(max));
 }
 
-/** A URL. The result lacks the white space that a URL parser skips. */
+/** A URL. Strips the white space that a URL parser would ignore. */
 export function url(max = Number.POSITIVE_INFINITY): v.GenericSchema<string> {
   const plain = v.transform((spelled: string) => spelled.trim().replace(/[\t\n\r]/g, ''));
   return v.pipe(v.string(), plain, v.url('Invalid URL'), v.maxCodePoints(max));

@@ -1,6 +1,7 @@
 /**
  * Defines `TextEncoder` where it is missing, as in Jest's jsdom. Our modules and @noble/curves encode constants as
- * they load, which is before any call could name what is missing. So import this file before a curve.
+ * they load, so they would crash before the SDK could report the missing global. Import this file before
+ * any curve.
  */
 
 globalThis.TextEncoder ??= class {

@@ -1,6 +1,6 @@
 /**
- * What operators, nodes and clients exchange to publish fleet keys (docs/spec/transparency.md, "Interfaces"). A
- * bundle is always sent as the text that its digest covers, and never serialised again.
+ * The HTTP messages that operators, nodes and clients exchange to publish fleet keys (docs/spec/transparency.md,
+ * "Interfaces"). A bundle is always sent as the text that its digest covers, and never serialised again.
  *
  *   GET  /v1/bundle           the bundle
  *   POST /v1/bundle           a newer one
@@ -20,7 +20,7 @@ const ROOT_LENGTH_MAX = 64 * 1024;
 /** Maximum length of a request with a candidate. Escaped as JSON, a string may double its length. */
 export const CANDIDATE_BYTES_MAX = 512 * 1024;
 
-/** An entry that the entry-signing keys signed, and all roots after the first one, as texts. */
+/** A fleet entry for a node to sign: the text that the entry-signing keys signed, and all roots but the first. */
 export const candidate = v.strictObject({
   entry: v.text(ENTRY_LENGTH_MAX),
   roots: v.pipe(v.array(v.text(ROOT_LENGTH_MAX)), v.maxLength(64)),

@@ -41,11 +41,14 @@ export const PUBLIC_BODY_BYTES_MAX = 64 * 1024;
 export const EVENTS_LENGTH_MAX = 192 * 1024;
 
 /**
- * A client that verifies the chains of successors sends this as `Accept`. That header needs no permission by
- * CORS.
+ * The `Accept` value of a client that can verify the key chains of replacement HSM tokens. `Accept` is used because
+ * CORS allows that header by default.
  */
 export const ACCEPTS_CHAINS = 'application/json; chains=1';
-/** What our client sends. Nodes of release 0.8 tell of withdrawn spares only if the header asks for them. */
+/**
+ * The `Accept` value that our client sends. Nodes of release 0.8 report withdrawn spares only if the header asks
+ * for them.
+ */
 export const ACCEPTS_WITHDRAWALS: string = `${ACCEPTS_CHAINS}; withdrawals=1`;
 
 /**
@@ -73,7 +76,7 @@ export const requestBody = <const E extends Members>(
 export const requests = {
   status: requestBody(authorised),
   /**
-   * `owners`: what nodes of other fleets say about an account that begins here
+   * `owners`: for an account that is new in this fleet, other fleets' signed statements of who owns it there
    * (docs/spec/protocol.md, "Who controls an account").
    */
   register: requestBody({
@@ -96,7 +99,7 @@ export const requests = {
   wait: requestBody(authorised),
   owners: requestBody(authorised),
   nonce: requestBody(authorised),
-  /** As `navigator.credentials.get` gives it (docs/spec/protocol.md, "Passkeys"). */
+  /** `assertion`: the passkey's response from `navigator.credentials.get` (docs/spec/protocol.md, "Passkeys"). */
   assert: requestBody({ ...authorised, element: checked, assertion }),
 } as const;
 
@@ -106,8 +109,8 @@ export type RequestOf<Op extends PublicOperation> = v.Output<(typeof requests)[O
 
 const codeName = v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,63}$/));
 /**
- * Reads an unknown code of a later release as `unrecognised`. Otherwise one new code from one node would make
- * the client refuse the whole envelope, with what the other nodes said.
+ * Reads an unknown code of a later release as `unrecognised`. Otherwise one new code from one node would make the
+ * client refuse the whole response, including the other nodes' replies.
  */
 const code = v.codec(
   codeName,
@@ -173,7 +176,7 @@ const envelopeJson = v.object({
   votes: v.exactOptional(votes),
   /** For `status`: the active registration at the coordinator, with its proof. */
   standing: v.exactOptional(provenRegistration),
-  /** For `status`: the lock's certificate of that registration, if there is one. */
+  /** For `status`: the quorum's votes that lock the active registration, if it is locked. */
   lock: v.exactOptional(votes),
   /**
    * For `status`: that registration's share copies for spare tokens. A device needs them to upload the

@@ -22,7 +22,10 @@ import { WIRE_NAMES } from './wire-names.ts';
 
 const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';
 
-/** The key of one part: a share, with a copy for each spare (registration/copy.ts). */
+/**
+ * The encryption key of one snapshot part. It is sealed like a share, with a copy for each spare
+ * (registration/copy.ts).
+ */
 export const sealedSnapshotKey = v.strictObject({
   from: point,
   wrapped: binary(WRAPPED_BYTES),
@@ -44,8 +47,8 @@ export const snapshotParts = v.list(part, 1, NODES_MAX);
 export type SnapshotPart = v.Output<typeof part>;
 
 /**
- * The first line of a snapshot. It includes the fleet entry, so that the file can be checked without any
- * other.
+ * The first line of a snapshot. It includes the fleet entry, so that the snapshot can be verified without any other
+ * file.
  */
 const snapshotManifest = v.strictObject({
   format: v.literal(SNAPSHOT_FORMAT),
@@ -105,8 +108,8 @@ export function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): V
 }
 
 /**
- * Estimates how many records the snapshot lacks. Any n-q+1 nodes together have every acknowledged record, so
- * only the n-q+1 nodes that lack the fewest count.
+ * Estimates how many records the snapshot lacks. Any n-q+1 nodes together have every acknowledged record, so the
+ * estimate uses only the n-q+1 nodes that have lost the fewest records.
  */
 function lostRecordsOf(fleet: Fleet, parts: readonly VerifiedPart[]): number {
   const byNode = new Map(parts.map(({ signer, lost }) => [signer, lost]));
@@ -152,7 +155,10 @@ export interface SnapshotFile extends FleetSnapshot {
   readonly entryFleet: EntryFleet;
   /** The latest readmission that its nodes reported, if any. It is not signed. */
   readonly readmitted?: number | undefined;
-  /** Read all pages: the iterator throws `malformed` only at the end of a damaged part. */
+  /**
+   * The pages of all parts. Callers must read to the end, because the iterator throws `malformed` only at the end
+   * of a damaged part.
+   */
   readonly pages: AsyncIterable<SnapshotPage>;
 }
 

@@ -1,4 +1,7 @@
-/** What a node answers to probes. Apps do not need these schemas, so they are not in client-api.ts. */
+/**
+ * The schemas of a node's responses to liveness and readiness probes. Apps do not need these schemas, so they are
+ * not in client-api.ts.
+ */
 import * as v from '../base/schema.ts';
 import { id } from './values.ts';
 
@@ -17,8 +20,8 @@ export const readiness = v.strictObject({
   /** The node was asked to stop, and serves for a little longer. */
   stopping: v.optional(v.literal(true)),
   /**
-   * What needs the operator: names that have a section in docs/troubleshooting.md, as `clock-differs`. The
-   * listener of the metrics also says whom or what it concerns.
+   * Problems that need the operator's attention, such as `clock-differs`. Each has a section in
+   * docs/troubleshooting.md. On the metrics listener, each also says whom or what it affects.
    */
   troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
   membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),

@@ -31,8 +31,8 @@ export function encodeJson<T>(schema: Schema<T>, value: T): unknown {
 }
 
 /**
- * Encodes what a node sends, in about half the time of `encodeJson`. It leaves types, lengths and ranges to
- * the receiver, who must check them anyway. Do not use it for what is stored.
+ * Encodes a node's outgoing message, in about half the time of `encodeJson`. It does not validate types, lengths or
+ * ranges, because the receiver must check them anyway. Do not use it for stored data.
  */
 export function encodeText<T>(schema: Schema<T>, value: T): string {
   return JSON.stringify(encode(schema, value));

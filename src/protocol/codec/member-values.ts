@@ -15,13 +15,13 @@ import {
 } from './values.ts';
 import { WIRE_NAMES } from './wire-names.ts';
 
-/** The latest start and the latest used vote of each member of a fleet. */
+/** Evidence for detecting rollbacks: each member's latest signed start, and its latest vote that was used. */
 export const memory: v.Schema<readonly Signed[]> = v.pipe(
   v.array(signedStatement),
   v.maxLength(2 * NODES_MAX),
 );
 
-/** The answer to a hello, with what the answering member remembers. */
+/** The reply to a starting member's hello, with the rollback evidence that the replying member has stored. */
 export const helloReply: v.Schema<HelloReply> = v.codec(
   v.strictObject({ ...signed.entries, memory }),
   v.transform(({ signed: bytes, ...rest }): HelloReply => ({ bytes, ...rest })),

@@ -2,7 +2,7 @@
 import { type Problem, troubleName } from '../base/remedies.ts';
 
 export interface NodeState {
-  /** Why the node did not answer. Its numbers are then missing. */
+  /** Why the node did not answer. If set, the node's figures are missing. */
   readonly silent?: string | undefined;
   readonly ready: boolean;
   readonly membership?: 'voting' | 'starting' | 'quarantined' | 'replaced' | undefined;
@@ -11,9 +11,9 @@ export interface NodeState {
   /** Only there while its store does not answer, or its disk is full. */
   readonly store?: false | undefined;
   readonly inReach?: number | undefined;
-  /** What needs the operator, as `/ready` says it. */
+  /** The problems that need the operator's attention, as `/ready` reports them. */
   readonly troubles?: readonly string[] | undefined;
-  /** Why its metrics could not be read. Its numbers are then missing. */
+  /** Why the node's metrics could not be read. If set, the figures from the metrics are missing. */
   readonly metricsFault?: string | undefined;
   /** Whether the node's HSM token has room for new accounts. */
   readonly hasRoom?: boolean | undefined;
@@ -25,7 +25,7 @@ export interface NodeState {
 const explainsOutage = (name: string): boolean =>
   ['deaf', 'disk-full', 'certificate-expired', 'shares-lost'].includes(name) || name.startsWith('waits-for-');
 
-/** Returns the worst problem that the state of a node shows beside its `troubles`. */
+/** Returns a node's worst problem, apart from those that it lists in `troubles`. */
 export function stateProblem(node: NodeState) {
   const names = (node.troubles ?? []).map(troubleName);
   const isExplained = !node.ready && names.some(explainsOutage);

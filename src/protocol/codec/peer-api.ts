@@ -159,7 +159,10 @@ export const peerOperations = {
     request: v.strictObject({ have: id }),
     reply: v.strictObject({ bundle: v.exactOptional(v.text(BUNDLE_LENGTH_MAX)) }),
   },
-  /** Sends all `node/spare` statements that the sender knows, and any withdrawals of spares. */
+  /**
+   * Sends all `node/spare` statements (each names a member's spare token) that the sender knows, and any
+   * withdrawals of spares.
+   */
   spares: {
     request: v.strictObject({ spares: votes, withdrawals: v.exactOptional(withdrawals) }),
     reply: v.strictObject({}),

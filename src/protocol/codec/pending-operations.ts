@@ -1,4 +1,4 @@
-/** The JSON of pending operations: what a client must not lose in a crash, for one slot. */
+/** The JSON schema of a slot's unfinished operations, which a client saves to resume them after a crash. */
 import * as v from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import { POINT } from '../oprf/element.ts';

@@ -1,7 +1,6 @@
 /**
- * The id that a request has at the client, at the node that it asks, and at the members that vote: the trace
- * id in the header `traceparent` (W3C Trace Context, section 3.2). It is random for each request, so it names
- * nobody.
+ * The request id, shared by the client, the coordinating node and the voting members. It is the trace id in the
+ * header `traceparent` (W3C Trace Context, section 3.2). It is random for each request, so it identifies no user.
  */
 import { toHex } from '../base/bytes.ts';
 import { systemRandom } from '../base/ports.ts';

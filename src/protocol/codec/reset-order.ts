@@ -22,7 +22,7 @@ import { signedStatement } from './values.ts';
 const CLAIM = 'claim';
 
 /**
- * Spells an owner key for the tenant's staff, who name it in a reset order.
+ * Encodes the public owner key as a string (a claim), which the tenant's staff put into a reset order.
  * @param owner the backup key to which the account is to be given, or its owner key
  * @returns `claim1...`, in bech32m (BIP 350) to catch typing errors
  * @example

@@ -19,7 +19,7 @@ import { verifyWithdrawal, type Withdrawal, type WithdrawalVotes } from '../quor
 import { followChain, INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
 import type { Verify } from '../statements/signed.ts';
 
-/** Step k is what incarnation k signed about incarnation k+1. */
+/** Step k holds the statements by which the member's HSM token number k certified token k+1. */
 const step = v.strictObject({
   /** `node/spare`. */
   spare: signedStatement,
@@ -54,7 +54,7 @@ export interface Incarnation {
   readonly certificates: readonly string[];
   /** The kind of HSM token. Undefined for incarnation 0, which the fleet entry describes. */
   readonly token: SuccessionStep['token'] | undefined;
-  /** Its own `node/spare`. Undefined for the last incarnation. */
+  /** The `node/spare` statement in which this token names its spare. Undefined for the last token. */
   readonly spare: Spare | undefined;
 }
 

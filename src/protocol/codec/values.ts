@@ -86,7 +86,7 @@ export const withdrawals: v.Schema<readonly (readonly Signed[])[]> = v.pipe(
   v.maxLength(WITHDRAWALS_MAX * NODES_MAX),
 );
 
-/** `node/owners` statements from the other fleets: as many as are needed, at most four from each. */
+/** Other fleets' statements of who owns an account (`node/owners`). At most four are needed from each fleet. */
 export const owners: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
 
 export const recoveryMethodId = v.strictObject({

@@ -46,7 +46,7 @@ export interface Deposit {
   readonly ownerKey?: Uint8Array;
 }
 
-/** Makes a registration of the secret under the input. */
+/** Creates a registration that protects the secret with the OPRF input, such as a passcode. */
 export async function dealRegistration(
   fleet: Fleet,
   place: SlotAddress,
@@ -90,7 +90,7 @@ export async function dealRegistration(
 /**
  * Splits the OPRF key of an existing registration into shares again, for another fleet or with new shares for
  * this one. The passcode stays the same, and is not needed.
- * @param backupKey 32 bytes; opens the keys that the registration keeps
+ * @param backupKey 32 bytes; decrypts the OPRF key and the unlock key that are stored in the registration
  * @throws `not-allowed` if the registration was not made with this backup key
  */
 export function dealAgain(

@@ -54,7 +54,7 @@ export function ownerFrom(scalar: Secret<Uint8Array>): Owner {
 
 /**
  * Blinds the input for a guess.
- * @param previousBlind the blind of an earlier guess: the result then has the same bytes
+ * @param previousBlind the blind of an earlier guess: pass it to repeat that guess with identical bytes
  * @returns the blind, and the element with its check, 162 bytes
  */
 export function blindInput(
@@ -122,7 +122,8 @@ export function signerOf({ unlock }: MethodKeys): Opened['sign'] {
 }
 
 /**
- * Checks a passcode without a guess: the backup key opens the OPRF key of the registration (kept-keys.ts).
+ * Checks a passcode locally, without using up a guess: the backup key decrypts the OPRF key of the registration
+ * (kept-keys.ts).
  * @throws `not-allowed` if the registration does not keep that key
  */
 export async function isInputOf(

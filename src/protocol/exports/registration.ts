@@ -1,4 +1,4 @@
-/** What a user deposits, and the slots of an account. */
+/** Registrations (a user's encrypted backup key and shares), and the slots that hold them in an account. */
 
 export { claimOf, parseResetOrder, type ResetOrder, readClaim, signReset } from '../codec/reset-order.ts';
 export { asSecret, isKeyOrSecret, type Key, type KeyOrSecret, secretOf } from '../registration/backup-key.ts';

@@ -1,4 +1,4 @@
-/** How a member that has lost its counters learns them from the lists of the others. */
+/** Resynchronisation: a member that has lost its counters rebuilds them from the other members' lists. */
 
 export {
   acceptRequest,

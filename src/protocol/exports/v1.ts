@@ -1,2 +1,2 @@
-/** Lets a client use a fleet that still runs release 0.1, far enough to leave it. */
+/** Lets a client migrate away from a fleet that still runs release 0.1. */
 export * from '../v1/fleet.ts';

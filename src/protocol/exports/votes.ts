@@ -1,4 +1,4 @@
-/** What clients and nodes both verify: the votes of a quorum, guess counters, and passkey assertions. */
+/** The checks that clients and nodes share, for the votes of a quorum, guess counters, and passkey assertions. */
 
 export { type Assertion, challengeOf } from '../quorum/assertion.ts';
 export { checkAssertion, isUserUnverified } from '../quorum/assertion-checks.ts';

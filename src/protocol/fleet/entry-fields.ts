@@ -7,8 +7,8 @@ import * as v from '../base/schema.ts';
 import { INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
 
 /**
- * A string that people read in terminals and pages. Characters that nobody sees are refused. (Attack: an
- * operator whose name turns the writing direction, so that a verdict after it reads otherwise.)
+ * A string that people read in terminals and pages. Characters that nobody sees are refused. (Attack: an operator's
+ * name reverses the writing direction, which changes how the verdict printed after it reads.)
  */
 export const word = v.pipe(v.text(255), v.minLength(1), v.regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u));
 export const id = v.custom<Id>(
@@ -63,13 +63,16 @@ export const attestation = v.strictObject({ format: word, digest: id, url: v.url
 
 /** The enrolled host of a node that is an appliance (trust/quote.ts). */
 export const host = v.strictObject({
-  /** Where its agent answers, also while the node is down. */
+  /** The URL of the appliance's agent, which answers even while the node is down. */
   url: v.httpsUrl(255),
   attestationKey: point,
   /** The SHA-256 of the TPM's endorsement certificate, which is in the ceremony's transcript. */
   endorsement: id,
   firmware: id,
-  /** A software TPM proves nothing. `token.simulated` is then true as well, which older clients see. */
+  /**
+   * A software TPM proves nothing. If this is true, `token.simulated` must be true too, so that older clients
+   * notice.
+   */
   simulated: v.boolean(),
 });
 
@@ -83,7 +86,7 @@ const signature = v.pipe(
 const successionState = {
   /** The signatures of replaced tokens over `node/destroyed`, in ascending order. */
   destroyed: v.optional(v.array(v.strictObject({ incarnation: v.int(0), signature }))),
-  /** The active successor does not sign this entry. */
+  /** Set if the node's active replacement token has not signed this entry. */
   absent: v.optional(v.literal(true)),
   /**
    * The number of the entry that readmitted the successor. Earlier releases refuse an entry whose `readmitted`
@@ -95,7 +98,10 @@ const successionState = {
 /** The HSM tokens of a node after its first: its successors and its spare. */
 export const succession = v.strictObject({
   node: id,
-  /** Incarnations 1, 2... The last is the spare. `link` is the signature of the one before (chain.ts). */
+  /**
+   * Incarnations 1, 2... The last is the spare. `link` is the previous token's signature that certifies this one
+   * (chain.ts).
+   */
   tokens: v.pipe(
     v.array(
       v.strictObject({
@@ -117,7 +123,7 @@ export const succession = v.strictObject({
       WITHDRAWALS_MAX,
     ),
   ),
-  /** The sealing keys of all spares whose replacement has ever been proposed at the gate of TPM custody. */
+  /** The sealing keys of all spares whose replacement has ever been proposed for approval in TPM custody. */
   replaceable: v.optional(v.list(point, 1, WITHDRAWALS_MAX)),
   ...successionState,
   /**
@@ -136,8 +142,8 @@ export const restored = v.strictObject({
 export type Restored = v.Output<typeof restored>;
 
 /**
- * How somebody may still use an HSM token after its handover to a TPM: with a PIN that could not be changed
- * or is short, as its security officer, or through a copy or clone.
+ * The ways in which somebody may still use an HSM token after its handover to a TPM: with a PIN that could not be
+ * changed or is short, as its security officer, or through a copy or clone.
  */
 export const residualAccess = v.array(v.picklist(['pin', 'officer', 'copies']));
 
@@ -152,7 +158,7 @@ export const custody = v.strictObject({
   provider: v.optional(word),
   storage: tokenStorage,
   waysBack: residualAccess,
-  /** The TUF key id of the root key of the witness in whose log the next image must wait, and for how long. */
+  /** The TUF key id of the witness's root key. A new image must be listed in its log for `waitSeconds`. */
   witness: id,
   waitSeconds: v.int(0),
 });
@@ -163,7 +169,7 @@ const keyText = v.pipe(v.string(), v.regex(/^[\w-]{44}$/));
 /** The policy by which a host in TPM custody accepts or refuses changes (docs/spec/custody.md). */
 export const custodyPolicy = v.strictObject({
   version: v.int(1),
-  /** The origin of the log in which changes must wait. */
+  /** The origin (name) of the log that must list each change during its waiting time. */
   origin: word,
   cosigners: v.list(vkeyText, 1, 32),
   /** How many cosigners must attest that the waiting time has passed. */
@@ -175,7 +181,7 @@ export const custodyPolicy = v.strictObject({
   isAdopted: v.boolean(),
   /** The TUF key id of the standby witness's root key (docs/spec/standby.md). */
   standby: v.exactOptional(id),
-  /** The standbys that have taken over. The last is the witness, in place of the one in the fixed policy. */
+  /** The standby witnesses that have taken over. The last one replaces the witness that the fixed policy names. */
   successors: v.exactOptional(v.array(id)),
 });
 
@@ -183,7 +189,7 @@ export const policyChange = v.strictObject({ kind: v.literal('policy'), policy: 
 
 export const BOOT_EVENTS_MAX = 32;
 
-/** All that a host measures before its image. `boot` has the digests that it extends PCR 4 by. */
+/** The TPM measurements that a host takes before it boots its image. `boot` lists the digests for PCR 4. */
 export const firmwareDigests = v.strictObject({ pcr0: id, pcr2: id, boot: v.list(id, 0, BOOT_EVENTS_MAX) });
 
 /** A proposed firmware change for the host of the token that has `sealingKey`. */
@@ -204,11 +210,11 @@ export const spareChange = v.strictObject({
   storage: tokenStorage,
   tokenClass: tokenKind.entries.class,
   waysBack: residualAccess,
-  /** These three are as in `host`. */
+  /** `attestationKey`, `endorsement` and `firmware` describe the spare's host, as in the schema `host`. */
   attestationKey: keyText,
   endorsement: id,
   firmware: id,
-  /** What that firmware runs before the image, if anything. */
+  /** The digests of the programs that the firmware runs before the image, if any. */
   firmwarePrograms: v.exactOptional(v.list(id, 1, BOOT_EVENTS_MAX)),
 });
 

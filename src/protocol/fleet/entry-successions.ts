@@ -8,7 +8,7 @@ import type { Fleet } from './fleet.ts';
 type EntrySuccession = v.Output<typeof successionSchema>;
 type PublishedSuccession = v.Input<typeof successionSchema>;
 
-/** The members of a fleet that these rules read. */
+/** The fields of a fleet's JSON that these rules read. */
 interface Members {
   readonly state: string;
   readonly nodes: readonly { readonly id: Id }[];
@@ -46,7 +46,7 @@ export function forEarlierReleases(succession: PublishedSuccession): PublishedSu
   };
 }
 
-/** Joins the readmitted successors with the other readmitted nodes. */
+/** Returns all readmitted nodes: those in `readmitted`, and those whose replacement token was readmitted. */
 export function readmissionOf({ readmitted, nodes, successions = [] }: Members): Members['readmitted'] {
   const successors = successions.filter((succession) => succession.readmitted !== undefined);
   const since = successors[0]?.readmitted;
@@ -91,5 +91,5 @@ export function pinTokens(fleet: Fleet, { successions = [] }: Pick<Members, 'suc
   }
 }
 
-/** All tokens of a node but its first. */
+/** All HSM tokens of a node except its first: successors, the spare and withdrawn spares. */
 export const laterTokens = ({ tokens, withdrawn = [] }: EntrySuccession) => [...tokens, ...withdrawn];

@@ -1,8 +1,8 @@
 /**
- * The fleet entry: what a client knows of a deployment's fleets before it seals anything. It is one line of
- * JSON, signed as shipped and never serialised again. A pinned file and a leaf of the transparency log hold
+ * The fleet entry lists a deployment's fleets and their public keys, to which clients encrypt shares. It is one
+ * line of JSON, signed as shipped and never serialised again. A pinned file and a leaf of the transparency log hold
  * the same line. Nodes, clients, ceremonies and the witness all read it with this parser. docs/spec/formats.md
- * draws it.
+ * shows its layout.
  *
  *   entry digest = SHA-256( the line's UTF-8 bytes, without a line feed )
  *
@@ -85,16 +85,16 @@ const fleet = v.strictObject({
   rejoinAnswers: v.optional(v.int()),
   /** The code that these nodes may run, and how to rebuild it. */
   measurements: v.pipe(v.array(v.strictObject({ digest: id, rebuild: word })), v.maxLength(16)),
-  /** What was published about how the fleet was made. `digest` is the SHA-256 of the file at `url`. */
+  /** Published records of how the fleet was set up. `digest` is the SHA-256 of the file at `url`. */
   evidence: v.pipe(v.array(v.strictObject({ about: word, digest: id, url: v.url(255) })), v.maxLength(64)),
   /** Nodes that do not sign this entry, each with the digest of the last entry that it signed. */
   absent: v.optional(
     v.pipe(v.array(v.strictObject({ node: id, signed: id })), v.minLength(1), v.maxLength(7)),
   ),
   /**
-   * Nodes that vote again with what their tokens hold, although too few others vouch for them, or although
-   * they were found to be rolled back. `entry` is the number of the entry that began this. It costs each
-   * passcode up to three guesses (docs/spec/protocol.md, "Readmission").
+   * Nodes that may vote again with their current counters, although too few nodes vouch for them or they were
+   * rolled back. `entry` is the number of the entry that began the readmission. A readmission costs each passcode
+   * up to three guesses (docs/spec/protocol.md, "Readmission").
    */
   readmitted: v.optional(
     v.strictObject({ entry: v.int(1), nodes: v.pipe(v.array(id), v.minLength(1), v.maxLength(7)) }),

@@ -15,8 +15,8 @@ import { hash, keyId } from '../statements/signed.ts';
 import { SuccessorKeys } from '../statements/successor-keys.ts';
 
 /**
- * How a token makes the key that opens its shares. seal.ts says what each suite computes. Tokens differ in
- * what they can do, so each node has its own.
+ * The ways in which an HSM token derives the key that unwraps its shares (see seal.ts). Tokens support different
+ * mechanisms, so each node has its own suite.
  */
 export const SEALING_SUITES = ['aes-cbc', 'x963'] as const;
 export type SealingSuite = (typeof SEALING_SUITES)[number];
@@ -27,19 +27,22 @@ export interface FleetNode {
   readonly identityKey: Uint8Array;
   /** 33 bytes, compressed. Clients seal shares to it. */
   readonly sealingKey: Uint8Array;
-  /** By default `aes-cbc`. It is not part of the fleet id: a token may learn another one. */
+  /** By default `aes-cbc`. It is not part of the fleet id: a token may switch to another suite. */
   readonly sealing?: SealingSuite;
 }
 
 export interface Fleet {
   readonly id: Id;
   readonly namespace: string;
-  /** How many votes certify: a majority of the nodes. */
+  /** The number of votes that a certificate needs: a majority of the nodes. */
   readonly quorum: number;
   /** How many shares open a key. Fewer hosts than this learn nothing. */
   readonly threshold: number;
   readonly nodes: readonly FleetNode[];
-  /** Mutable: verifying a statement of a replaced node adds to it. Shallow copies of a fleet share it. */
+  /**
+   * The known keys of replacement tokens. Mutable: verifying a replaced node's statement adds its keys. Shallow
+   * copies of a fleet share this object.
+   */
   readonly successors: SuccessorKeys;
 }
 

@@ -5,8 +5,8 @@
  *
  *   draw = SHA-256( u8 length | "holdfast/v1/home" | 32 account id | 32 fleet id | u8 number of the draw, from 0 )
  *
- * So if one fleet gets more weight, accounts move only to that fleet. client/low-level/find-fleet.ts then
- * finds an account where it began.
+ * So if one fleet gets more weight, accounts move only to that fleet. client/low-level/find-fleet.ts then finds an
+ * existing account in the fleet where it was created.
  */
 
 import { concatBytes, type Id, idToBytes } from '../base/bytes.ts';

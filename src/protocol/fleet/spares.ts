@@ -5,7 +5,7 @@ import type { Signed } from '../statements/signed.ts';
 
 export interface Spare extends Message<'node/spare'> {
   readonly signed: Signed;
-  /** How many spares the member has withdrawn before, if any. Only a succession file says that. */
+  /** How many spares the member has withdrawn before, if any. Set only when read from a succession file. */
   readonly withdrawals?: number;
 }
 

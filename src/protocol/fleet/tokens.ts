@@ -1,6 +1,6 @@
 /**
- * What an entry says of the tokens that its nodes have had, have, and keep as spares (docs/spec/formats.md,
- * "Fleet entry"). A node's own keys in the entry are those of its first token.
+ * Reads from a fleet entry each node's former, active and spare HSM tokens (docs/spec/formats.md, "Fleet entry"). A
+ * node's own keys in the entry are those of its first token.
  */
 import { type Id, toBase64url } from '../base/bytes.ts';
 import { encodeMessage } from '../statements/message.ts';
@@ -37,7 +37,7 @@ export function possibleWithdrawalsOf(fleet: EntryFleet, node: EntryNode): numbe
   return new Set([...withdrawn.map(({ sealingKey }) => sealingKey), ...replaceable].map(toBase64url)).size;
 }
 
-/** All tokens of a fleet, withdrawn ones too, each as its node with that token's keys. */
+/** Lists all tokens of a fleet, including withdrawn ones. Each is a copy of its node with the token's keys. */
 export function namedTokensOf(fleet: EntryFleet): readonly EntryNode[] {
   return fleet.nodes.flatMap((node) =>
     [...tokensOf(fleet, node), ...withdrawnOf(fleet, node)].map((token) => ({
@@ -48,7 +48,7 @@ export function namedTokensOf(fleet: EntryFleet): readonly EntryNode[] {
   );
 }
 
-/** How often the node's token was replaced, which is the active incarnation. */
+/** Returns how often the node's token was replaced. This equals the number (incarnation) of its active token. */
 export function replacementsOf(fleet: Pick<EntryFleet, 'successions'>, node: Pick<EntryNode, 'id'>): number {
   const succession = successionOf(fleet, node);
   return succession ? incarnationInForce(succession) : 0;
@@ -64,10 +64,10 @@ export function isAbsent(fleet: EntryFleet, node: Pick<EntryNode, 'id'>): boolea
     : (fleet.absent ?? []).some((absent) => absent.node === node.id);
 }
 
-/** In `node/takeover`: the successor cannot know which shares an earlier token has. */
+/** The value of `lacking` in `node/takeover` if the successor cannot know which shares an earlier token has. */
 export const LACKING_UNKNOWN = 0xffff_ffff;
 
-/** What an old token signs after its sealing key is destroyed. */
+/** Returns the statement that a replaced token signs after its sealing key is destroyed. */
 export function destroyedStatement(
   fleet: Id,
   signer: Id,

@@ -9,15 +9,13 @@ import { fail } from '../base/errors.ts';
 import type { Schema } from '../base/schema.ts';
 import { describeIssue, examine, type Issue, isUnknownMember } from '../base/schema-parse.ts';
 
-/**
- * Maximum depth of an ignored member. JSON.stringify compares the spelling later, and must not overflow the
- * stack.
- */
+/** Maximum depth of an ignored member, so that the later check for canonical JSON cannot overflow the stack. */
 const LEVELS_MAX = 8;
 
 /**
  * Reads `value`, and deletes the members from it that the schema does not know and that may be ignored.
- * @returns also the paths of the deleted members without list indices, such as `fleets.nodes.colour`
+ * @returns the parsed value, and in `ignored` the paths of the deleted members without list indices, such as
+ *   `fleets.nodes.colour`
  * @throws `malformed` if anything else is wrong, or if such a member is nested too deeply; `unrecognised`
  *   naming a member that may not be ignored
  */

@@ -12,9 +12,9 @@
  * 4 / 2^256: for given B and B' every a has exactly one r, and the node cannot tell which pair is the
  * client's (docs/spec/protocol.md, "Answers prove themselves").
  *
- * The proof keeps B' from being a second guess. Somebody who knows a and r can compute k * B' from Z and K,
- * and so learns nothing from it. It is Okamoto's proof of a representation (CRYPTO '92), made non-interactive
- * by hashing:
+ * The proof prevents a client from hiding a second passcode guess in B'. Somebody who knows a and r can compute k *
+ * B' from Z and K, and so learns nothing from it. It is Okamoto's proof of a representation (CRYPTO '92), made
+ * non-interactive by hashing:
  *
  *   T = s * B + u * G;   c = 16 bytes of SHA-256( "holdfast/v1/checked" || B || B' || T )
  *   z = s + c * a;       y = u + c * r
@@ -78,7 +78,7 @@ export function addCheck(element: Uint8Array, blind: Secret<Uint8Array>): Uint8A
   return concatBytes(element, check, encodeScalar(c), encodeScalar(z), encodeScalar(y));
 }
 
-/** An element that `isProven` has checked: B and B' are points, and B' is no second guess. */
+/** An element that `isProven` has checked: B and B' are points, and B' cannot hide a second passcode guess. */
 export type ProvenElement = Uint8Array & { readonly __proven: true };
 
 /**
@@ -103,7 +103,7 @@ const commitmentIn: CommitmentIn = (checked) => {
   }
 };
 
-/** c, z or y, 32 bytes. */
+/** Extracts one of the proof's scalars, 32 bytes: c (index 0), z (1) or y (2). */
 const numberIn = (checked: Uint8Array, index: 0 | 1 | 2): Uint8Array =>
   checked.subarray(2 * POINT + index * SCALAR).subarray(0, SCALAR);
 

@@ -5,8 +5,8 @@
  *   nodes:  Z = k * B                each with its share of k, inside its token; sharing.ts combines the answers
  *   client: H(passcode, Z / r)       32 bytes, which need both the passcode and Z
  *
- * The verifiable mode is no option: its proof (section 2.2.1) needs arithmetic on k, which PKCS#11 does not
- * offer. checked.ts finds wrong answers instead.
+ * The verifiable mode (VOPRF) cannot be used: its proof (section 2.2.1) needs arithmetic on k, which PKCS#11 does
+ * not offer. checked.ts finds wrong answers instead.
  */
 import '../base/text-encoder.ts';
 import { p256_hasher } from '@noble/curves/nist.js';

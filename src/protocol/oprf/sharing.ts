@@ -44,7 +44,7 @@ export interface Sharing {
   readonly publicShares: readonly Uint8Array[];
 }
 
-/** What the node with this share number answered. */
+/** One node's evaluation of the blinded element, with the number of its share. */
 export interface PartialEvaluation {
   /** 1..7, as in the order of nodes in the fleet's entry. */
   readonly index: number;

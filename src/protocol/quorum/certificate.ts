@@ -29,15 +29,16 @@ export function maxFaulty({ nodes, quorum }: Fleet): number {
 }
 
 /**
- * Returns n-q+1, one more than may lie. Any set of this size has an honest member, and a member of every
- * quorum. So if that many know of nothing newer, no quorum does; and if that many refuse, no quorum accepts.
+ * Returns n-q+1 (n nodes, quorum q): one more than the number of members that may lie. Any set of this size has an
+ * honest member, and a member of every quorum. So if n-q+1 members know of no newer state, no quorum has stored
+ * one. If n-q+1 refuse a request, no quorum accepts it.
  */
 export function weakQuorum(fleet: Fleet): number {
   return maxFaulty(fleet) + 1;
 }
 
 /**
- * Verifies a statement that a member of this fleet signed, with any of its incarnations.
+ * Verifies a statement that a member of this fleet signed, with any of its successive HSM tokens.
  * @throws `malformed`, `wrong-fleet`, `not-signed`
  */
 export function verifyNodeStatement<T extends MessageType>(
@@ -63,7 +64,7 @@ export function verifyNodeStatement<T extends MessageType>(
   return message;
 }
 
-/** Verifies a statement of one certain member. Returns undefined if it fails: the member counts as unreachable. */
+/** Verifies a statement of the member `from`. Returns undefined if it fails: the member counts as unreachable. */
 export function tryVerifyFrom<T extends MessageType>(
   type: T,
   signed: Signed,

@@ -3,8 +3,8 @@
  * own spare (node/copy), and the depositor one statement for all spares (unlock/copies). Every member keeps
  * those of all members, because a site may lose its disk with its token.
  *
- * The signatures only bound what members store. A copy opens nothing outside of its registration, whoever made
- * it.
+ * The signatures serve only to limit how many copies members store. A copy is useless outside its own registration,
+ * whoever made it.
  */
 import { fail } from '../base/errors.ts';
 import { shareIndex } from '../fleet/fleet.ts';
@@ -18,7 +18,7 @@ import { verifyByUnlockKey } from './proofs.ts';
 import type { Member } from './requests.ts';
 
 interface StoredCopy extends Copy {
-  /** The incarnation that opens it. */
+  /** The number (incarnation) of the member's HSM token that can decrypt the copy. */
   readonly recipient: number;
   /** Whether a member signed the copy, not the depositor. Only members test a copy before they sign it. */
   readonly byMember: boolean;
@@ -45,9 +45,9 @@ export function copiesIn(statements: readonly Signed[] = []): readonly StoredCop
 }
 
 /**
- * Chooses what to keep: the depositor's statement, and those of each member's two latest incarnations, which
- * are for its active token and its spare. If a member has two for one incarnation, it keeps the one for the
- * later spare, or else the first.
+ * Selects the copy statements to store: the depositor's statement, and those of each member's two latest
+ * incarnations, which are for its active token and its spare. If a member has two for one incarnation, it keeps the
+ * one for the later spare, or else the first.
  * @throws `malformed`
  */
 export function selectCopies(statements: readonly Signed[]): readonly Signed[] {

@@ -7,8 +7,8 @@ import { decodeMessage } from '../statements/message.ts';
 import type { SlotRecord } from './record.ts';
 
 /**
- * Guesses that remain at each passcode after a readmission, and so the most that it can give an attacker. The
- * owner can mistype twice.
+ * The guesses that remain for each passcode after a readmission (member/readmission.ts). A readmission gives an
+ * attacker at most this many. The owner can mistype twice.
  */
 export const GUESSES_LEFT = 3;
 
@@ -50,11 +50,12 @@ export const ALL_SKIPPED = 2n;
 export const NEW_COUNTERS: Counters = { voted: 0, active: 0, tried: 0, cleared: 0, locked: false, guess: 0n };
 
 /**
- * How far above its own `voted` a member accepts a client's generation (docs/spec/protocol.md, "Choosing numbers").
+ * The most by which a client's generation may exceed a member's `voted` counter (docs/spec/protocol.md, "Choosing
+ * numbers").
  */
 export const GENERATION_STEP = 16;
 
-/** How far above its own number a member accepts a client's attempt number if nobody can guess the secret. */
+/** The most by which a client's attempt number may exceed a member's counter, if the secret is unguessable. */
 const STEP_MAX = 64;
 /** Policies with more guesses than this are for secrets that cannot be guessed. */
 const GUESSABLE_MAX = 0xffff;
@@ -62,8 +63,8 @@ const GUESSABLE_MAX = 0xffff;
 export const isGuessable = (guesses: number): boolean => guesses <= GUESSABLE_MAX;
 
 /**
- * Returns how far above its own number a member accepts a client's attempt number: only the next one if
- * guesses are limited, because each number is a guess that the owner could lose.
+ * Returns the most by which a client's attempt number may exceed a member's counter. That is 1 if guesses are
+ * limited, because each number is a guess that the owner could lose.
  */
 export function maxStep(guesses: number): number {
   return isGuessable(guesses) ? 1 : STEP_MAX;

@@ -13,10 +13,9 @@ import type { NewEvent } from './member/slot-events.ts';
 import type { Evidence, SlotEvent, SlotRecord } from './record.ts';
 
 /**
- * Whether this member votes (member/rollback.ts). `full`: it does. `none`: it has started and does not know
- * yet whether its token was rolled back. Otherwise the token was rolled back, and the member votes only on
- * generations that got their votes after these sequences of the other members: for those its counters are
- * complete.
+ * Whether this member may vote (member/rollback.ts). `full`: without restriction. `none`: it has started and does
+ * not know yet whether its token was rolled back. Otherwise the token was rolled back, and the member votes only on
+ * generations that got their votes after these sequences of the other members: for those its counters are complete.
  */
 export type Membership = 'full' | 'none' | { readonly newSince: ReadonlyMap<Id, bigint> };
 
@@ -29,7 +28,7 @@ export interface SlotState {
   readonly membership: Membership;
   /**
    * Minimum time since this member last counted a guess in this slot, by a clock that nobody can set
-   * (member/guess-delay.ts). A guess from before the process began counts as made when it began.
+   * (member/guess-delay.ts). A guess from before the process started is treated as made at its start.
    */
   readonly sinceCountedMs: number;
   /** True if the token has room for another slot. */
@@ -79,18 +78,21 @@ interface Effects {
   };
   /** Opens this member's share in the token and compares it with its public share. */
   open: { registration: Registration; copies?: readonly Signed[] | undefined; result: boolean };
-  /** Multiplies the element by this member's share in the token. Returns 33 bytes. */
+  /** Multiplies the element by this member's share in the token. Returns two x coordinates, 64 bytes. */
   evaluate: { registration: Registration; element: Uint8Array; result: Uint8Array };
   /** Signs with this member's identity key in the token. */
   sign: { bytes: Uint8Array; result: Uint8Array };
   /** Reads the slot's history from this member's store, newest first. */
   history: { slot: Id; result: readonly SlotEvent[] };
   /**
-   * Returns the highest commit sequence that this member ever saw of another member, or of its starts, which
-   * have their own id (`startsId`).
+   * Returns the highest commit sequence that this member has seen in another member's votes. With the id from
+   * `startsId`, returns the highest one in that member's starts.
    */
   lastSequence: { node: Id; result: bigint };
-  /** Stores the highest sequence of each, with the statement that proves it. Resumes once this is durable. */
+  /**
+   * Stores the highest sequence of each member's votes and starts, with the statement that proves it. Resumes once
+   * this is durable.
+   */
   saveEvidence: { evidence: readonly Evidence[]; result: undefined };
   /** Returns all statements that `saveEvidence` has stored. */
   memory: { result: readonly Signed[] };

@@ -1,7 +1,7 @@
 /**
- * A passcode's generation tells after which readmission it was set (docs/spec/protocol.md, "Passcodes after a
- * readmission"). The depositor signs the generation, so all members read the same from it, and nobody can make an
- * earlier registration look new by collecting votes for it again.
+ * A passcode's generation number encodes its era: the latest readmission before the passcode was set
+ * (docs/spec/protocol.md, "Passcodes after a readmission"). The depositor signs the generation, so all members read
+ * the same from it, and nobody can make an earlier registration look new by collecting votes for it again.
  *
  *   generation = era * 2^20 + serial number
  */
@@ -26,7 +26,7 @@ export const eraOf = (generation: number): number => Math.floor(generation / ERA
  */
 export const serialOf = (generation: number): number => generation % ERA_LENGTH;
 
-/** Moves a generation up to an era, unless it is there or beyond. */
+/** Raises a generation to this era, keeping its serial number. A generation of a later era stays unchanged. */
 export function inEra(generation: number, era: number): number {
   return era > ERA_MAX ? generation : Math.max(generation, era * ERA_LENGTH + serialOf(generation));
 }

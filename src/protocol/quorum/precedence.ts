@@ -1,6 +1,6 @@
 /**
  * Says which of two records of a slot wins (docs/spec/restore.md, "Which record wins"). Nodes, returning nodes and
- * devices all ask here.
+ * devices all use this rule.
  */
 
 import type { Fleet } from '../fleet/fleet.ts';
@@ -32,7 +32,7 @@ export interface Contest {
    * the restore.
    */
   readonly agreed?: readonly Certificate[];
-  /** Set if the owner may rely on the restored key by now. */
+  /** Set once the waiting time after the restore is over, so that the owner may be using the restored key. */
   readonly isHoldOver?: boolean;
 }
 

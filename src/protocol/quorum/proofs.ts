@@ -11,7 +11,7 @@ import { verifyCertificate, verifyNodeStatement } from './certificate.ts';
 import type { Proof, ProvenRegistration } from './record.ts';
 import type { Member } from './requests.ts';
 
-/** What is needed to verify signatures: a member or a client has it. */
+/** The fleet's keys and a signature verifier. Members and clients both provide them. */
 type Verifier = Pick<Member, 'fleet' | 'verify'>;
 
 /**
@@ -92,7 +92,7 @@ interface Lock
 
 /**
  * Verifies a lock's certificate.
- * @throws if the votes are not one
+ * @throws if the votes do not form a valid lock certificate
  */
 export function verifyLock(member: Verifier, votes: readonly Signed[]): Lock {
   const [first] = votes;

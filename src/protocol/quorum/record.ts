@@ -1,6 +1,6 @@
 /**
- * What a member's store keeps of one slot. The member never trusts its store: generation and counters come
- * from the token, and a record counts only if it agrees with them and its signatures verify. After a rollback
+ * The record that a member's store keeps for each slot. The member never trusts its store: generation and counters
+ * come from the token, and a record counts only if it agrees with them and its signatures verify. After a rollback
  * of the disk the member only has to catch up.
  */
 import type { Id } from '../base/bytes.ts';
@@ -74,7 +74,7 @@ export interface Cancelled {
   readonly cancel: Signed;
 }
 
-/** What catch-up sends of a slot. Each part carries its own proof. */
+/** The parts of a slot's record that members exchange to catch up. Each part is signed, so anyone can verify it. */
 export interface Proof {
   readonly activeRegistration?: ProvenRegistration;
   readonly attempt?: Certified;
@@ -104,7 +104,7 @@ export interface Change {
   readonly summary?: Summary;
 }
 
-/** Enough of a proof for another member to see whether it lacks any part. */
+/** A short summary of a proof, from which another member can tell whether it lacks any part. */
 export interface Summary {
   /** The numbers of the certified attempt and of the confirmed one; 0 for none. */
   readonly attempt: number;
@@ -217,12 +217,12 @@ export type EventKind =
   | 'copied';
 
 /**
- * What an announcement asks for. A `deletion` removes a recovery method, as a reset does. A `replacement` sets
- * one, also where none was. A `recovery` asks for the key with the codes of contacts.
+ * The kind of change that an announcement requests. A `deletion` removes a recovery method, as a reset does. A
+ * `replacement` sets one, also where none was. A `recovery` asks for the key with the codes of contacts.
  */
 export type ChangeKind = 'deletion' | 'replacement' | 'recovery';
 
-/** In place of the time of an event that a member learned of later, from another member's proof. */
+/** The time recorded for an event that a member only learned of later, from another member's proof. */
 export const UNKNOWN_TIME = 0;
 
 /** One line of a slot's history, as this member recorded it (member/slot-events.ts). */

@@ -15,8 +15,8 @@ import type { Assertion } from './assertion.ts';
 import type { Cancelled, Confirmed, Moment, ProvenRegistration } from './record.ts';
 
 /**
- * Who sends a request. The access token proves it, and `verifyRequest` checks the request's signature with the key
- * that the access token names.
+ * The sender of a request. The access token proves their identity, and `verifyRequest` checks the request's
+ * signature with the key that the access token names.
  */
 export interface Caller {
   readonly place: SlotAddress;
@@ -38,12 +38,12 @@ export interface SignedRequest {
 
 export type MemberRequest =
   | ({ readonly op: 'status' } & SignedRequest)
-  /** How long it takes until the next guess is counted. */
+  /** Asks how long the next guess must wait. */
   | ({ readonly op: 'wait' } & SignedRequest)
-  /** Which owner keys the account has here, for the members of another fleet. */
+  /** Asks for a signed list of the account's owner keys, to show to the members of another fleet. */
   | ({ readonly op: 'owners' } & SignedRequest)
   /**
-   * `owners`: what members of other fleets say about the owner of an account that begins here
+   * `owners`: for an account that is new in this fleet, other fleets' statements of who owns it there
    * (member/admission.ts). `resetOrder`: statements of the tenant that reset the account (member/tenant-reset.ts).
    */
   | ({
@@ -65,9 +65,12 @@ export type MemberRequest =
       readonly element: Uint8Array;
       readonly votes: readonly Signed[];
     } & SignedRequest)
-  /** The member's nonce for the challenge of the next assertion. */
+  /** Asks for the member's nonce for the next passkey challenge. */
   | ({ readonly op: 'nonce' } & SignedRequest)
-  /** An answer in return for a passkey's assertion. Counts no guess (member/passkey.ts). */
+  /**
+   * Asks the member to evaluate the element, authorised by a passkey's assertion. Counts no guess
+   * (member/passkey.ts).
+   */
   | ({ readonly op: 'assert'; readonly element: Uint8Array; readonly assertion: Assertion } & SignedRequest)
   | {
       readonly op: 'activate';
@@ -114,7 +117,7 @@ export function isRefusal(reply: object): reply is Refusal {
   return 'refused' in reply;
 }
 
-/** What a tenant decides for its accounts. */
+/** The settings that a tenant chooses for its accounts. */
 export interface TenantRules {
   /** The tenant's bounds for how long a registration that the owner did not approve waits. */
   readonly coolingOff: {
@@ -173,7 +176,10 @@ export interface Member extends TenantRules {
    * members know it has recorded (member/readmission.ts). Each is the number of a fleet entry.
    */
   readonly readmission?: { readonly recorded: number; readonly announced: number };
-  /** For a token that a restore names. `passedMs` counts from its first vote (member/restored.ts). */
+  /**
+   * Set if this member's token is one of those that restored a fleet snapshot. `passedMs` counts from its first
+   * vote (member/restored.ts).
+   */
   readonly restore?: (Pick<Restored, 'tokens'> & { readonly passedMs: number }) | undefined;
 }
 

@@ -23,8 +23,7 @@ export function startsId(node: Id): Id {
 }
 
 /**
- * Returns what a statement proves, without checking its signature. Undefined if it proves neither a vote nor
- * a start.
+ * Reads a vote or a start from a statement, without checking its signature. Returns undefined for other statements.
  * @throws `malformed`
  */
 export function decodeEvidence(by: Signed): Evidence | undefined {
@@ -45,7 +44,10 @@ export function decodeEvidence(by: Signed): Evidence | undefined {
   }
 }
 
-/** Returns what these statements prove. Ignores statements that no member of this fleet signed. */
+/**
+ * Verifies these statements, and returns the votes and starts that they prove. Ignores statements that no member of
+ * this fleet signed.
+ */
 export function verifyEvidence(
   { fleet, verify }: Pick<Member, 'fleet' | 'verify'>,
   statements: readonly Signed[],

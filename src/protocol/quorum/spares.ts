@@ -1,6 +1,7 @@
 /**
- * Reads the `node/spare` statements: which token of a member is active, and which is its spare. They need
- * no trusted sender. Whoever withholds one only makes a client seal as it would have done earlier.
+ * Reads the `node/spare` statements: which token of a member is active, and which is its spare. They are signed, so
+ * their sender need not be trusted. Withholding one only makes a client seal its shares to the keys that it knew
+ * before.
  */
 
 import type { Fleet } from '../fleet/fleet.ts';

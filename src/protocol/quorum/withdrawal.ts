@@ -58,7 +58,7 @@ export function applyWithdrawal(fleet: Fleet, withdrawal: Withdrawal, isOutdated
 }
 
 /**
- * Applies the certificates that are new and verify. They need no trusted sender.
+ * Applies the certificates that are new and verify. They are signed, so their sender need not be trusted.
  * @returns `known` itself if none is new
  */
 export function mergeWithdrawals(

@@ -23,7 +23,7 @@ const isSecret = (value: unknown): value is Secret<Key> =>
 export const isKeyOrSecret = (value: unknown): value is KeyOrSecret =>
   typeof value === 'string' || ArrayBuffer.isView(value) || isSecret(value);
 
-/** As `secretOf`, and passes a `Secret` of bytes through. */
+/** Converts a backup key in any accepted form to a `Secret` of bytes. Returns such a `Secret` unchanged. */
 export function asSecret(key: KeyOrSecret): Secret<Uint8Array> {
   if (!isSecret(key)) return secretOf(key);
   const value = key.reveal();

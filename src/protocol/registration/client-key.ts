@@ -43,7 +43,7 @@ export function clientKeyId(publicKey: Uint8Array): Id {
   return thumbprintOf(encodeUncompressed(decodePoint(publicKey)));
 }
 
-/** The same as `clientKeyId`. @param point 65 bytes, uncompressed */
+/** Returns the RFC 7638 thumbprint of an uncompressed key. @param point 65 bytes, uncompressed */
 export function thumbprintOf(point: Uint8Array): Id {
   const { crv, kty, x, y } = jwkOf(point);
   return hash(utf8(JSON.stringify({ crv, kty, x, y })));

@@ -1,7 +1,7 @@
 /**
- * Recovery contacts (docs/spec/protocol.md, "Recovery contacts"). Each keeps a code, from which a key pair
- * follows. The OPRF input of the slot is a random point, shared among the contacts (oprf/sharing.ts). Each
- * share is encrypted to its contact's public key, so the owner can deal a new input without new codes.
+ * Recovery contacts (docs/spec/protocol.md, "Recovery contacts"). Each contact keeps a code, from which a key pair
+ * is derived. The OPRF input of the slot is a random point, shared among the contacts (oprf/sharing.ts). Each share
+ * is encrypted to its contact's public key, so the owner can share a new input without issuing new codes.
  *
  *   credential = 33 ephemeral key | 5 x 50 box | attachment (attachment.ts)
  *   box        = encrypted (u8 needed | 33 share), or random bytes where there is no contact
@@ -33,7 +33,7 @@ const LIST_BYTES = 512;
 const contact = struct({ name: text(NAME_BYTES_MAX), publicKey: point });
 
 export interface ContactList {
-  /** How many must help. */
+  /** How many contacts' codes a recovery needs. */
   readonly needed: number;
   readonly contacts: readonly { readonly name: string; readonly publicKey: Uint8Array }[];
 }
@@ -120,8 +120,10 @@ export function openContactList(
 }
 
 /**
- * Combines the shares that these codes open. Codes of others, and of removed contacts, open none.
- * @returns how many contacts the codes are from, how many must help (at least), and with enough the OPRF input
+ * Combines the shares that these codes open. Codes for other accounts, and codes of removed contacts, decrypt no
+ * share.
+ * @returns how many contacts the codes are from, how many are needed (at least), and the OPRF input if there are
+ *   enough codes
  * @throws `malformed` if a code is mistyped
  */
 export function combineContacts(

@@ -23,7 +23,7 @@ import { domainTag, id, point, struct } from '../statements/field.ts';
 /** RFC 5649, section 4.1: a key of 32 bytes, and 8 bytes of integrity check. */
 export const COPY_BYTES = 40;
 
-/** What a copy is bound to. Keys have 33 bytes. */
+/** The values that a copy is cryptographically bound to. Keys have 33 bytes. */
 export interface CopyBinding {
   readonly node: Id;
   readonly to: Uint8Array;

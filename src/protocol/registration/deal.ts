@@ -1,8 +1,8 @@
 /**
- * Deals the OPRF key of a registration. Every registration has its own key. The client makes it, shares it
- * among the nodes of one fleet, and forgets it. This takes two steps. First `deal` makes the shares, because
- * the registration needs the public shares and the unlock key. Then `sealAll` seals each share, bound to the
- * hash of everything else in the registration.
+ * Splits the OPRF key of a registration into shares ("deals" it). Every registration has its own key. The client
+ * makes it, shares it among the nodes of one fleet, and forgets it. This takes two steps. First `deal` makes the
+ * shares, because the registration needs the public shares and the unlock key. Then `sealAll` seals each share,
+ * bound to the hash of everything else in the registration.
  */
 import { toHex } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
@@ -46,10 +46,10 @@ export function deal(
 
 /**
  * Seals one share for each node, in the order of the nodes.
- * @param suiteOf returns what the token of a node can do (by position, from 0)
+ * @param suiteOf returns the sealing suite of a node's token (by position, from 0)
  * @param contextOf returns the 32-byte context for a node (by position, from 0) and an ephemeral key (33
  * bytes)
- * @param onKey as in `sealShare`, called in the order of the nodes
+ * @param onKey receives each share's key-encryption key, in the order of the nodes
  */
 export function sealAll(
   dealt: DealtKey,

@@ -1,7 +1,7 @@
 /**
- * The part of a registration that lets a device with the backup key deal the registration again without the
- * passcode. It holds the OPRF key and the unlock key, encrypted under the backup key (docs/spec/protocol.md, "Moving
- * without the passcode").
+ * The part of a registration that lets a device with the backup key split the registration's OPRF key into new
+ * shares without the passcode. It holds the OPRF key and the unlock key, encrypted under the backup key
+ * (docs/spec/protocol.md, "Moving without the passcode").
  *
  *   kept   = salt (16) || ChaCha20-Poly1305 (RFC 8439) ciphertext (64) and tag (16)          96 bytes
  *   clear  = OPRF key (32) || scalar of the unlock key (32)

@@ -5,10 +5,10 @@
  *   seed   = HKDF-SHA256 (RFC 5869) of the backup key, no salt, info "holdfast/v1/owner-key", 48 bytes
  *   scalar = seed by FIPS 186-5, A.2.1
  *
- * Every registration of the account names the public key. The owner key approves registrations at once and
- * cancels announced ones. It opens nothing. It is the same in every fleet, so that a newer fleet
- * recognises the owner when an account moves. So nodes of two fleets can link the accounts of one person, but
- * the account id links them anyway.
+ * Every registration of the account names the public key. The owner key approves registrations at once and cancels
+ * announced ones. It decrypts nothing. It is the same in every fleet, so that a newer fleet recognises the owner
+ * when an account moves. So nodes of two fleets can link the accounts of one person, but the account id links them
+ * anyway.
  */
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -25,7 +25,7 @@ const INFO = utf8('holdfast/v1/owner-key');
  * and can open no backup.
  * @param backupKey 64 hex digits, or 32 bytes
  * @returns 32 bytes, for `ownerFrom`
- * @throws `malformed` for a key that is none; a plain `Error` for a `Secret` of another length
+ * @throws `malformed` for an invalid key; a plain `Error` for a `Secret` of another length
  * @example
  * const kept = ownerScalar(key).reveal();
  */

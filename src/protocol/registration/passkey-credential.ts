@@ -21,7 +21,7 @@ const credential = struct({
   name: text(NAME_BYTES_MAX),
 });
 
-/** A passkey, as its registration names it. Its name is the person's own, and every node can read it. */
+/** A passkey, as its registration names it. The user chooses its name, and every node can read that name. */
 export type PasskeyCredential = ReturnType<(typeof credential)['read']>;
 
 /** @throws `malformed`, `too-large` */

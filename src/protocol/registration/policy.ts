@@ -17,8 +17,8 @@ export const PASSCODE_GUESSES_MAX = 10;
 export const UNLIMITED_GUESSES = 0x7fff_ffff;
 const YEAR_SECONDS = 365 * 86_400;
 /**
- * The waiting times of a tenant that sets no others. People choose a wait of up to a month. An announcement expires
- * a month after its wait, which is long enough for a user who is on a long holiday.
+ * The default waiting times of a tenant. People choose a wait of up to a month. An announcement expires a month
+ * after its wait, which is long enough for a user who is on a long holiday.
  */
 export const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400, expirySeconds: 30 * 86_400 };
 
@@ -26,7 +26,7 @@ function within(name: string, got: number, min: number, max: number): void {
   if (got < min || got > max) fail('malformed', `${name}: expected ${min} to ${max}`, { got });
 }
 
-/** What a registration demands of the nodes that keep it. */
+/** The limits that nodes enforce for a registration. */
 export interface Policy {
   /** Number of wrong guesses after which the registration is locked. At most 10 for a passcode. */
   readonly guesses: number;

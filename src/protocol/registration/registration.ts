@@ -288,7 +288,7 @@ function sealedPositions(encoded: Uint8Array): readonly boolean[] {
   return publicShares.map(() => !('hash' in share.read(from)));
 }
 
-/** Reduces all shares but one to their hashes, or all shares without `keep`. The digest stays the same. */
+/** Replaces each share by its hash, except the one at index `keep`, if given. The digest stays the same. */
 export function dropShares(registration: Registration, fleet: Fleet, keep?: number): Registration {
   const shares = registration.shares.map((s, i) => (i === keep ? s : { hash: shareHash(s) }));
   return parseRegistration(encodeRegistration(coreOf(registration), shares), fleet);

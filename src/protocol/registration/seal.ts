@@ -49,12 +49,12 @@ export interface Sealing {
   readonly share: Secret<Uint8Array>;
   /** The node's sealing key from the fleet entry. */
   readonly sealingKey: Point;
-  /** What the node's token can do, from the fleet entry. */
+  /** The key derivation that the node's token supports, from the fleet entry. */
   readonly suite: SealingSuite;
   /** Returns the 32-byte context. It is a function because the context names the ephemeral key (33 bytes). */
   readonly context: (ephemeralKey: Uint8Array) => Uint8Array;
   readonly random: Random;
-  /** Gets the key-encryption key, to copy it for a spare (depositor-copies.ts). */
+  /** Called with the key-encryption key, to copy it for a spare (depositor-copies.ts). */
   readonly onKey?: ((key: Secret<Uint8Array>) => void) | undefined;
 }
 

@@ -24,8 +24,8 @@ export const recoveryMethodId = struct({ kind, name: bytes(32) });
 export type RecoveryMethodId = ReturnType<(typeof recoveryMethodId)['read']>;
 
 /**
- * How many passkeys an account has at most. Each of these slots takes room in every token for good. The
- * slot of a removed passkey is reused.
+ * How many passkeys an account has at most. Each of these slots permanently takes up space in every token. The slot
+ * of a removed passkey is reused.
  */
 export const PASSKEYS_MAX = 8;
 
@@ -57,8 +57,8 @@ export const CONTACTS: RecoveryMethodId = { kind: 'contacts', name: new Uint8Arr
  */
 export const SECRETS: RecoveryMethodId = { kind: 'secrets', name: new Uint8Array() };
 /**
- * The slot with the account's earlier backup keys. It is not among `ALL_METHODS`, and gives no authority: clients
- * that do not know it must be able to delete an account.
+ * The slot with the account's earlier backup keys. It is not among `ALL_METHODS`, and its keys cannot approve or
+ * cancel changes: clients that do not know it must be able to delete an account.
  */
 export const KEY_HISTORY: RecoveryMethodId = { kind: 'key-history', name: new Uint8Array() };
 

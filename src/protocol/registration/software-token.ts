@@ -1,4 +1,4 @@
-/** What a token does with a sealed share (seal.ts), in software. Only the fleet for tests uses it. */
+/** Simulates in software how an HSM token unseals and uses a share (seal.ts). Only the test fleet uses it. */
 import { aeskwp } from '@noble/ciphers/aes.js';
 import { concatBytes } from '../base/bytes.ts';
 import { Secret } from '../base/secret.ts';

@@ -1,7 +1,8 @@
 /**
- * A member keeps its node id for ever. Its tokens are its incarnations 0, 1, 2... Each certifies the next one
- * with a link, and a successor sends all links with each statement. So whoever knows the fleet can verify the
- * statement, and needs no list of replacements that could be stale (docs/spec/formats.md, "Chains").
+ * A member keeps its node id for ever. Its successive HSM tokens are numbered 0, 1, 2..., and are called its
+ * incarnations. Each certifies the next one with a link, and a successor sends all links with each statement. So
+ * whoever knows the fleet can verify the statement, and needs no list of replacements that could be stale
+ * (docs/spec/formats.md, "Chains").
  *
  *   link k = 33 identity key of incarnation k | 64 signature of incarnation k-1 over node/successor
  *   chain  = link 1 | ... | link k
@@ -26,7 +27,7 @@ export const WITHDRAWALS_MAX = 3;
 /** The top byte of a commit sequence is the incarnation of its token. */
 export const INCARNATION_SHIFT = 56n;
 
-/** Which incarnation signed a statement, if it verifies. */
+/** Returns the incarnation that signed a statement, from the length of its chain. It does not verify the chain. */
 export function incarnationOf({ chain }: { readonly chain?: Uint8Array | undefined }): number {
   return (chain?.length ?? 0) / LINK_BYTES;
 }
@@ -36,7 +37,7 @@ export function withChain({ bytes, signature }: Signed, chain: Uint8Array | unde
   return { bytes, signature, ...(chain !== undefined && chain.length > 0 && { chain }) };
 }
 
-/** What the previous incarnation signs for a link. */
+/** Returns the statement that a token signs to certify its successor's identity key. */
 export function linkStatement(fleet: Id, node: Id, incarnation: number, identityKey: Uint8Array): Uint8Array {
   return encodeMessage('node/successor', { fleet, signer: node, incarnation, identityKey });
 }

@@ -1,6 +1,6 @@
 /**
- * All signed statements: what each says, who signs it, and its bytes. docs/spec/formats.md draws them, and the
- * golden files in test/protocol/statements/golden pin them.
+ * All signed statements: what each says, who signs it, and its bytes. docs/spec/formats.md shows their layouts, and
+ * the golden files in test/protocol/statements/golden pin them.
  *
  *   u8 length | "holdfast/v1/<role>/<type>" | u16 suite | 32 fleet id | 32 signer | the type's own fields
  *
@@ -33,7 +33,7 @@ import {
 /** P-256, SHA-256, RFC 9497 OPRF(P-256, SHA-256), AES-KWP. */
 export const SUITE = 1;
 
-/** What a client can ask for. The client key signs it. Never reorder. */
+/** The operations that a client can request. Their indices are part of signed requests, so never reorder them. */
 export const operation = choice(
   'status',
   'register',
@@ -81,18 +81,14 @@ const shapes = {
    */
   'node/refusal': { ...slotHead, attempt: u32, element: id, nonce, tried: u32, cleared: u32 },
   /**
-   * The member counts a guess under this number only after `waitMs` from now (0: at once). For the nonce of
-   * one request.
+   * The member counts a guess under this number only after `waitMs` from now (0: at once). `nonce` is the
+   * request's.
    */
   'node/wait': { ...slotHead, attempt: u32, nonce, waitMs: u32 },
-  /**
-   * The member's own nonce for the challenge of the next assertion by a passkey, for the nonce of one
-   * request.
-   */
+  /** `own` is the member's nonce for the next passkey challenge. `nonce` is the request's. */
   'node/nonce': { account: id, nonce, own: nonce },
   /**
-   * The member's counters of a slot, for the nonce of one request. `voting` is false while the member does
-   * not vote.
+   * The member's counters of a slot. `nonce` is the request's. `voting` is false while the member does not vote.
    */
   'node/status': {
     ...slotHead,
@@ -121,14 +117,14 @@ const shapes = {
   /** All guesses are used up at this member, and it accepts no more confirmations of this generation. */
   'node/lock-statement': { ...slotHead, cleared: u32, tried: u32, sequence: u64 },
   /**
-   * A member says hello after its start. `found` is the last sequence of its token that others vouched for,
-   * `started` is the sequence it continues with, and `readmitted` is the number of the latest fleet entry
-   * that readmits members.
+   * A member sends this to its peers after it starts, to check for a rollback. `found` is the last sequence of its
+   * token that others vouched for, `started` is the sequence it continues with, and `readmitted` is the number of
+   * the latest fleet entry that readmits members.
    */
   'node/hello': { nonce, found: u64, started: u64, readmitted: u32, measurement: id },
   /**
-   * Answer to a hello. `vouches` says that what the answering member remembers of all members is complete.
-   * `sequence` is its own, now.
+   * Answer to a hello. `vouches` says that the answering member's rollback evidence is complete. `sequence` is that
+   * member's current commit sequence.
    */
   'node/hello-answer': { subject: id, nonce, vouches: flag, sequence: u64 },
   /**
@@ -150,9 +146,9 @@ const shapes = {
   /** SHA-256 of the JSON text of the account's recent events, as this member recorded them. */
   'node/events': { account: id, nonce, events: id },
   /**
-   * The owner keys that decide about the slot's account at this member; none if nothing is active there.
-   * Members of other fleets read this before an account begins there. It names its time (seconds since 1970)
-   * and no nonce, because the requester would choose the nonce.
+   * The owner keys that decide about the slot's account at this member; none if nothing is active there. Members of
+   * other fleets read this before they create the account. It names its time (seconds since 1970) and no nonce,
+   * because the requester would choose the nonce.
    */
   'node/owners': { slot: id, owners: list(point), time: u64 },
   /**
@@ -181,7 +177,10 @@ const shapes = {
     spareIdentityKey: point,
     spareSealingKey: point,
   },
-  /** A successor in TPM custody votes, and lacks this many shares that an earlier token of its node had. */
+  /**
+   * A replacement token in TPM custody has begun to vote. `lacking` counts the earlier tokens' shares that it
+   * lacks.
+   */
   'node/takeover': { incarnation: u32, lacking: u32 },
   /**
    * The member's part of a snapshot (codec/fleet-snapshot.ts), begun at `time` (seconds since 1970). `first`
@@ -205,7 +204,8 @@ const shapes = {
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */
   'node/copy': copy,
   /**
-   * Like `node/copy`, after the member has withdrawn `withdrawals` spares. It displaces the copies for those.
+   * Like `node/copy`, after the member has withdrawn `withdrawals` spares. It replaces the copies for the withdrawn
+   * spares.
    */
   'node/recopy': { ...copy, withdrawals: u32 },
   /**
@@ -222,8 +222,8 @@ const shapes = {
   },
   /**
    * Two people of the tenant reset an account: its registrations count for nothing once the tenant's longest
-   * waiting time is over. It must be announced before `until` (seconds since 1970). It serves only
-   * registrations that `owner` approves, a key of the owner's device. Each of the two signs with their own
+   * waiting time is over. It must be announced before `until` (seconds since 1970). It applies only to
+   * registrations approved by `owner`, which is a key of the owner's device. Each of the two signs with their own
    * key.
    */
   'tenant/free': { slot: id, owner: point, until: u64 },

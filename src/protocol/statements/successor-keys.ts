@@ -1,6 +1,7 @@
 /**
- * What a verifier has learned about the later tokens of one fleet's nodes: from fleet entries, succession files,
- * withdrawals and the chains that it has verified (chain.ts). It is the only mutable part of a `Fleet`.
+ * The keys of the spare and replacement tokens of one fleet's nodes, as a verifier has learned them from fleet
+ * entries, succession files, withdrawals and the chains that it has verified (chain.ts). It is the only mutable
+ * part of a `Fleet`.
  *
  * An honest token certifies another successor only after a quorum has withdrawn its spare (quorum/withdrawal.ts).
  * So a chain that departs from these keys is refused, however long it is. Otherwise somebody with a retired
@@ -76,9 +77,9 @@ export class SuccessorKeys {
   }
 
   /**
-   * Sets the keys of a node's later tokens, from a fleet entry or a succession file. They replace other keys
-   * that were only seen. A source from before a withdrawal does not bring that spare back.
-   * @param inForce by default the last key is a spare's
+   * Sets the keys of a node's later tokens, from a fleet entry or a succession file. They override keys that were
+   * only learned from chains. A withdrawn spare stays withdrawn, even if an older source lists it.
+   * @param inForce the active incarnation. By default it is the last but one, because the last key is the spare's.
    */
   pin(node: Id, listed: readonly Uint8Array[], inForce: number = listed.length - 1): void {
     const keys = listed.filter((key, i) => i < inForce || !this.isWithdrawn(node, i + 1, key));

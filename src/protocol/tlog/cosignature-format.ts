@@ -33,7 +33,10 @@ const TIME_BYTES = 8;
 /** FIPS 204, table 2. */
 const ML_DSA_44_SIGNATURE_BYTES = 2420;
 
-/** What verifies signatures under vkeys and root keys. A client passes its own, so that a page loads less. */
+/**
+ * The functions that verify signatures of log keys, cosigner keys and root keys. A client passes its own, so that a
+ * page loads less.
+ */
 export interface Algorithms {
   readonly ed25519: VerifyBytes;
   readonly mlDsa44: VerifyBytes;
@@ -120,7 +123,7 @@ function cosignedAt(
   return isGood ? seconds : undefined;
 }
 
-/** As `cosignatureTime` of cosignature.ts, with the caller's algorithms. */
+/** Returns when `vkey` cosigned the checkpoint, like `cosignatureTime`, but with the caller's algorithms. */
 export function cosignatureTimeWith(note: Note, vkey: Vkey, algorithms: Algorithms): number | undefined {
   if (vkey.type === NOTE_KEY)
     return fail('malformed', 'a key of type 0x01 does not cosign', { name: vkey.name });

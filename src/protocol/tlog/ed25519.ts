@@ -10,7 +10,7 @@
 import { holdsEquation } from './ed25519-equation.ts';
 import { isWellFormed } from './ed25519-points.ts';
 
-/** Whether `signature` is one of `message` under `key`. */
+/** Whether `signature` is a valid signature of `message` under `key`. */
 export type VerifyBytes = (key: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
 
 let equation: VerifyBytes = holdsEquation;

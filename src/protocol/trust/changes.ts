@@ -69,7 +69,7 @@ export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
 export const headPrefix = (nonce: Id, change: Id): string =>
   `holdfast/head/v1\nnonce ${nonce}\nchange ${change}\n`;
 
-/** The files of an image's folder from which `holdfast appliance build` makes it again. */
+/** The files from which `holdfast appliance build` can reproduce an image. */
 export const IMAGE_SOURCES = ['image.json', 'packages.lock', 'release.tar'] as const;
 
 /** Returns the `about` label of one of the `IMAGE_SOURCES` in an entry's evidence. */
@@ -89,8 +89,8 @@ export function isNextPolicy(before: CustodyPolicy, next: CustodyPolicy): boolea
 }
 
 /**
- * Returns the policy after this standby has become the witness. Hosts adopt it without the gate, so the
- * version stays the same.
+ * Returns the policy after this standby has become the witness. Hosts adopt it without the usual approval and
+ * waiting time, so the version stays the same.
  */
 export function withSuccessor(policy: CustodyPolicy, successor: Id): CustodyPolicy {
   const { standby, successors = [], ...rest } = policy;

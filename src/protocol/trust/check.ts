@@ -72,7 +72,7 @@ export interface Passed<T> {
   readonly value: T;
   readonly message: string;
   readonly evidence?: Evidence;
-  /** The check holds, but there is something to know. */
+  /** Set if the check passed, but its message is a warning. */
   readonly warning?: true;
 }
 
@@ -90,7 +90,7 @@ export class Checklist {
   }
 
   /**
-   * Runs one check with the values of earlier ones. Skips it if one of them has none.
+   * Runs one check with the values of earlier ones. Skips it if one of those checks produced no value.
    * @param body throws a HoldfastError if the check does not hold; its message becomes the check's
    */
   check<const N extends readonly unknown[], T>(

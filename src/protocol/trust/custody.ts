@@ -1,4 +1,4 @@
-/** What it takes for a fleet to be in TPM custody (docs/spec/transparency.md, "Custody"). */
+/** The conditions under which a fleet counts as being in TPM custody (docs/spec/transparency.md, "Custody"). */
 import type { Id } from '../base/bytes.ts';
 import { custodyOf, type EntryFleet, type EntryNode } from '../fleet/entry.ts';
 import { successionOf, tokensOf, withdrawnOf } from '../fleet/tokens.ts';
@@ -46,8 +46,8 @@ export function checkCustody(
 }
 
 /**
- * How often a host lets its token vote again after the token may have forgotten votes: at most `times` in
- * `days` days of running.
+ * Limits how often a host lets its token resume voting after it may have forgotten votes: at most `times` times in
+ * `days` days of uptime.
  */
 export const ALLOWANCES = {
   'unclean starts': { times: 6, days: 30 },

@@ -18,8 +18,8 @@ import { isSignedByNode, parseSignedEntry, type SignedEntry, signingFleets } fro
 import { checkSpread, describeSpread } from './spread.ts';
 
 /**
- * What the client is about to do: seal new shares, or open those of the fleet that its backup names. Without
- * a fleet it registers with the first active one.
+ * The purpose of the verification: to register a key, or to recover one from the fleet that a backup names. If
+ * `fleet` is omitted, the client registers with the first active fleet.
  */
 export type Purpose =
   { readonly kind: 'register'; readonly fleet?: Id } | { readonly kind: 'recover'; readonly fleet: Id };
@@ -144,7 +144,10 @@ export function checkFleet(
   };
 }
 
-/** @param root undefined if the roots were refused: only what every root demands is checked then */
+/**
+ * @param root undefined if the roots were refused: then the weaker rule `regions` applies, which every root
+ *   requires
+ */
 export function checkFleetSpread(fleet: EntryFleet, root: Root | undefined): Passed<true> {
   const violation = checkSpread(fleet, root?.spread ?? 'regions');
   if (violation !== undefined) failCheck(violation.message, { ...violation.evidence, fleet: fleet.fleet.id });

@@ -1,6 +1,7 @@
 /**
- * Divides PCR 4 between firmware and image (docs/spec/formats.md, "Quote"). Firmwares measure different things there
- * before they start the image, and an image must have one measurement on all of them.
+ * Splits the measurements in the TPM's PCR 4 into the firmware's and the image's (docs/spec/formats.md, "Quote").
+ * Firmwares measure different things there before they start the image, and an image must have one measurement on
+ * all of them.
  */
 import { concatBytes, type Id, idToBytes, NO_ID, utf8 } from '../base/bytes.ts';
 import type * as v from '../base/schema.ts';

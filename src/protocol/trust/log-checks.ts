@@ -68,8 +68,8 @@ export const cosignersToRegister = (root: Root, minCosigners: number): number =>
   Math.max(minCosigners, root.cosignerThreshold ?? 0);
 
 /**
- * @returns the times of different cosigners, the latest first, but those from the future last. Otherwise one
- *   cosigner could date its cosignature ahead, and nobody could register although enough others have cosigned.
+ * @returns each cosigner's timestamp, newest first, with future timestamps sorted last. Otherwise one cosigner
+ *   could block all registrations by post-dating its cosignature, even though enough others have cosigned.
  */
 export function checkCosigners(
   { checkpoint }: Included,
@@ -139,8 +139,9 @@ export function checkLogConsistency(
  * Checks that every needed party has cosigned recently, and that the entry is the last leaf of what they cosigned.
  * Without the first check, a node could serve long-replaced keys with their old proof for ever. Without the second,
  * it could serve them with a fresh proof, because an old entry stays in the log.
- * @param toRegister the times that a registration needs, if there are enough. The evidence of a passed check is about
- *   these, also in a recovery, because monitoring computes from it when registrations end.
+ * @param toRegister the timestamps of the cosignatures that a registration needs, if there are enough. A passed
+ *   check reports their age even in a recovery, because monitoring uses it to predict when registrations will be
+ *   refused.
  */
 export function checkFreshness(
   { checkpoint, newer }: Included,

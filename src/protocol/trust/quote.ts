@@ -1,6 +1,6 @@
 /**
  * Checks a TPM 2.0 quote of an appliance (docs/spec/formats.md, "Quote"). The TPM signs what was booted, and the
- * digest of a statement by the appliance's agent. So the statement is true if the image is a good one.
+ * digest of a statement by the appliance's agent. So the statement can be trusted if the booted image is trusted.
  */
 import {
   concatBytes,
@@ -72,7 +72,10 @@ const gateState = v.object({
   login: v.optional(v.object({ changes: v.int(0), since: v.isoTime() })),
 });
 
-/** Who may log in at a host. `digest` covers all settings of its tenants, and the files that they name. */
+/**
+ * The user login settings of a host's tenants. `digest` covers all settings of its tenants, and the files that they
+ * name.
+ */
 const loginSettings = v.object({
   digest: id,
   tenants: v.array(
@@ -91,15 +94,20 @@ const loginSettings = v.object({
 });
 export type LoginSettings = v.Output<typeof loginSettings>;
 
-/** What an agent says of the token whose PIN its TPM keeps (appliance/agent/custody-driver.ts). */
+/** An appliance's report on the HSM token whose PIN its TPM keeps (appliance/agent/custody-driver.ts). */
 export const heldToken = v.object({
   storage: tokenStorage,
   waysBack: residualAccess,
   /** Whether people had the PIN before. */
   isHandedOver: v.boolean(),
-  /** Whether the running image made the whole state, and no change has passed its gate. */
+  /**
+   * Whether the running image created the whole state, and has accepted no change to it through the approval gate.
+   */
   isOwn: v.boolean(),
-  /** Once the token belongs to a fleet. `terms` is the digest of its fixed policy, and the keys are in base64url. */
+  /**
+   * Set once the token belongs to a fleet. `terms` is the digest of its fixed policy, and the keys are in
+   * base64url.
+   */
   bound: v.optional(
     v.object({ terms: id, waitSeconds: v.int(0), identityKey: v.string(), sealingKey: v.string() }),
   ),
@@ -109,7 +117,7 @@ export const heldToken = v.object({
    */
   unverifiedStarts: v.int(0),
   unverifiedAt: v.array(v.isoTime()),
-  /** Hosts of release 0.4 have none. */
+  /** The state of the gate, which checks that changes were approved and have waited. Absent in release 0.4. */
   gate: v.optional(gateState),
 });
 export type HeldToken = v.Output<typeof heldToken>;

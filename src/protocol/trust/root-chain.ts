@@ -1,9 +1,9 @@
 /**
- * Finds the current root, starting from the pinned one (TUF specification 1.0, section 5.3). The next root
- * must have the next version, and must be signed by a threshold of the previous root's keys *and* of its own.
- * root.ts explains why that takes both the operator and the witness. If one side is lost for good, an app
- * with another pinned root is the way out: a pinned root takes precedence over what the client saw, unless
- * that is newer.
+ * Finds the current root, starting from the pinned one (TUF specification 1.0, section 5.3). The next root must
+ * have the next version, and must be signed by a threshold of the previous root's keys *and* of its own. root.ts
+ * explains why that takes both the operator and the witness. If either party's keys are permanently lost, the app
+ * must ship with a new pinned root. A pinned root takes precedence over the root that the client last saw, unless
+ * the seen root is newer.
  *
  * verdict.ts, the witness and the operator use this. Roots are made in src/operator/ceremony.
  */

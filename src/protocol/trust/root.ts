@@ -4,8 +4,9 @@
  * root. root-chain.ts decides whether it is active.
  *
  * Refused are: other encodings of the same JSON, key ids that do not fit their keys, a key in two places, a
- * threshold that one side can reach alone, and roles that contradict `holdfast`. Unknown members of TUF are
- * ignored, as TUF demands, and the signatures cover them. An unknown member of `holdfast` refuses the root.
+ * threshold that the operator or the witness can reach alone, and roles that contradict `holdfast`. Unknown members
+ * of TUF are ignored, as TUF demands, and the signatures cover them. An unknown member of `holdfast` refuses the
+ * root.
  */
 
 import { hexToBytes } from '@noble/hashes/utils.js';
@@ -105,7 +106,7 @@ export interface Root {
   readonly cosigners: readonly Vkey[];
   /** How many cosigners a registration needs: a majority. Without it, the client's policy alone decides. */
   readonly cosignerThreshold?: number;
-  /** Where cosigners show auditors the checkpoint that they cosigned last: their monitoring prefixes. */
+  /** The cosigners' monitoring URL prefixes, where auditors can fetch the checkpoint that each cosigned last. */
   readonly cosignerUrls?: readonly { readonly name: string; readonly url: string }[];
   /** Whether the operator runs the log, and so has the witness's keys too. */
   readonly operatorRunsLog?: true;
@@ -229,7 +230,7 @@ function checkRules(root: Root, signed: Signed): void {
     new Set(both).size !== both.length
   )
     fail('malformed', 'root.json: the two sides are not exactly the keys of the role root');
-  // Neither side can replace the other's keys alone. This is why there are two sides.
+  // The threshold must need both the operator and the witness, so that neither can replace the other's keys alone.
   if (threshold <= Math.max(sides.operator.length, sides.witness.length) || threshold > keys.size)
     fail(
       'malformed',

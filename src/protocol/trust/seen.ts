@@ -1,6 +1,6 @@
 /**
- * What a client has seen: the newest entry, tree and root. Nobody may show it an older state later. (Attack:
- * replay an old view after a key was replaced.) Two clients that compare what they have seen detect a log
+ * The newest fleet entry, log tree and root that a client has seen. The client later refuses any older state.
+ * (Attack: replay an old view after a key was replaced.) Two clients that compare what they have seen detect a log
  * that shows each a different view.
  *
  * Clients store the JSON of `formatSeen`. It is not secret. Somebody who changes it can only make a client
@@ -31,7 +31,7 @@ const schema = v.strictObject({
   roots: v.string(),
 });
 
-/** What somebody has seen of a log. */
+/** A view of a log: the newest entry, tree and root that a client has seen. */
 export type Seen = Readonly<v.Output<typeof schema>>;
 
 /** Returns the view of the log that a verified bundle gives. */

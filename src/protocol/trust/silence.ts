@@ -1,4 +1,4 @@
-/** What cosigners state when a witness's heartbeat stops (docs/spec/standby.md, "Silence"). */
+/** The statements that cosigners sign when a witness's heartbeat stops (docs/spec/standby.md, "Silence"). */
 import type { Id } from '../base/bytes.ts';
 import { tryVerify } from '../statements/signed.ts';
 import { cosignatureTime } from '../tlog/cosignature.ts';
@@ -21,7 +21,10 @@ export interface Silence {
 /** `replaced`: the cosigner has also permanently stopped cosigning for that witness. */
 export type SilenceState = 'silent' | 'replaced';
 
-/** The silence after which the standby of this root may take over. @throws `missing` */
+/**
+ * Returns the claim that cosigners must attest before this root's standby witness may take over.
+ * @throws `missing`
+ */
 export function silenceFor(root: Root): Silence {
   const standby = requireStandbyWitness(root);
   return {

@@ -17,7 +17,7 @@ export const standbyWitnessSchema = v.strictObject({
   /** The vkeys that take the place of the root's `log` and `witness`. */
   log: v.text(400),
   witness: v.text(400),
-  /** How many of the root's cosigners must attest a silence, and of what length. */
+  /** How many of the root's cosigners must attest that the witness sent no heartbeat for `silenceSeconds`. */
   threshold: v.int(1, 32),
   silenceSeconds: v.int(1),
 });

@@ -60,7 +60,7 @@ export interface VerifyBundleOptions {
   readonly policy: BundlePolicy;
   /** The current time, in milliseconds since 1970. */
   readonly nowMs: number;
-  /** What the keys are for. Some checks are only needed to register. */
+  /** Whether the keys will be used to register or to recover. Some checks are only needed to register. */
   readonly purpose: Purpose;
   /** What this client has seen before: `seenAfter` of its last trusted bundle. */
   readonly seen?: Seen | undefined;
@@ -70,7 +70,7 @@ export interface VerifyBundleOptions {
   readonly verify: Verify;
 }
 
-/** The verified keys and what belongs to them. */
+/** The verified fleet keys, with the bundle, entry and root that they came from. */
 export interface Trusted {
   readonly bundle: Bundle;
   /** The active fleet entry. */

@@ -1,8 +1,8 @@
 /**
- * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
- * cancellation and deletion. The client's protocol machines are today's; this file translates where the formats
- * differ. The client loads it when a node shows a registration of that version. Nobody can make a client
- * fall back to it in a newer fleet, because that registration needs the votes of a quorum.
+ * Lets the current client migrate away from a fleet that still runs release 0.1. It supports status, recovery,
+ * cancellation and deletion. The client runs its current state machines, and this file translates where the formats
+ * differ. The client loads it when a node shows a registration of that version. Nobody can make a client fall back
+ * to it in a newer fleet, because that registration needs the votes of a quorum.
  */
 
 import type { Id } from '../base/bytes.ts';

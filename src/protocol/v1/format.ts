@@ -1,10 +1,7 @@
-/**
- * Recognises format version 1, that of release 0.1. Only this file of the folder is in a page's first
- * load.
- */
+/** Recognises format version 1, that of release 0.1. A web page loads the rest of this folder only on demand. */
 import { startsWith, utf8 } from '../base/bytes.ts';
 
-/** What the core of a registration begins with: 24 is the length of the text. */
+/** The prefix of a version 1 registration's core. The first byte, 24, is the length of the string after it. */
 export const CORE_TAG = utf8('\x18holdfast/v1/registration');
 
 /** @param registration encoded: u16 length | core | shares */

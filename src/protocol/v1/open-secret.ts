@@ -37,7 +37,7 @@ export async function openAnswers(
     : { sure: false, liars: [] };
 }
 
-/** @returns the best supported first */
+/** @returns the distinct OPRF results, sorted by how many answers agree with each, the most first */
 function candidatesOf(answers: readonly Answer[], threshold: number): readonly Candidate[] {
   const found = new Map<string, Candidate>();
   for (const subset of subsets(answers, threshold)) {

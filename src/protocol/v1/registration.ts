@@ -51,7 +51,8 @@ const core = struct({
 const EMPTY = new Uint8Array();
 
 /**
- * Checks no bounds: the nodes did before they voted, and the caller verifies their votes.
+ * Parses a version 1 registration. It checks no bounds, because the nodes did so before they voted, and the caller
+ * verifies their votes.
  * @returns a registration whose owner key is empty
  * @throws `malformed`, `wrong-fleet`
  */

@@ -3,7 +3,7 @@ import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { decodeAs } from './decode.ts';
 
 /**
- * Decodes UTF-8, or the UTF-16 that a byte order mark announces. All lines end with a line feed alone.
+ * Decodes UTF-8, or the UTF-16 that a byte order mark announces. Normalises line endings to LF.
  * @param name the subject of error messages, such as "the file"
  * @throws `malformed`, which says to save the file as UTF-8
  */

@@ -43,11 +43,11 @@ export function withoutInvisible(text: string): string {
   return text.replace(INVISIBLE, '$1');
 }
 
-/** Ends all lines with a line feed alone. */
+/** Normalises line endings to LF. */
 export const withLineFeeds = (text: string): string => text.replace(/\r{1,2}\n|\r/g, '\n');
 
 /**
- * Decodes the text of a file, drops its byte order mark, and ends all lines with a line feed alone.
+ * Decodes the text of a file, drops its byte order mark, and normalises line endings to LF.
  * @param name the subject of error messages, such as "the file"
  * @throws `malformed`, which never quotes the text
  */
@@ -66,8 +66,8 @@ export function decodeAs(encoding: string, bytes: Uint8Array, name: string): str
 
 /**
  * Returns the lines of a secret that are not blank, without invisible marks.
- * @throws `malformed`, also if the first one lost a character before it came here, as in a terminal that is
- * not UTF-8
+ * @throws `malformed` if there is no such line, or if the first has a replacement character (U+FFFD), as from a
+ *   terminal that is not set to UTF-8
  */
 export function secretLines(text: string, name: string): readonly [string, ...string[]] {
   const [first = fail('malformed', `${name} is empty`), ...rest] = nonBlankLines(text).map(withoutInvisible);

@@ -1,7 +1,7 @@
 /**
- * Shows digests as words, so that people can read them aloud: 24 words of BIP 39's English list for the 32
- * bytes and a checksum of 8 bits. The words of this list differ in their first four letters, so people notice
- * misheard ones. They do not belong to any wallet.
+ * Shows digests as words, so that people can read them aloud: 24 words of BIP 39's English list for the 32 bytes
+ * and a checksum of 8 bits. The words of this list differ in their first four letters, so people notice misheard
+ * ones. The result looks like a wallet's seed phrase, but is not one.
  */
 import { entropyToMnemonic } from '@scure/bip39';
 import { wordlist } from '@scure/bip39/wordlists/english.js';

@@ -52,10 +52,10 @@ export function parseJsonFile(text: string, file: string): unknown {
 }
 
 /**
- * Restores JSON that is signed or hashed as one line, such as a root or a fleet entry, after it was indented
- * or wrapped. The members keep their order and spelling, so the parser of the format still checks its
- * canonical form. A final line feed stays, because devices store what they have seen under the digest of this
- * text.
+ * Restores JSON that is signed or hashed as one line, such as a root or a fleet entry, after it was indented or
+ * wrapped. The members keep their order and spelling, so the parser of the format still checks its canonical form.
+ * A final line feed stays, because devices use the digest of this text as the storage key for the state that they
+ * have seen.
  * @throws `configuration` naming the file
  */
 export function jsonLineOf(text: string, file: string): string {
@@ -64,5 +64,5 @@ export function jsonLineOf(text: string, file: string): string {
   return text.endsWith('\n') ? `${line}\n` : line;
 }
 
-/** The text of a JSON file that people may read. */
+/** Formats a value as indented JSON with a final line feed, for files that people read. */
 export const jsonText = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;

@@ -24,7 +24,7 @@ export function withLatinDigits(text: string): string {
 const HOMOGLYPHS = 'АВЕКМНОРСТУХІЈЅΑΒΕΖΗΙΚΜΝΟΡΤΥΧİ×';
 const LATIN = 'ABEKMHOPCTYXIJSABEZHIKMNOPTYXIX';
 
-/** Spells text in the capitals and digits of Crockford's Base32, with "-" for every dash. Other characters stay. */
+/** Normalises input to the capitals and digits of Crockford's Base32, and dashes to "-". Keeps other characters. */
 export function asSymbols(typed: string): string {
   return withLatinDigits(typed.normalize('NFKC').toUpperCase())
     .replace(/[\p{DI}\p{Cf}]/gu, '')

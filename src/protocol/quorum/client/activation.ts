@@ -1,8 +1,7 @@
 /**
- * Activates a registration that has the votes of a quorum, as a compare-and-swap if the caller has said what
- * it replaces (docs/spec/protocol.md, "Compare-and-swap"). The slot is checked before and after the
- * activation. A writer that the second check misses got its votes later, so its own first check finds this
- * registration.
+ * Activates a registration that has the votes of a quorum, as a compare-and-swap if the caller names the version to
+ * replace (docs/spec/protocol.md, "Compare-and-swap"). The slot is checked before and after the activation. A
+ * writer that the second check misses got its votes later, so its own first check finds this registration.
  */
 
 import { fail } from '../../base/errors.ts';
@@ -43,20 +42,21 @@ export type Deposited =
   /** Another device has written the slot. If `mayBeInForce` is set, this registration may still be active. */
   | { readonly kind: 'superseded'; readonly generation: number; readonly mayBeInForce?: true }
   /**
-   * The registration is announced, and the owner can cancel it for `secondsLeft`. Call again after that,
-   * which sends the same registration. With `onHold`, nothing is announced or saved: the owner key approves
-   * no change during that time.
+   * The registration is announced, and the owner can cancel it for `secondsLeft`. Call again after that, which
+   * sends the same registration. With `onHold`, nothing is announced or saved: nodes accept no approval by the
+   * owner key during that time.
    */
   | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
   | ({ readonly kind: 'refused' } & Refusals)
   /** The registration is saved, and the next call finishes it. With `mayBeInForce`, its activation was sent. */
   | ({ readonly kind: 'unfinished'; readonly mayBeInForce?: true } & Refusals);
 
-/** What must hold for a registration to be activated. Otherwise the result is `superseded`. */
+/** The conditions for activating a registration. Otherwise the result is `superseded`. */
 export interface Conditions {
   /**
-   * What the caller saw in the slot. Then the deposit is done only if it overwrites no other that was reported as
-   * done, and none that is under way can overwrite it unseen. It is saved with the deposit.
+   * The slot version that the caller saw. If set, the deposit succeeds only if it overwrites no other deposit that
+   * was reported as successful, and no concurrent deposit can overwrite it unnoticed. The version is saved with the
+   * pending deposit.
    */
   readonly replaces?: SlotVersion | undefined;
   /** Like `replaces`, but names the generation that the caller saw. It is not saved. */
@@ -74,7 +74,7 @@ export function* giveUp({ reports }: SlotStatus): ClientMachine<Deposited> {
   return { kind: 'superseded', generation: Math.max(...reports.map(({ generation }) => generation)) };
 }
 
-/** @param before the reports from before the votes */
+/** @param before the nodes' statuses, read before the votes were collected */
 export function* activateIfUnchanged(
   client: Client,
   pending: PendingDeposit,

@@ -32,7 +32,7 @@ export function* send({ call, nonce }: SignedCall): ClientMachine<FreshReply> {
   return { ...(yield* perform('call', { call })), nonce };
 }
 
-/** A verified statement. `as`: its signed bytes, to show to others. */
+/** A verified statement. `as` is its signed form, which can be forwarded as proof. */
 export type Verified<T extends MessageType> = Message<T> & { readonly as: Signed };
 
 /**
@@ -54,10 +54,10 @@ export function verifiedStatements<T extends MessageType>(
 }
 
 /**
- * Runs a machine, and returns undefined if it fails with an error of the fleet. The caller has a result
- * already that must not be lost because the nodes no longer answer or the access token has expired. (Argon2id can
- * take longer on a slow phone than an access token is valid. A person who does not learn that the passcode was wrong
- * would make the same guess again.)
+ * Runs a state machine, and returns undefined if it throws a HoldfastError other than `alarm`. Use it when the
+ * caller already has a result, which must survive an outage or an expired access token. (Argon2id can take longer
+ * on a slow phone than an access token is valid. A person who does not learn that the passcode was wrong would make
+ * the same guess again.)
  */
 export function* ifAnswered<T>(machine: ClientMachine<T>): ClientMachine<T | undefined> {
   try {

@@ -1,12 +1,11 @@
 /**
- * Cancels an announced registration in a slot of the account, with the owner key. The cancellation (an
- * "objection") is final once q nodes have recorded it: the others are too few to accept the registration, and
- * they learn of it by catch-up. Only the owner key itself can overrule it.
+ * Cancels an announced registration in a slot of the account, with the owner key. The cancellation (an "objection")
+ * is final once q nodes have recorded it: the remaining nodes are too few to accept the registration, and they
+ * learn of it by catch-up. Only the owner key itself can overrule it.
  *
- * The client takes the result from the nodes' signed feeds, not from the coordinator's reply, which nobody
- * signed. (Attack: a coordinator drops the objection and says that all nodes took it. The owner believes it,
- * and the registration comes into force.) If a coordinator drops the feeds as well, the client goes on with
- * the next node.
+ * The client takes the result from the nodes' signed feeds, not from the coordinator's reply, which nobody signed.
+ * (Attack: a coordinator drops the objection and says that all nodes took it. The owner believes it, and the
+ * registration becomes active.) If a coordinator drops the feeds as well, the client goes on with the next node.
  */
 import type { Id } from '../../base/bytes.ts';
 import { assert } from '../../base/errors.ts';

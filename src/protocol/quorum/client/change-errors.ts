@@ -1,4 +1,6 @@
-/** The errors of a change that a caller acts on. Each repeats its members in `evidence`, for applications. */
+/**
+ * Error classes that callers handle when an account change fails. Each copies its fields into `evidence` for apps.
+ */
 import { type Code, type Evidence, fail, HoldfastError } from '../../base/errors.ts';
 
 /** The change may have reached the nodes, although its call failed. */
@@ -16,7 +18,7 @@ export function failInDoubt(error: unknown, advice?: string): never {
 
 interface Wait {
   readonly secondsLeft: number;
-  /** Set if nothing is announced, as after a restore. */
+  /** Set if the change was not announced, and must just be retried later, as after a fleet restore. */
   readonly onHold?: true;
 }
 
@@ -33,7 +35,7 @@ export class TooEarly extends HoldfastError {
 /** Throws the error that nodes have sent. */
 export function failAsReported(code: Code, message: string, evidence: Evidence = {}): never {
   const { secondsLeft } = evidence;
-  // With `request-expired`, the number describes the device's clock, and is no wait.
+  // With `request-expired`, the number describes the device's clock, and is not a waiting time.
   if (code === 'request-expired' || typeof secondsLeft !== 'number') fail(code, message, evidence);
   throw new TooEarly(code, message, { ...evidence, secondsLeft });
 }

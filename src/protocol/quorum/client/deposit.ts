@@ -64,7 +64,9 @@ export interface Permission extends Conditions {
    * (member/tenant-reset.ts).
    */
   readonly resetOrder?: readonly Signed[] | undefined;
-  /** Sends no approval, so that the registration is announced although nodes would obey one of these keys. */
+  /**
+   * Omits the owner key's approval, so that the registration is announced and waits even if a key could approve it.
+   */
   readonly withoutApproval?: boolean;
 }
 
@@ -93,7 +95,7 @@ export function* deposit(
   }
   if (pending?.votes !== undefined) {
     const finished = yield* finishActivation(client, pending);
-    // A caller that has seen what superseded the saved deposit goes on with its own.
+    // If the saved deposit was superseded and the caller passed `replaces`, continue with the caller's new deposit.
     if (finished.kind !== 'superseded' || finished.mayBeInForce || replaces === undefined || !mayDeal)
       return finished;
     pending = undefined;
@@ -205,9 +207,9 @@ function* requestVotes(
 }
 
 /**
- * Tells whether a pending deposit is to be dropped, because somebody opened the active registration and
- * overrules it. Only one that was never activated, or is not newer than the active one, is dropped. This
- * refills no guesses that the successful recovery did not refill already.
+ * Tells whether to drop a pending deposit, because the caller has since opened an active registration. The deposit
+ * is dropped only if it was never activated, or is not newer than that registration. This refills no guesses that
+ * the successful recovery did not refill already.
  */
 function isOverruled(
   client: Client,
@@ -274,9 +276,9 @@ function classifyRefusals(client: Client, refused: CallResult['refused']): 'renu
 }
 
 /**
- * Tells whether more nodes than may lie say that the owner cancelled the registration, or that the account
- * belongs to somebody in another fleet. Then the registration must be dropped: it would block a deposit with
- * the owner's own key.
+ * Tells whether more than `maxFaulty` nodes say that the owner cancelled the registration, or that the account
+ * belongs to somebody in another fleet. Then the registration must be dropped: it would block a deposit with the
+ * owner's own key.
  */
 function isFinal({ fleet }: Client, refused: CallResult['refused']): boolean {
   const refusalsWith = (code: Refusal['refused']) =>
@@ -287,8 +289,8 @@ function isFinal({ fleet }: Client, refused: CallResult['refused']): boolean {
 // Finds out to which keys a deposit seals its shares, once tokens have spares or were replaced.
 
 /**
- * Returns the spares that came with a status. Asks through further nodes while a successor reports whose
- * sealing key is not known: its coordinator has just lost its files, or withholds the statement.
+ * Returns the spares that came with a status. If a status is from a replacement token whose sealing key is unknown,
+ * tries other coordinators: the current one has just lost its files, or withholds the key's statement.
  */
 export function* fetchSpares(client: Client, status: SlotStatus): ClientMachine<Spares> {
   const { fleet, verify } = client;

@@ -1,6 +1,6 @@
 /**
- * The effects of the client's machines: cryptography, a durable record of unfinished work, and one call to the
- * fleet at a time. The same machines run in browsers, in Node.js and in the simulator.
+ * The effects (I/O requests) that the client's state machines yield: cryptography, a durable record of unfinished
+ * work, and one call to the fleet at a time. The same machines run in browsers, in Node.js and in the simulator.
  */
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
@@ -27,7 +27,7 @@ export interface Client {
   readonly verify: Verify;
 }
 
-/** What the right passcode opens. */
+/** The secret and the keys that the right passcode decrypts. */
 export interface Opened {
   /** Signs with the registration's unlock key. */
   readonly sign: Sign;
@@ -78,7 +78,7 @@ export interface PendingDeposit {
   readonly copies?: readonly Signed[];
   readonly note?: string;
   /**
-   * What the caller saw in the slot. The deposit replaces only that version. Releases up to 0.7 did not save
+   * The slot version that the caller saw. The deposit replaces only that version. Releases up to 0.7 did not save
    * it.
    */
   readonly replaces?: SlotVersion;
@@ -90,7 +90,8 @@ export interface PendingDeposit {
    */
   readonly votes?: readonly Signed[];
   /**
-   * True if `deposit` has reported that the registration is active. It is kept only for nodes that were down.
+   * True if `deposit` has reported that the registration is active. The deposit is then kept only to resend it to
+   * nodes that were down.
    */
   readonly told?: true;
 }
@@ -105,7 +106,7 @@ export interface PendingAttempt {
   readonly blind: Uint8Array;
 }
 
-/** What must survive a crash of the client. It is saved before the client acts on it. */
+/** The client's unfinished operations. Each is saved before it is sent, so that it survives a crash. */
 export interface PendingOperations {
   readonly deposit?: PendingDeposit;
   readonly attempt?: PendingAttempt;
@@ -118,12 +119,13 @@ export interface PendingOperations {
    */
   readonly withdrawals?: readonly (readonly Signed[])[];
   /**
-   * What a `Vault` began in a slot, and has not reported as done. Set only in a separate record for each
-   * slot.
+   * The operation that a `Vault` started in a slot, and has not yet reported as finished. Set only in a separate
+   * record for each slot.
    */
   readonly begun?: Begun;
   /**
-   * What this device found after HSM tokens were replaced. Set only in a separate record for each account.
+   * The result of comparing this device's records with the fleet's after HSM tokens were replaced. Set only in a
+   * separate record for each account.
    */
   readonly reconciled?: Reconciled;
   /** The time from which this device can finish a reset. Set only in a separate record for each account. */
@@ -146,7 +148,7 @@ export interface Reconciled {
 export interface Conflict {
   /** The id of the slot. */
   readonly slot: Id;
-  /** What was set, replaced or removed. */
+  /** The kind of slot that was set, replaced or removed. */
   readonly kind: RecoveryMethodId['kind'];
   /** `missing`: the fleet has an earlier state, and the device keeps trying. `replaced`: another change took its place. */
   readonly state: 'missing' | 'replaced';
@@ -162,7 +164,7 @@ export interface UnreportedOwner {
 }
 
 export interface Begun {
-  /** The generation that was active before. Missing if nothing is begun. */
+  /** The generation that was active when the operation started. Missing if none has started. */
   readonly before?: number;
   readonly owners?: readonly UnreportedOwner[];
   /** The OPRF blind of a recovery by contacts that is still in its waiting time. */
@@ -213,7 +215,7 @@ export interface Feed {
   readonly events: readonly AccountEvent[];
 }
 
-/** What a coordinator returns for a call. Nothing in it is verified yet, unless a field says so. */
+/** The coordinating node's response to a call. Nothing in it is verified yet, unless a field says so. */
 export interface CallResult extends Replies {
   /** For a status: the active registration at the coordinator, with its proof. */
   readonly activeRegistration?: ProvenRegistration;
@@ -221,13 +223,13 @@ export interface CallResult extends Replies {
    * For a status, instead of `activeRegistration`: a registration of format version 1, which the driver has verified.
    */
   readonly version1?: Registration;
-  /** For a status: the lock's certificate of that registration, if the node has one. */
+  /** For a status: the lock certificate of the active registration, if the node has one. */
   readonly lock?: readonly Signed[];
-  /** For a status: the copies of that registration for spares. */
+  /** For a status: the active registration's share copies for spare tokens. */
   readonly copies?: readonly Signed[];
   /** For a status: the coordinator's `node/restored`. */
   readonly restored?: Signed;
-  /** For the status of a passcode: its `node/imported`. */
+  /** For the status of a passcode: the coordinator's `node/imported` statement. */
   readonly imported?: Signed;
   /** For a status: the `node/spare` statements that the coordinator knows. */
   readonly spares?: readonly Signed[];

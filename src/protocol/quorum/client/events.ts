@@ -26,19 +26,19 @@ export interface SeenEvent extends Pick<AccountEvent, 'slot' | 'kind' | 'generat
     readonly node: Id;
     readonly firstTimeMs: number;
     readonly timeMs: number;
-    /** What the announcement asks for, if this node tells. */
+    /** The kind of change that was announced, if this node reports it. */
     readonly change?: ChangeKind;
-    /** When the announcement's wait ends at the earliest, or has ended, if this node tells. */
+    /** When the announcement's wait ends at the earliest, or has ended, if this node reports it. */
     readonly readyTimeMs?: number;
     /** The announcement has expired at this node. If it is sent again, its wait begins anew there. */
     readonly isExpired?: true;
   }[];
   /**
-   * True if more nodes report the event than may lie. If false, the event can still be real: only the nodes
-   * that took part in a guess record it.
+   * True if so many nodes report the event that at least one of them is honest. If false, the event can still be
+   * real: only the nodes that took part in a guess record it.
    */
   readonly certain: boolean;
-  /** For an announcement: what it asks for, if more nodes say so than may lie. */
+  /** For an announcement: the kind of change, if so many nodes agree on it that at least one is honest. */
   readonly change?: ChangeKind;
   /**
    * For an announcement: it has expired, and cannot get a quorum without a new wait, even if lying nodes vote
@@ -103,9 +103,7 @@ export function mergeFeeds(fleet: Client['fleet'], feeds: readonly Feed[]): Seen
     .sort((a, b) => timeOf(b) - timeOf(a) || b.generation - a.generation || b.attempt - a.attempt);
 }
 
-/**
- * Returns a count that is at most what an honest node counted, if more nodes report the event than may lie.
- */
+/** Returns the event's count. If more than `faultyMax` nodes report it, liars cannot inflate the result. */
 function countOf(byNode: readonly AccountEvent[], faultyMax: number): number {
   const counts = byNode.map(({ count }) => count).sort((a, b) => b - a);
   return counts[Math.min(faultyMax, counts.length - 1)] ?? 1;
@@ -130,8 +128,9 @@ function seenBy(byNode: ReadonlyMap<Id, AccountEvent>, faultyMax: number): SeenE
 }
 
 /**
- * Returns what lying nodes cannot have made up about an announcement. Any node that did not answer may still hold it,
- * and any liar may vote for it. (Attack: a node calls a deletion a recovery, or calls it expired and then votes.)
+ * Returns an announcement's kind of change and whether it has expired, as far as lying nodes cannot have invented
+ * them. It assumes that unreachable nodes still hold the announcement, and that liars vote for it. (Attack: a node
+ * calls a deletion a recovery, or calls it expired and then votes.)
  */
 function agreedOn(
   fleet: Client['fleet'],

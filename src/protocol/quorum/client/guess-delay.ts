@@ -12,7 +12,7 @@ import { credibleMax } from './status.ts';
 
 type Wait = Message<'node/wait'>;
 
-/** Returns the time to wait in milliseconds. 0 if not more members report one than may lie. */
+/** Returns the time to wait in milliseconds. It is 0 unless more than `maxFaulty` members report a delay. */
 export function credibleDelayMs({ fleet }: Client, waits: readonly Wait[]): number {
   const reported = waits.map((wait) => wait.waitMs);
   return credibleMax(reported, fleet);

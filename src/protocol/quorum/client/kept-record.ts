@@ -55,8 +55,8 @@ export function hasFurtherCopies(fleet: Fleet, kept: KeptRecord, status: SlotSta
 }
 
 /**
- * Adds the shares and the valid copies that a status shows. (Attack: a coordinator shows fewer, or false ones, so
- * that the device cannot bring the record back.)
+ * Adds a status's sealed shares, and its valid copies for spares, to the device's copy of the record. (Attack: a
+ * coordinator shows fewer, or false ones, so that the device cannot bring the record back.)
  * @returns undefined if there are none to add
  */
 export function completeKept(client: Client, kept: KeptRecord, status: SlotStatus): KeptRecord | undefined {

@@ -1,7 +1,7 @@
 /**
- * Asks the members of this fleet which owner keys the account has here. The client shows their signed answers
- * to the members of another fleet, in which the account is to begin (member/admission.ts). Those believe an
- * answer that more members give than may lie.
+ * Asks the members of this fleet which owner keys the account has here. The client shows their signed answers to
+ * the members of another fleet, in which the account is to be created (member/admission.ts). That fleet accepts an
+ * answer if more than `maxFaulty` members agree on it.
  */
 
 import { slotId } from '../../registration/slot.ts';

@@ -40,9 +40,9 @@ export type RecoveredByPasskey =
   | ({ readonly kind: 'unfinished' } & Refusals);
 
 /**
- * Fetches the nodes' nonces for the challenge. While some are missing, it tries at least n-q+1 coordinators,
- * so that one of them is honest. (Attack: the coordinator leaves out honest nodes, and nothing answers the
- * passkey, however often the person touches it.)
+ * Fetches the nodes' nonces for the challenge. While some are missing, it tries at least n-q+1 coordinators, so
+ * that one of them is honest. (Attack: the coordinator leaves out honest nodes, and the recovery fails, however
+ * often the person touches it.)
  * @param client of any recovery method of the account
  * @throws `no-quorum` if fewer than t nodes answer
  */
@@ -70,7 +70,7 @@ export function* fetchNonces(client: Client): ClientMachine<Assertion['nonces']>
 /**
  * Sends the assertion and opens the secret with the answers.
  * @param client of the passkey's own slot
- * @throws `passkey-refused` if more nodes refuse the assertion than may lie
+ * @throws `passkey-refused` if more than `maxFaulty` nodes refuse the assertion
  */
 export function* recoverWithAssertion(
   client: Client,

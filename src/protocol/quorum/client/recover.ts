@@ -74,9 +74,9 @@ export type Recovered =
   /** A lock certificate proves that the guesses are permanently used up. */
   | { readonly kind: 'locked' }
   /**
-   * All guesses are used, but the last one may have been right: another device may be confirming it. This
-   * guess was not made. `waitMs`: time until the nodes decide, or 0 if they should have decided already.
-   * `awaits`: set if they cannot decide, because `missing` nodes `of` the fleet do not answer or vote.
+   * All guesses are used, but the last one may have been right: another device may be confirming it. This guess was
+   * not made. `waitMs`: time until the nodes decide, or 0 if they should have decided already. `awaits`: set if
+   * they cannot decide, because too many nodes do not answer or vote.
    */
   | { readonly kind: 'last-guess'; readonly waitMs: number; readonly awaits?: MissingNodes }
   | { readonly kind: 'nothing' }
@@ -95,7 +95,7 @@ export interface Shortcuts {
   readonly current?: SlotStatus | undefined;
   /** Leaves it to the caller to send the saved confirmation, unless this is the last guess. */
   readonly confirmLater?: boolean | undefined;
-  /** Gets each status that is read, so that the caller need not ask for it again. */
+  /** Called with each status that is read, so that the caller need not ask for it again. */
   readonly onStatus?: (status: SlotStatus) => void;
 }
 
@@ -169,8 +169,8 @@ export function* recover(
 }
 
 /**
- * Sends the guess with a status that was read earlier. That status may be outdated, so anything but t answers
- * returns undefined. The attempt then stays saved, and the next round continues it with a new status.
+ * Sends the guess with a status that was read earlier. That status may be outdated, so this returns undefined
+ * unless at least t nodes answer. The attempt then stays saved, and the next round continues it with a new status.
  */
 function* guessAtOnce(
   client: Client,
@@ -225,8 +225,8 @@ function* beginAttempt(
 }
 
 /**
- * Sends an attempt with the statuses of members that have counted the previous number: the other members
- * follow them (member/next-number.ts).
+ * Sends an attempt with the statuses of members that have counted the previous number: with this proof, members
+ * that are behind accept the new number (member/next-number.ts).
  */
 function* sendAttempt(
   { slot, generation, digest }: Registration,
@@ -270,7 +270,10 @@ export function verifiedAnswers(
   }));
 }
 
-/** Returns what members signed with their refusals of this attempt: it is too soon, or the number is used. */
+/**
+ * Returns the members' signed refusals of this attempt: `waits` if it is too soon, `refusals` if its number is
+ * used.
+ */
 function signedRefusals(
   client: Client,
   { slot, generation, digest }: Registration,

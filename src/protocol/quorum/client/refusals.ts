@@ -10,13 +10,13 @@ import type { CallResult, Client } from './effects.ts';
 /** How long a request of a client is valid. */
 export const REQUEST_LIFETIME_SECONDS = 120;
 
-/**
- * Why too few nodes did what the client asked for. Nodes do not sign this, so it is only for people to read.
- */
+/** The reasons why too few nodes accepted a request. Nodes do not sign this, so it is only for people to read. */
 export interface Refusals {
   /** What each node that refused said. */
   readonly refusals: CallResult['refused'];
-  /** The reason that more nodes give than may lie, in words for the person. Absent if there is none. */
+  /**
+   * The reason that so many nodes give that at least one is honest, with a message for the user. Absent if none.
+   */
   readonly agreed?: { readonly code: Code; readonly message: string; readonly evidence: Evidence };
 }
 
@@ -120,7 +120,7 @@ export function failWithCause(result: Refusals, state: string): never {
   return fail('no-quorum', state, refusals.length === 0 ? {} : { refused: codesOf(refusals).join(', ') });
 }
 
-/** The reasons for refusals, each once. An unknown reason of a later release has its own name. */
+/** Returns the distinct error codes of the refusals. For an unknown code of a later release, it adds that code. */
 function codesOf(refusals: CallResult['refused']): readonly string[] {
   const names = refusals.map(({ refusal: { refused, evidence } }) => {
     if (evidence?.['starting']) return 'starting';

@@ -1,4 +1,7 @@
-/** Sends again what was saved and not yet acknowledged. Every operation of the client begins with this. */
+/**
+ * Resends saved confirmations and activations that nodes have not yet acknowledged. Every operation of the client
+ * begins with this.
+ */
 
 import { decodeMessage } from '../../statements/message.ts';
 import { maxFaulty } from '../certificate.ts';
@@ -52,8 +55,8 @@ export function* pushConfirmation(client: Client): ClientMachine<boolean> {
 }
 
 /**
- * Tells whether the confirmation has become pointless: more members than may lie signed a later generation,
- * or a lock's certificate exists.
+ * Tells whether the confirmation has become pointless: more than `maxFaulty` members signed a later generation, or
+ * the registration has a lock certificate.
  */
 function* isObsolete(client: Client, generation: number): ClientMachine<boolean> {
   const { reports, registration, locked } = yield* fetchStatus(client);

@@ -1,4 +1,7 @@
-/** Finds out whether the fleet was restored from a snapshot, and of which time (docs/spec/restore.md, "The notice"). */
+/**
+ * Finds out whether the fleet was restored from a snapshot, and when that snapshot was taken (docs/spec/restore.md,
+ * "The notice").
+ */
 import type { Id } from '../../base/bytes.ts';
 import { tryVerify } from '../../statements/signed.ts';
 import { verifyNodeStatement, weakQuorum } from '../certificate.ts';
@@ -9,7 +12,7 @@ import { type CallResult, type Client, type ClientMachine, switchCoordinator } f
 
 export interface Restore {
   readonly tokens: readonly SiteToken[];
-  /** Nodes that survived have seen no snapshot, so they know neither this nor `votes`. */
+  /** When the snapshot was taken. Nodes that survived never saw it, so they know neither this time nor `votes`. */
   readonly takenMs: number | undefined;
   readonly votes: SnapshotVotes | undefined;
 }
@@ -34,8 +37,8 @@ export function readRestored(
 }
 
 /**
- * Asks through further nodes until more of them state the restore than may lie. (Attack: a coordinator invents one,
- * and the owner spends guesses on earlier passcodes.)
+ * Tries other coordinators until more than `maxFaulty` nodes have confirmed the restore. (Attack: a coordinator
+ * invents one, and the owner spends guesses on earlier passcodes.)
  */
 export function* confirmRestore(client: Client, first: Claim): ClientMachine<Restore | undefined> {
   const claims = new Map([[first.signer, first]]);
@@ -55,7 +58,7 @@ export function* confirmRestore(client: Client, first: Claim): ClientMachine<Res
   };
 }
 
-/** @returns the value on which all agree that know one */
+/** @returns the common value of all defined entries; undefined if they differ */
 function unanimous<T extends number | SnapshotVotes>(values: readonly (T | undefined)[]): T | undefined {
   const known = values.filter((value) => value !== undefined);
   return new Set(known.map(String)).size === 1 ? known[0] : undefined;

@@ -1,8 +1,8 @@
-/** Names what a slot holds, for a compare-and-swap (docs/spec/protocol.md, "Compare-and-swap"). */
+/** Determines a slot's current version, for a compare-and-swap (docs/spec/protocol.md, "Compare-and-swap"). */
 import { type Client, type ClientMachine, type SlotVersion, switchCoordinator } from './effects.ts';
 import { fetchStatus, isAtMost, type SlotStatus } from './status.ts';
 
-/** @returns undefined unless a quorum signs that nothing later is active, as when the coordinator lags */
+/** @returns undefined if no quorum confirms that the registration is the latest, as when the coordinator lags */
 export function versionOf(client: Pick<Client, 'fleet'>, status: SlotStatus): SlotVersion | undefined {
   const { registration, lost } = status;
   if (isAtMost(client, status, 'generation', registration?.generation ?? 0))

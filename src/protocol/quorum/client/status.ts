@@ -26,7 +26,7 @@ export interface SlotStatus {
   readonly reports: readonly Status[];
   /** The active registration, proven by the votes of a quorum and the depositor's activation. */
   readonly registration?: Registration;
-  /** Its proof, as the coordinator showed it. */
+  /** The proof of `registration`, as the coordinator sent it. */
   readonly proof?: ProvenRegistration;
   /**
    * Set if the nodes that answer have lost the record of the generation that is active in their HSM tokens,
@@ -76,9 +76,9 @@ export function nextNumber(reports: readonly number[], fleet: Fleet): number {
 }
 
 /**
- * Returns the next number, where members accept numbers up to `step` above their own: one above every report,
- * but no higher than q members accept. (Attack: votes are spread until no number is acceptable to q members.)
- * A lying node can make the result too large by at most one step.
+ * Chooses the next number if members accept numbers up to `step` above their own. The result is one above the
+ * highest report, capped at the highest number that q members accept. (Attack: votes are spread until no number is
+ * acceptable to q members.) A lying node can make the result too large by at most one step.
  */
 export function nextWithin(step: number, reports: readonly number[], fleet: Fleet): number {
   const [highest = 0] = descending(reports);
@@ -101,7 +101,7 @@ function descending(reports: readonly number[]): readonly number[] {
 }
 
 /**
- * Reads the state of the slot, through as many nodes as it takes.
+ * Reads the state of the slot, and tries other coordinators if necessary.
  * @throws `no-quorum` if too few nodes answer; another code if the nodes agree why they refuse
  */
 export function* fetchStatus(
@@ -150,15 +150,15 @@ export function* fetchStatus(
 }
 
 /**
- * Reads the state like `fetchStatus`, but may lack the reports beyond a quorum that agrees. Use it only to look for
- * changes, together with the events. A guess or a write chooses its numbers from all reports.
+ * Reads the state like `fetchStatus`, but may stop as soon as a quorum reports the same state. Use it only to look
+ * for changes, together with the events. A guess or a write chooses its numbers from all reports.
  */
 export function fetchQuorumStatus(client: Client): ClientMachine<SlotStatus> {
   return fetchStatus(client, FROM_QUORUM);
 }
 
 /**
- * Tells whether the slot's record is lost: more members than may lie sign that they lack it, and no member
+ * Tells whether the slot's record is lost: more than `maxFaulty` members sign that they lack it, and no member
  * reports the shown registration as the active one. If one did, the others would catch up from it.
  */
 function isLost(client: Client, { registration, reports }: SlotStatus): boolean {
@@ -218,8 +218,8 @@ function isLocked(
 ): boolean {
   const certified = lock && tryVerify(() => verifyLock(client, lock));
   if (certified === undefined || !matches(certified, { slot, generation, digest })) return false;
-  // Distrust the certificate if more members than may lie know of a later success. It then combines a liar's
-  // statement with an honest one that was later given up.
+  // Distrust the certificate if more than `maxFaulty` members know of a later success. It then combines a liar's
+  // lock statement with one from an honest member that has since accepted the success.
   const later = reports.filter(
     (report) => matches(report, { generation, digest }) && report.cleared > certified.cleared,
   );

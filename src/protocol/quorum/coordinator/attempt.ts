@@ -49,7 +49,8 @@ export function* coordinateAttempt(
     !isEarlierEpoch(decodeMessage('node/attempt-vote', signed.bytes).sequence, latest.get(from) ?? 0n);
   const isBehind = (reply: Reply) => lacksRecord(reply) || hasNotCounted(reply, attempt - 1);
 
-  // First round: the members count the guess. More votes than a quorum are of no use, so do not linger.
+  // First round: the members count the guess. More votes than a quorum are of no use, so do not wait for further
+  // replies.
   const quorum = { enough: fleet.quorum, counts: isUsable, slot, isBehind };
   const voted = yield* gather(members, request, { ...timeouts, lingerMs: 0 }, quorum);
   const votes = voted.said.filter(({ node, signed }) => isUsable(signed, node)).slice(0, fleet.quorum);

@@ -1,7 +1,7 @@
 /**
- * The effects of a coordinator, and its one pattern, scatter and gather: it sends a request to many members
- * at once and takes their replies in any order, until it has enough or the time is up. Any node can be the
- * coordinator. A dishonest one can only make the operation fail.
+ * The effects of a coordinator, and its scatter-gather loop. A coordinator sends a request to many members at once
+ * and takes their replies in any order, until it has enough or the time is up. Any node can be the coordinator. A
+ * dishonest one can only make the operation fail.
  */
 import type { Id } from '../../base/bytes.ts';
 import type { Signed } from '../../statements/signed.ts';
@@ -24,7 +24,8 @@ interface Effects {
   /** Waits for the next reply. Gives none if `untilMs` comes first. */
   next: { untilMs: number; result: { readonly arrival: Arrival | undefined; readonly now: number } };
   /**
-   * Fetches the other members' proofs of a slot and learns them. Returns how many members answered in time.
+   * Fetches the other members' proofs of a slot, and applies them locally. Returns how many members answered in
+   * time.
    */
   pullProofs: { slot: Id; untilMs: number; result: number };
   /** Returns the time, in milliseconds since 1970. */
@@ -69,8 +70,8 @@ export interface GatherOptions {
   /** Number of statements that suffice. */
   readonly enough: number;
   /**
-   * Tells whether a statement is an answer. (Attack: a member that quickly sends nonsense cuts off slower,
-   * honest ones.)
+   * Tells whether a statement is a valid answer that counts towards `enough`. (Attack: a member that quickly sends
+   * nonsense cuts off slower, honest ones.)
    */
   counts(signed: Signed, from: Id): boolean;
   /** The slot whose proof is sent to members that are behind. Undefined to send none. */
@@ -88,8 +89,8 @@ export interface FirstChoice {
   readonly members: readonly Id[];
   readonly lateMs: number;
   /**
-   * Tells whether these statements make all others needless. If those of the first members do not, the others
-   * are asked too.
+   * Tells whether these statements settle the request. If the first members' statements do not, the remaining
+   * members are asked too.
    */
   isConclusive?(statements: ReadonlyMap<Id, Signed>): boolean;
 }

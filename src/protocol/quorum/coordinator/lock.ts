@@ -1,10 +1,10 @@
 /**
  * Obtains a lock certificate for a slot whose guesses are used up at this member (member/lock.ts).
  *
- * First it fetches the others' proofs of the slot. Any confirmation that q members acknowledged is known to
- * at least one of n-q+1 others, even if this member's token was rolled back and forgot it. Each member that
- * is asked for a statement does the same. Then it collects the statements: q with equal
- * counters are a certificate.
+ * First it fetches the other members' proofs of the slot. Any confirmation that q members acknowledged is known to
+ * at least one of n-q+1 others, even if this member's token was rolled back and forgot it. Each member that is
+ * asked for a statement does the same. Then the coordinator collects the lock statements: q statements with equal
+ * counters form a certificate.
  */
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';

@@ -1,10 +1,11 @@
 /**
  * Sends routine status requests, which are most of a fleet's load, to only a quorum of the members at first.
  *
- * A coordinator stops early only if a quorum signs the same state. A client believes the (n-q+1)-th largest report of
- * a counter, and q equal reports decide that value whatever the other n-q members would say. A quorum also overlaps
- * the one that has committed a change, so it agrees on an earlier state only if all members of the overlap lie. The
- * account's events show that change then: they always come from all members.
+ * A coordinator stops early only if a quorum signs the same state. A client believes the (n-q+1)-th largest report
+ * of a counter, and q equal reports decide that value whatever the other n-q members would say. The answering
+ * quorum also overlaps any quorum that committed a change, so it reports an outdated state only if all members in
+ * the overlap lie. Even then the account's events show the change, because they are always requested from all
+ * members.
  */
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
@@ -46,7 +47,7 @@ function agree(
 }
 
 /**
- * Returns all that a status says of the slot, as a string to compare.
+ * Returns the slot's state from a status, as a string for comparison.
  * @returns undefined for a member that does not vote, or is a successor. A rollback or a restore may have made it
  *   forget a change.
  */

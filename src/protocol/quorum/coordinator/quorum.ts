@@ -5,7 +5,7 @@ import type { Verify } from '../../statements/signed.ts';
 import { type CoordinatorMachine, gather, type Replies, type Timeouts } from './gather.ts';
 import { type QuorumRequest, replyMatcher } from './match-reply.ts';
 
-/** @param slot as in `gather` */
+/** @param slot the slot whose proof is sent to members that are behind, if any */
 export function coordinateQuorum(
   fleet: Fleet,
   verify: Verify,

@@ -2,8 +2,8 @@
  * After its start, a member asks the others whether its token was rolled back (member/rollback.ts).
  *
  * The hello contains the token's sequence when the others last vouched for it (`found`). With the verdict
- * `rejoined` they vouch again, and the driver stores that in the token before the member votes. Only the
- * member's own signed statements count against it. The others remember them and send them along.
+ * `rejoined` they vouch again, and the driver stores that in the token before the member votes. Only the member's
+ * own signed statements can prove a rollback. The other members store them, and include them in their replies.
  *
  * The member votes again if enough others vouch that they know no vote of it that its token has lost. Every
  * vote that was used is remembered by q members, so any n-q+1 others include one that remembers it. It does
@@ -43,14 +43,14 @@ export interface RejoinOptions {
   isOwn(sequence: bigint): boolean;
 }
 
-/** What every verdict contains. */
+/** The fields that all results of `rejoin` have. */
 interface VerdictBase {
   /**
    * Sequences of the members that answered. A token that was rolled back votes only on generations that got
    * their votes after these.
    */
   readonly newSince: ReadonlyMap<Id, bigint>;
-  /** What the others remember. The driver must store it before it does anything else. */
+  /** The rollback evidence that the other members sent. The driver must store it before it does anything else. */
   readonly memory: readonly Signed[];
   /**
    * Sequence of the latest fleet entry that readmitted this member, from its own earlier statements: its

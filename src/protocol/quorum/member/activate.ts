@@ -1,7 +1,7 @@
 /**
- * Makes a registration the active one: a quorum voted for it, and the depositor's unlock key signed the
- * activation. Guesses at it count only from then on. The activation comes from a client or by catch-up, and
- * carries its proof in both cases.
+ * Makes a registration the active one: a quorum voted for it, and the depositor's unlock key signed the activation.
+ * Nodes count guesses at the registration only after its activation. The activation comes from a client or by
+ * catch-up, and carries its proof in both cases.
  */
 
 import { equalBytes } from '../../base/bytes.ts';
@@ -179,8 +179,8 @@ function* opens(
 }
 
 /**
- * Returns the record of the new registration. Drops what belongs to the old generation, and keeps what waits
- * for a later one.
+ * Returns the record of the new registration. Drops the old generation's data, and keeps pending requests for later
+ * generations.
  */
 function supersedingRecord(state: SlotState, registration: Registration, active: Active): SlotRecord {
   const { registerVote, votedOwner, heirs, announcements, cancels, pendingReset } = state.record ?? {};

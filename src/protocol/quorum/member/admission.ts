@@ -1,9 +1,8 @@
 /**
- * Decides whether an account may be created in this fleet (docs/spec/protocol.md, "Who controls an account").
- * While people move to a newer fleet, their accounts are still empty there. (Attack: a thief with a stolen
- * login registers first in the new fleet, and the owner finds the account taken.) So before an account
- * begins, members of the other fleets must sign that nobody owns it there, or that the owner is the one who
- * approves.
+ * Decides whether an account may be created in this fleet (docs/spec/protocol.md, "Who controls an account"). While
+ * people move to a newer fleet, their accounts are still empty there. (Attack: a thief with a stolen login
+ * registers first in the new fleet, and the owner finds the account taken.) So before an account is created,
+ * members of the other fleets must sign that nobody owns it there, or that the owner is the one who approves.
  *
  * Their statements are valid for five minutes by the clocks of both fleets. A nonce would not prove that they
  * are fresh, because the requester chooses it. (Attack: a thief collects the statement that nobody owns

@@ -93,8 +93,8 @@ export function* checkCoolingOff(
  * only once the wait is over. (Attack: a clock that is set forward hides an announcement from the owner as
  * expired, and is set back later.)
  *
- * @param waitedMs the progress of its wait
- * @param line its event, if the history still has that
+ * @param waitedMs how much of the waiting time has passed
+ * @param line the announcement's event, if it is still in the slot's history
  */
 export function hasExpired(
   { coolingOff: { expirySeconds }, now }: Pick<Member, 'coolingOff' | 'now'>,

@@ -1,5 +1,5 @@
 /**
- * Tells the owner how far an announcement is at this member: when its wait ends, and whether it has expired
+ * Reports the progress of an announced change at this member: when its wait ends, and whether it has expired
  * (docs/spec/formats.md, "Account events").
  */
 

@@ -105,8 +105,9 @@ export function* voteForAttempt(
 }
 
 /**
- * Signs the vote again for the guess that the token counted last. It was counted already, so there is no
- * delay. Without this, each restart of a member during an attempt would cost the owner another number.
+ * Signs the vote again for the guess that the token counted last. That guess is already counted, so the delay
+ * between guesses does not apply. Without this, each restart of a member during an attempt would cost the owner
+ * another number.
  * @param isUnrecorded whether the store lacks the vote. The member may have died after its token counted the
  *   guess and before the disk had it, and then the slot's history lacks the guess.
  */
@@ -208,10 +209,10 @@ function* awaitObjection(
 }
 
 /**
- * Tells whether an attempt needs a success that only the token knows of, and not the registration's record.
- * The token names only the generation, and with a vote of a compromised or old token two registrations can
- * have a certificate for it. A hostile server could then load the thief's registration to confirm a success, and
- * switch to the owner's, at which the thief would have ten new guesses each time.
+ * Tells whether an attempt relies on a success that the token has counted, but that the registration's record does
+ * not prove. The token stores only the generation number, and a vote of a compromised or old token can certify two
+ * registrations for one generation. A hostile server could then load the thief's registration to confirm a success,
+ * and switch to the owner's, at which the thief would have ten new guesses each time.
  */
 function lacksConfirmation(
   member: Member,

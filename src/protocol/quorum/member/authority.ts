@@ -61,7 +61,7 @@ export const givesAuthority = ({ method }: SlotAddress): boolean => method.kind 
 
 /**
  * Reads the account at this member.
- * @param peersSynced number of other members whose proofs of all these slots were just learned
+ * @param peersSynced number of other members from which this member has just fetched the proofs of all these slots
  * @returns a refusal if the store is behind the token and others may know more: then the owner is unknown
  */
 export function* loadAccount(
@@ -94,7 +94,7 @@ export function* loadAccount(
   };
 }
 
-/** Returns the owner keys that decide about the account, without duplicates, ordered by their ids. */
+/** Returns the owner keys that control the account, without duplicates, ordered by their ids. */
 export function ownersOf({ current: registration, others }: Account): readonly Uint8Array[] {
   const owners = new Map(
     [...(registration ? [registration] : []), ...others].map(({ core }) => [
@@ -206,10 +206,10 @@ export function hasKey(keys: readonly Uint8Array[], wanted: Uint8Array): boolean
 }
 
 /**
- * Tells whether only the owner key may activate this registration: that of a passkey, of contacts or of
- * secrets. Otherwise a login alone could occupy all these slots in the tokens, whose entries are never freed. A
- * person who lost every key can still announce the deletion of such a registration, even if it only has votes and
- * is not active, or its record may be lost.
+ * Tells whether this registration needs the owner key's approval, as passkeys, contacts and secrets do. Otherwise a
+ * login alone could occupy all these slots in the tokens, whose entries are never freed. A person who lost every
+ * key can still announce the deletion of such a registration, even if it only has votes and is not active, or its
+ * record may be lost.
  */
 export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,

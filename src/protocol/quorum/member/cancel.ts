@@ -15,8 +15,8 @@ import { givesAuthority } from './authority.ts';
 import { storedStatement } from './sign.ts';
 
 /**
- * Maximum number of cancellations in a slot. The oldest are dropped first; what they cancel is long outdated
- * by then.
+ * Maximum number of cancellations in a slot. The oldest are dropped first; the registrations that they cancel are
+ * long outdated by then.
  */
 const CANCELS_MAX = 32;
 

@@ -1,6 +1,6 @@
 /**
- * Learns another member's proof of a slot during catch-up. It checks each part as if a stranger had sent it.
- * A part that does not verify is refused and changes nothing.
+ * Applies another member's proof of a slot during catch-up. Each part is verified as untrusted input. A part that
+ * does not verify is refused and changes nothing.
  */
 import { HoldfastError } from '../../base/errors.ts';
 import { slotId } from '../../registration/slot.ts';

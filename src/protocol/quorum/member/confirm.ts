@@ -1,6 +1,6 @@
 /**
- * Refills the guesses after a success. The unlock key, which only the right passcode opens, signs the
- * confirmation of one certified attempt.
+ * Restores the full number of guesses after a correct one. The unlock key, which only the right passcode opens,
+ * signs the confirmation of one certified attempt.
  */
 
 import { decodeMessage, type Message } from '../../statements/message.ts';
@@ -70,9 +70,10 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
 }
 
 /**
- * Tells whether a lock's certificate omits this success. If a quorum has acknowledged the success, the lock is
- * dropped. Both exist only if a member lied or was rolled back: it acknowledged the owner's last guess, and also
- * stated the lock. If the lock stayed, the members that saw it first would erase the owner's shares.
+ * Tells whether a lock certificate was signed without knowledge of this success. If a quorum has acknowledged the
+ * success, the lock is dropped. The two can coexist only if a member lied or was rolled back: it acknowledged the
+ * owner's last guess, and also signed a lock statement. If the lock stayed, the members that saw it first would
+ * erase the owner's shares.
  */
 function contradicts([first]: readonly Signed[] = [], attempt: number): boolean {
   return first !== undefined && decodeMessage('node/lock-statement', first.bytes).cleared < attempt;

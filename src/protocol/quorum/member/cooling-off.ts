@@ -1,17 +1,17 @@
 /**
- * Measures waiting times: the cooling-off time of announcements, and the grace time before a lock's shares
- * are erased. It uses two clocks and counts the smaller progress. The wall clock can be set by whoever
- * provides the time. Nobody can set the steady clock, but it only runs since the machine started.
+ * Measures waiting times: the cooling-off time of announcements, and the grace time before a lock's shares are
+ * erased. It uses two clocks and counts the smaller progress. The wall clock can be set by whoever provides the
+ * time. Nobody can set the steady (monotonic) clock, but it restarts at each boot.
  *
- * Time while the machine is off does not count. (Attack: the machine is switched off, and comes back with
- * next year's date.) So the member saves the progress regularly. After a restart it loses the time since the
- * last save and until the next one.
+ * Time while the machine is off does not count. (Attack: the machine is switched off, and comes back with next
+ * year's date.) So the member saves the progress regularly. A restart loses the time between the last save before
+ * it and the first save after it.
  */
 
 import type { Moment, SlotRecord, WaitProgress } from '../record.ts';
 import type { Member } from '../requests.ts';
 
-/** How often the progress is saved, and so the most that a restart loses. */
+/** The interval between saves of the progress, which limits how much waiting time a restart loses. */
 export const SAVE_PROGRESS_MS = 900_000;
 
 export function startWaiting(now: Moment): WaitProgress {

@@ -1,4 +1,7 @@
-/** Signs and stores this member's copy of a share for its spare (../copies.ts). Catch-up spreads it. */
+/**
+ * Signs and stores this member's copy of a share for its spare (../copies.ts). Other members get it when they catch
+ * up.
+ */
 import type { Message } from '../../statements/message.ts';
 import { selectCopies } from '../copies.ts';
 import { type Machine, perform } from '../effects.ts';

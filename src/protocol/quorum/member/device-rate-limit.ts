@@ -28,7 +28,8 @@ export class DeviceRateLimit {
   }
 
   /**
-   * Takes one guess from the device's limit. @returns 0, or the milliseconds to wait; then it has taken none
+   * Counts one guess against the device's limit.
+   * @returns 0 if it is allowed; otherwise the milliseconds to wait, and nothing is counted
    */
   take(slot: Id, device: Id): number {
     const key = slot + device;

@@ -15,14 +15,14 @@ import { reportStatus } from './status.ts';
 
 export type StatementRequest = Exclude<MemberRequest, { op: 'cancel' }>;
 
-/** What the member's own driver knows, independent of the request. */
+/** The member's local state, which its driver supplies independently of the request. */
 export interface MemberState extends Pick<SlotState, 'sequence' | 'membership'> {
   /**
    * Number of other members whose proofs of the slot were just learned. It matters for a lock statement
    * (coordinator/lock.ts), and for a registration if a record is missing here (authority.ts).
    */
   readonly peersSynced: number;
-  /** True once enough other members have sent what they remember of all members, since this one started. */
+  /** True once enough other members have sent their rollback evidence since this member started. */
   readonly merged: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps an account's event feed in step with what a member would vote for, although a slot's history is short, and
- * that of a deleted slot is forgotten (docs/spec/protocol.md, "Which requests are listed"):
+ * Ensures that an account's event feed lists every request that a member would vote for, although a slot's history
+ * is truncated, and a deleted slot's history is dropped (docs/spec/protocol.md, "Which requests are listed"):
  * - A request that can get this member's vote without a new wait has an `announced` line.
  * - A cancelled request has a `cancelled` line until its generation has passed.
  */

@@ -1,9 +1,8 @@
 /**
- * Locks a slot whose guesses are used up. A member signs a lock statement, and from then on accepts a
- * confirmation for the generation only if a quorum acknowledged it. The statements of a quorum are a lock's
- * certificate. After the grace time, members that hold it erase their shares. No member erases because of its
- * own view alone, so it never happens that a quorum acknowledged a confirmation and the shares are erased
- * (invariant 8).
+ * Locks a slot whose guesses are used up. A member signs a lock statement, and from then on accepts a confirmation
+ * for the generation only if a quorum acknowledged it. The statements of a quorum are a lock's certificate. After
+ * the grace time, members that hold it erase their shares. No member erases without that certificate, so shares are
+ * never erased after a quorum has acknowledged a confirmation (invariant 8).
  */
 
 import { dropShares } from '../../registration/registration.ts';
@@ -62,8 +61,8 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
     });
   const sequence = yield* perform('commit', { slot, counters: { ...counters, locked: true } });
   const lockStatement = yield* signStatement(member, 'node/lock-statement', { ...lock, sequence });
-  // Record the event without a time if this member saw none of the guesses, or signs its lock statement
-  // again. The others may have locked long before.
+  // Record the event without a time if this member saw none of the guesses, or signs its lock statement again. The
+  // other members may have locked the slot long before.
   const isLate =
     counters.locked || !record?.history?.some((event) => event.kind === 'guess' && event.digest === digest);
   yield* perform('save', {

@@ -7,7 +7,7 @@ import type { Proof } from '../record.ts';
 /**
  * Tells whether a record is so far behind the token that this member votes on no guess: it lacks the
  * active generation, or the success that the next guess needs (attempt.ts).
- * @param registration that of the record, if it has one
+ * @param registration the record's registration, if it has one
  */
 export function isBehindToken(
   counters: Counters,

@@ -1,15 +1,15 @@
 /**
- * Decides which attempt number a member accepts next (docs/spec/protocol.md, "Choosing numbers"). It votes for the
- * number after its own if its own is settled: by a success, or by a guess that a quorum certified. Otherwise,
- * and for every larger step, the client must show statuses of n-q+1 members that have counted the previous
- * number. At most n-q members lie, so at least one honest member has counted it.
+ * Decides which attempt number a member accepts next (docs/spec/protocol.md, "Choosing numbers"). It votes for its
+ * last number plus one if that last attempt was a success, or was certified by a quorum. Otherwise, and for every
+ * larger step, the client must show statuses of n-q+1 members that have counted the previous number. At most n-q
+ * members lie, so at least one honest member has counted it.
  *
  * Without this rule, a thief with the login could send one attempt with number 10, which would use up all guesses
  * at once and avoid every delay. A thief who also has one node could spread votes over the members, until no number
  * is left that a quorum would accept.
  *
- * A recovery code has more numbers than anybody can use up, so there a member follows a client by a limited
- * step.
+ * A recovery code has more numbers than anybody can use up, so for it a member accepts any number within a limited
+ * step above its own.
  */
 
 import type { Registration } from '../../registration/registration.ts';
@@ -49,8 +49,8 @@ function isSettled(
 }
 
 /**
- * Tells whether more members than may lie signed that they have counted this number. Counters only rise, so
- * an old status proves it as well.
+ * Tells whether more than `maxFaulty` members signed that they have counted this number. Counters only rise, so an
+ * old status proves it as well.
  * @param statuses node/status statements from anybody; those that do not verify are ignored
  */
 export function statusesProveCounted(

@@ -3,9 +3,9 @@ import type { Membership } from '../effects.ts';
 import { type Refusal, refuse } from '../requests.ts';
 
 /**
- * Returns the refusal of a member that is starting or in quarantine. A starting member only waits for the
- * others' answers, and its token is not suspect. It uses `no-quorum`, because for a new error code released
- * clients would tell people to update the program.
+ * Returns the refusal of a member that is starting or in quarantine. A starting member only waits for the others'
+ * answers, and its token is not suspect. It uses `no-quorum`, because existing clients would respond to a new error
+ * code by telling users to update the program.
  */
 export function refuseVote(membership: Membership): Refusal {
   return membership === 'none'

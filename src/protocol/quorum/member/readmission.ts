@@ -21,9 +21,9 @@ export interface Raised {
 
 /**
  * @param entry sequence of the latest entry that readmitted members of this fleet; 0 if there is none
- * @param applied the slot's counters in the token, if that has applied this readmission to all its slots
- * @returns what to make durable before any other use of the slot; undefined if it was raised for this entry
- * already
+ * @param applied the slot's counters in the token, if the token has applied this readmission to all its slots
+ * @returns the counters and record to persist before any other use of the slot; undefined if the slot needs no
+ *   raising for this entry
  */
 export function raiseForReadmission(
   entry: number,
@@ -80,8 +80,8 @@ export function raiseAgain(
 }
 
 /**
- * @returns how many numbers since the last success were skipped by raising: they are no wrong guesses and
- *   cause no delay
+ * @returns how many attempt numbers a readmission has skipped since the last success. They do not count as wrong
+ *   guesses, and cause no delay.
  */
 export function skippedIn({ raised }: Pick<SlotRecord, 'raised'>, { active, cleared }: Counters): number {
   return raised !== undefined && raised.generation === active && cleared < raised.tried ? raised.skipped : 0;

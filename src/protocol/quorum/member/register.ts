@@ -36,7 +36,7 @@ import { signStatement, storedStatement } from './sign.ts';
 import { isResetByTenant } from './tenant-reset.ts';
 import { verifyRequest } from './verify-request.ts';
 
-/** @param peersSynced as in `loadAccount` */
+/** @param peersSynced the number of other members from which this one has just fetched the account's proofs */
 export function* voteForRegistration(
   member: Member,
   request: MemberRequest & { op: 'register-vote' },
@@ -157,15 +157,15 @@ function* checkAuthority(
   if (isEmpty) return open;
   if (approved) return open ?? (yield* checkApprover(member, request, account));
   const { slot, generation, digest, core } = registration;
-  // Open votes block the vote for a deletion, but not its announcement. A reset announces all deletions together,
-  // and an earlier one of them closes those votes.
+  // Votes for a registration that was never activated block the vote for a deletion, but not its announcement. A
+  // reset announces all deletions together, and an earlier deletion supersedes those votes.
   if (open !== undefined && !core.tombstone) return open;
   const change = core.tombstone ? 'deletion' : 'replacement';
   const requested = { slot, generation, digest, change, requester: request.caller.clientKeyId } as const;
   return (yield* checkCoolingOff(member, state, record, account, requested)) ?? open;
 }
 
-/** @returns a refusal while the key that approves the registration must wait */
+/** @returns a refusal while approvals by this owner key are on hold, after a restore or a key replacement */
 function* checkApprover(
   member: Member,
   { registration, approval }: MemberRequest & { op: 'register-vote' },

@@ -1,8 +1,8 @@
 /**
- * Restores counters that a member's token lost and its record still proves. A power cut can take the latest
- * commits from a token, and an operator can let a node start again without counters. The others send a member
- * only what its record lacks, so the token must catch up from the record. Otherwise the account would look empty to
- * this member, and it would vote at once for a thief's registration.
+ * Restores counters that a member's token lost and its record still proves. A power cut can take the latest commits
+ * from a token, and an operator can let a node start again without counters. Peers send a member only the proofs
+ * that its record lacks, so the token must catch up from the record. Otherwise the account would look empty to this
+ * member, and it would vote at once for a thief's registration.
  */
 
 import type { Registration } from '../../registration/registration.ts';
@@ -34,7 +34,8 @@ export function restoreCounters(
 
   const success = confirmation && decodeMessage('unlock/confirm', confirmation.confirm.bytes);
   const isNewSuccess = success?.generation === generation && success.attempt > counters.cleared;
-  // A member that stated a lock needs the acknowledgements of a quorum, which confirm.ts checks.
+  // After signing a lock statement, a member accepts a success only with a quorum's acknowledgements, which
+  // confirm.ts checks.
   if (confirmation && isNewSuccess && !counters.locked) {
     const proven = tryVerify(() => {
       verifyByUnlockKey('unlock/confirm', confirmation.confirm, registration, member);

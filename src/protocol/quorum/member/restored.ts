@@ -1,4 +1,4 @@
-/** What members do differently after a restore from a fleet snapshot (docs/spec/restore.md). */
+/** The rules that members follow after a restore from a fleet snapshot (docs/spec/restore.md). */
 
 import type { Id } from '../../base/bytes.ts';
 import type { SlotAddress } from '../../registration/slot.ts';
@@ -62,7 +62,7 @@ export function voidsGuesses(
   return attempt <= (storedAttempt(record)?.attempt ?? 0);
 }
 
-/** Learns a proof of a fleet snapshot. @throws as `learn` */
+/** Applies one slot's proof from a fleet snapshot. @throws as `learn` */
 export function* importProof(member: Member, proof: Proof): Machine<void> {
   // Even without its own share, a member must know who owns the account.
   yield* learn(member, proof, true);

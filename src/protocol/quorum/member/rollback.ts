@@ -44,9 +44,9 @@ export function* recordVotes(votes: readonly Signed[]): Machine<void> {
 }
 
 /**
- * Stores what another member remembers, if it is newer. Of two starts with the same epoch, the first one
- * stays. Members exchange these statements with every hello, so one with an empty store has them before it
- * vouches.
+ * Stores the rollback evidence that another member sent, if it is newer than the stored evidence. Of two starts
+ * with the same epoch, the first one stays. Members exchange these statements with every hello, so one with an
+ * empty store has them before it vouches.
  *
  * Only a member's own signature is evidence about it. Otherwise one lying member could claim a false sequence in
  * each answer to a hello, and so put every member that restarts into quarantine.
@@ -115,8 +115,8 @@ export function mayVoteOn(
 /**
  * Answers another member that has just started, with all statements that this member remembers. Before that,
  * it durably remembers the other's start.
- * @param merged true if this member has learned the memory of enough others since its own start; before that,
- *   it vouches for nobody
+ * @param merged true if this member has received the rollback evidence of enough other members since its own start;
+ *   before that, it vouches for nobody
  */
 export function* answerHello(
   member: Member,

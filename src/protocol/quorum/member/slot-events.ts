@@ -1,7 +1,7 @@
 /**
- * Keeps a slot's history, which the owner reads. It stays short and complete whatever strangers do. Repeated
- * events are one line, with a count and the first and last time. The latest lines of each kind are kept, so
- * that no kind pushes out another.
+ * Keeps a slot's history, which the owner reads. An attacker can neither make it grow without bound nor push
+ * important events out of it. Repeated events are one line, with a count and the first and last time. The latest
+ * lines of each kind are kept, so that no kind pushes out another.
  *
  * (Attack: somebody with the login guesses at the recovery code until the owner no longer sees what happened
  * to the passcode, and so has no digest to cancel.)

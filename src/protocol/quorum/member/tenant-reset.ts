@@ -7,10 +7,10 @@
  * The order names a key of the owner's device. This key must approve each registration that uses the order.
  * (Attack: the thief gets hold of the order, and uses it before the owner does.)
  *
- * From then on, members accept a registration of this account only with the order, until it was used, or the
- * same time passed again without use. (Attack: the thief also has a login, and registers again and again with
- * another owner key.) A reset must be announced within one waiting time and is used after it, so it never
- * counts twice.
+ * From then on, members accept a registration of this account only with the order, until the order is used, or a
+ * second waiting time has passed without its use. (Attack: the thief also has a login, and registers again and
+ * again with another owner key.) A reset must be announced within one waiting time and is used after it, so it
+ * never counts twice.
  */
 
 import { concatBytes, equalBytes, type Id, idToBytes } from '../../base/bytes.ts';

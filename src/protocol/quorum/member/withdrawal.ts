@@ -34,7 +34,8 @@ export function* requireNoTakeover({ self, fleet, verify, limits }: Member, requ
 
 /**
  * Checks a withdrawal and applies it before the member votes, because the vote binds the member just as the
- * certificate will. The function never yields, so no hello of the spare can come in between.
+ * certificate will. The function never yields, so no hello from the spare can be handled between the check and its
+ * effect.
  * @param request the site's own vote
  * @param known the requests that this member has already accepted
  * @returns the requests to persist before it votes

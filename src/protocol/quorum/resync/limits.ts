@@ -1,7 +1,7 @@
 /**
- * What a resynchronisation leaves in the tokens that took part, and the rules that follow from it
- * (docs/spec/resync.md). The *floor* is a generation up to which a member votes for no registration in any slot. A
- * *fence* is the epoch at which a member resynchronised: its votes from earlier epochs no longer count.
+ * The voting limits that a resynchronisation stores in the participating tokens (docs/spec/resync.md). The *floor*
+ * is a generation up to which a member votes for no registration in any slot. A *fence* is the epoch at which a
+ * member resynchronised: its votes from earlier epochs no longer count.
  */
 import type { Message } from '../../statements/message.ts';
 import { type Counters, UNPROVEN } from '../counters.ts';
@@ -25,9 +25,9 @@ export function isFenced(
 }
 
 /**
- * Tells whether `tried` rests on reports that may all be lies. The member then signs no lock statement.
- * Otherwise, in a fleet of three, one liar could report that all guesses are used up, and certify a lock
- * together with this member.
+ * Tells whether the `tried` counter came from so few members' reports that all of them may be false. The member
+ * then signs no lock statement. Otherwise, in a fleet of three, one liar could report that all guesses are used up,
+ * and certify a lock together with this member.
  */
 export function isUnproven({ counters, record }: SlotState): boolean {
   const certified = storedAttempt(record);

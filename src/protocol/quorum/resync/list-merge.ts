@@ -33,7 +33,7 @@ interface Report {
 export interface MergedSlot {
   readonly target: Target;
   readonly reports: readonly Report[];
-  /** As in `raiseSlot`. */
+  /** The readmission for which the reporting members have raised all their counters; 0 for none. */
   readonly readmitted: number;
 }
 
@@ -89,7 +89,9 @@ export class ListMerge {
     });
   }
 
-  /** @returns the next slots; none if all lists have ended, or a page must be turned */
+  /**
+   * @returns the next slots; none if all lists have ended, or if `turnPage` must first supply a list's next page
+   */
   take(countMax: number): MergedSlot[] {
     const slots: MergedSlot[] = [];
     while (slots.length < countMax && !this.#cursors.some(needsPage)) {

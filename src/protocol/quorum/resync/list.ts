@@ -14,7 +14,10 @@ import type { Machine } from '../effects.ts';
 import { mergeEvidence } from '../member/rollback.ts';
 import type { Member } from '../requests.ts';
 
-/** `skipped`: numbers that a readmission skipped (member/readmission.ts). */
+/**
+ * One slot's counters in the list. `skipped`: how many attempt numbers a readmission skipped
+ * (member/readmission.ts).
+ */
 const entry = struct({ slot: id, voted: u32, active: u32, tried: u32, skipped: u32 });
 export type Entry = ReturnType<typeof entry.read>;
 
@@ -56,7 +59,7 @@ export type CountersReply = SignedPage | { readonly obstacle: Obstacle };
 export interface Page {
   readonly head: Message<'node/counters'>;
   readonly entries: readonly Entry[];
-  /** As in `SignedPage`, by slot. */
+  /** By slot: the signed statuses that justified the member's last attempt number (`SlotRecord.shown`). */
   readonly shown: ReadonlyMap<Id, readonly Signed[]>;
 }
 

@@ -1,5 +1,6 @@
 /**
- * Decides what a member in quarantine takes from the lists of n-q+1 or more others (docs/spec/resync.md).
+ * Decides which counters a member in quarantine adopts from the lists of n-q+1 or more other members
+ * (docs/spec/resync.md).
  *
  * If a vote of this member is in a certificate, q-1 others gave the same vote, so at most n-q reporters lack
  * it. The (n-q+1)-th lowest report is therefore high enough. But it may be a liar's, and a token can never
@@ -34,9 +35,9 @@ import type { Entry, Page } from './list.ts';
 type Head = Pick<Page['head'], 'pages' | 'floor' | 'fences' | 'readmitted'>;
 type Position = Pick<Counters, 'active' | 'tried'>;
 
-/** What a slot's counters must reach. */
+/** The values to which a slot's counters must be raised. */
 export interface Target extends Entry {
-  /** The highest numbers that more members reported than may lie. */
+  /** The highest values that more than `maxFaulty` members reported, so that liars cannot have inflated them. */
   readonly supported: Pick<Counters, 'voted' | 'active' | 'tried'>;
   /** Statuses that prove `supported`, if the reports alone do not. */
   readonly shown?: readonly Signed[];
@@ -81,7 +82,7 @@ export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
         all(({ fences }) => fences[i] ?? 0),
       ),
     ),
-    // A readmission takes guesses away from owners, so it counts only if more members report it than may lie.
+    // A readmission takes guesses away from owners, so it counts only if more than `maxFaulty` members report it.
     readmitted: trimmedMax(
       fleet,
       all(({ readmitted }) => readmitted),
@@ -181,7 +182,7 @@ export function isAtTarget(
   return (
     readmitted === 0 &&
     stored?.generation === counters.active &&
-    // If they differ, the guesses may be used up, and this member may lack the lock.
+    // If `tried` and `cleared` differ, the guesses may be used up, and this member may lack the lock.
     counters.tried === counters.cleared &&
     // If the target is beyond `supported`, the record must store the statuses that support it.
     byPosition(target, target.supported) <= 0 &&
@@ -200,8 +201,8 @@ export function* lacksProof(member: Member, target: Target): Machine<boolean> {
 
 /**
  * Raises `supported` where an honest member's count can be far ahead of all certificates: if signed statuses prove
- * the number before, or if a readmission raised the count.
- * @param shown for each reporter, the statuses by which it last voted
+ * the previous attempt number, or if a readmission raised the count.
+ * @param shown for each reporter, the signed statuses that justified its last vote
  * @param readmitted as in `raiseSlot`
  */
 export function* withSupport(
