@@ -16,7 +16,7 @@ const UNREAD_MS = 1_000;
 const AWAY_MS = 5_000;
 
 export interface Running {
-  /** Resolves with the reason when only a new process can continue, or without one to stop as on a signal. */
+  /** Resolves with a reason if the process must be restarted, or with undefined to request a normal shutdown. */
   readonly spent: Promise<RestartReason | undefined>;
   close(): Promise<void>;
 }

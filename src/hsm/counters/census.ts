@@ -11,7 +11,7 @@ const ENTRIES_PER_STEP = 2048;
 
 /** The entries that were not listed. */
 export interface Unlisted {
-  /** The highest serial number of `voted` among them. */
+  /** The highest generation voted for in any unlisted entry, as a serial number (quorum/eras.ts). */
   readonly voted: number;
   /** How many of them have an active generation. */
   readonly active: number;
@@ -22,7 +22,7 @@ export class Census {
   readonly #entries: Iterator<Uint8Array>;
   readonly #unlisted = { voted: 0, active: 0 };
 
-  /** @param entries as `Backend.entries` */
+  /** @param entries the tag and the counters of every slot in the store, from `Backend.entries` */
   constructor(entries: Iterator<Uint8Array>) {
     this.#entries = entries;
   }

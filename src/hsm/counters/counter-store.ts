@@ -34,19 +34,20 @@ export interface NodeStatus {
   readonly vouched: bigint;
 }
 
-/** One write. Without commits it records a start, or a change of this node's membership. */
+/**
+ * One durable write to the store. Without commits, it records a start of the node, or a change of its voting
+ * status.
+ */
 export interface Write {
   readonly first: bigint;
   readonly commits?: readonly Commit[];
-  /** Whether the node is in quarantine from now on, or still after a readmission. */
+  /** Whether the node enters quarantine. With `readmitted`: whether it stays in quarantine. */
   readonly quarantine?: boolean;
   /** Number of the fleet entry that readmits members. */
   readonly readmitted?: number;
 }
 
-/**
- * Keeps the counters and the `NodeStatus`. If a write fails, the store must be opened and proven again.
- */
+/** Keeps the counters and the `NodeStatus`. If a write fails, the store must be reopened and verified again. */
 export interface Backend {
   /** Whether there is space for new slots. Existing slots always keep their place. */
   readonly hasRoom: boolean;
@@ -61,13 +62,13 @@ export interface Backend {
   /** Returns `NEW_COUNTERS` for an unknown slot. */
   read(key: Uint8Array): Counters;
   /**
-   * Yields for each slot the last 12 bytes of its key, and its counters (entry.ts). Writes may come in
-   * between: a slot that existed at the beginning is never missed.
+   * Yields for each slot the last 12 bytes of its key, and its counters (entry.ts). Writes may happen during the
+   * iteration, but a slot that existed at its start is never missed.
    */
   entries(): Iterator<Uint8Array>;
   /**
    * Reserves space for a new slot.
-   * @param reserved what the same batch has reserved so far
+   * @param reserved the reservations that the same batch has already made, by page index
    * @throws `token-full`
    */
   reserve(key: Uint8Array, reserved: Map<number, number>): void;
@@ -88,7 +89,7 @@ export interface Backend {
 export interface CounterState extends NodeStatus, Pick<Backend, 'macsSlotsWith' | 'fillRatio'> {
   readonly foundSequence: bigint;
   /**
-   * What the token held at the first start since the other members last vouched for it. Equals
+   * The commit sequence that the token held at the first start since the other members last vouched for it. Equals
    * `foundSequence` if they have vouched since the last start.
    */
   readonly vouchedSequence: bigint;
@@ -99,7 +100,7 @@ export interface CounterState extends NodeStatus, Pick<Backend, 'macsSlotsWith' 
   readonly tornFound: number;
 }
 
-/** How a store was opened. */
+/** The facts that are known when a store is opened. */
 export interface Opened {
   /** The last sequence that this process knows to be durable, if it opens the token again after losing it. */
   readonly knownSequence: bigint;
@@ -114,12 +115,12 @@ export class CounterStore {
   readonly #censuses = new Map<Id, Census>();
   #status: NodeStatus;
   /**
-   * True during a write. If a write fails, it stays true: nobody knows what the token holds, and the store
-   * must be proven again.
+   * True during a write. If a write fails, it stays true: nobody knows what the token holds, and the store must be
+   * reopened and verified.
    */
   #interrupted = false;
 
-  /** @param found what the backend holds */
+  /** @param found the node's status as read from the backend */
   constructor(backend: Backend, found: NodeStatus, { knownSequence, tornFound }: Opened) {
     const { sequence, quarantined, readmitted } = found;
     const vouchedSequence = found.vouched === ALL_VOUCHED ? sequence : found.vouched;

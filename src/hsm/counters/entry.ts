@@ -72,7 +72,7 @@ export function decrease(from: Counters, to: Counters): keyof Counters | undefin
  */
 export const isReset = (counters: Counters): boolean => encodeCounters(counters).every((byte) => byte === 0);
 
-/** The page of a key. The pages divide the hash space into equal parts. */
+/** Returns the index of the page that holds a key. The pages divide the hash space into equal parts. */
 export function pageOf(key: Uint8Array, pages: number): number {
   const prefix = new DataView(key.buffer, key.byteOffset, 4).getUint32(0);
   return Math.floor((prefix * pages) / 2 ** 32);

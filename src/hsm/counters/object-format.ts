@@ -68,13 +68,17 @@ export const isOurLabel = (label: Uint8Array): boolean => equalBytes(label, utf8
 const labelled = (session: Session, format: ObjectFormat): Handle[] =>
   session.find(format.search()).filter((handle) => isOurLabel(session.read(handle, P11.CKA_LABEL)));
 
-/** What to destroy when a token is retired: the keys that carry counters, or else all data objects. */
+/**
+ * Returns the objects to destroy when a token is retired: the keys that carry counters, or else all data objects.
+ */
 export function objectsOfCounters(session: Session): Handle[] {
   const keys = labelled(session, KEY_OBJECTS);
   return keys.length > 0 ? keys : session.find({ [P11.CKA_CLASS]: P11.CKO_DATA });
 }
 
-/** The format of the counter objects that the token has; if it has none, the one that it accepts. */
+/**
+ * Returns the format of the token's counter objects. If there are none, probes for a format that the token accepts.
+ */
 export function formatOf(session: Session): ObjectFormat {
   if (labelled(session, KEY_OBJECTS).length > 0) return KEY_OBJECTS;
   try {
@@ -88,8 +92,8 @@ export function formatOf(session: Session): ObjectFormat {
 }
 
 /**
- * Finds out with session objects which format the token accepts. Creating a key is the control, which shows
- * whether the HSM refuses data objects or is failing.
+ * Finds out with session objects which format the token accepts. Creating a key serves as a control experiment: it
+ * shows whether the HSM refuses data objects or is failing.
  * @throws `token-unsuitable` naming the calls that it refuses
  */
 export function probeObjectFormat(session: Session): ObjectFormat {

@@ -67,7 +67,7 @@ export const PAGE_OVERHEAD_BYTES = HEAD_BYTES + 16 + SEAL_BYTES;
 export const PAGE_BYTES_MIN = PAGE_OVERHEAD_BYTES + 128 * ENTRY_BYTES;
 /** Length of a journal object without its entries. */
 export const JOURNAL_OVERHEAD_BYTES = HEAD_BYTES + 32 + 8 + 8 + 1 + 4 + 8 + 4 + SEAL_BYTES;
-/** Length of the Merkle root object. If the counters are on disk, it stands for them in the token. */
+/** Length of the Merkle root object. If the counters are on disk, the token stores only this object. */
 export const MERKLE_ROOT_BYTES = HEAD_BYTES + 8 + 32 + 4 + 1 + 4 + 8 + 1 + SEAL_BYTES;
 /** Value of `vouched` if the other members have vouched for everything so far. */
 export const ALL_VOUCHED = (1n << 64n) - 1n;
@@ -148,7 +148,7 @@ export type Root = Fields<'root'>;
 
 const KINDS: readonly Kind[] = ['page', 'journal', 'root', 'owner', 'digest', 'tree'];
 
-/** An object whose seal is verified. */
+/** A parsed counter object whose seal (its HMAC) has been verified. */
 export type VerifiedObject = {
   readonly [K in Kind]: {
     readonly kind: K;
@@ -158,7 +158,7 @@ export type VerifiedObject = {
   };
 }[Kind];
 
-/** The last commit that an object knows of. */
+/** Returns the sequence of the last commit that an object records. */
 export function sequenceOf(verified: VerifiedObject): bigint {
   if (verified.kind === 'tree' || verified.kind === 'root') return verified.body.sequence;
   return verified.kind === 'journal' || verified.kind === 'digest' ? verified.body.last : 0n;

@@ -1,7 +1,7 @@
 /**
- * Who may write the counters of a token. A token has one owner at a time. A second process that opens the
- * store replaces the owner object. The first process looks for its own owner object after every write, before
- * it tells the caller, and then refuses for good (`alarm`). PKCS#11 has no locks to do this with.
+ * Ensures that only one process, the owner, writes a token's counters at a time. A second process that opens the
+ * store replaces the owner object. The first process looks for its own owner object after every write, before it
+ * reports success. If the object was replaced, it refuses permanently (`alarm`). PKCS#11 has no locks for this.
  *
  * Only another process's owner object proves a takeover. If this process merely cannot read its own, the HSM may be
  * failing, so it reports `token-unavailable`.
@@ -24,8 +24,8 @@ export interface Claim {
 }
 
 /**
- * Whether the counter store begins a new start when it is opened. It need not if it holds exactly what this
- * process left there. A new start would make the votes of running attempts invalid
+ * Whether opening the counter store must record a new start (epoch). That is unnecessary if this process closed the
+ * store on purpose, and finds it unchanged. A new start would make the votes of running attempts invalid
  * (quorum/member/rollback.ts, rule 2).
  */
 export function needsStart({ knownSequence, resumes }: Claim, foundSequence: bigint): boolean {

@@ -13,8 +13,8 @@ const PLACES = utf8('holdfast/v1/token/places');
 export type SlotKeys = (slot: Id) => Uint8Array;
 
 /**
- * Computes keys on the host, from one MAC by the token. Whoever learns that secret can tell which entry is
- * whose. The node's store can tell that too.
+ * Computes keys on the host, from one MAC by the token. Whoever learns that secret can link entries to accounts.
+ * The node's database allows that too.
  */
 export function derivedKeys(mac: Mac, storeId: Uint8Array): SlotKeys {
   let secret: KeyObject | undefined;

@@ -1,7 +1,7 @@
 /**
- * The storage of a counter store: objects with one label, in one session. A store needs nothing else from a
- * token, except the MAC. Nothing that a module says is taken on trust: a search only proposes objects, an
- * object is what its sealed value says, and a write counts once it was read back.
+ * The storage of a counter store: objects with one label, in one session. A store needs nothing else from a token,
+ * except the MAC. The PKCS#11 module is not trusted: search results are only candidates, only an object's
+ * authenticated value identifies it, and a write counts only after it is read back.
  *
  * - A search may ignore attributes, repeat objects or miss one. So the store searches twice.
  * - A read that fails is tried three times. Then the store refuses to count, and destroys nothing, because the
@@ -39,11 +39,11 @@ export interface Created extends Stored {
   readonly seal: Uint8Array;
 }
 
-/** What a counter store needs from a token. */
+/** The token operations that a counter store needs. */
 export abstract class TokenStorage {
   /** HMAC-SHA256 under the tag secret, 32 bytes. */
   abstract mac(message: Uint8Array): Uint8Array;
-  /** @param kind saves reading the other kinds, if the module filters. The result may still have them */
+  /** @param kind a filter that saves reads. Some modules ignore it, so the result may include other kinds. */
   abstract findAll(kind?: Kind): Found[];
   /** Returns once the token has this sealed value. */
   abstract store(kind: Kind, value: Uint8Array): Handle;
@@ -80,9 +80,9 @@ export const verifiedIn = (found: readonly Found[]): VerifiedObject[] =>
   found.flatMap(({ verified }) => verified ?? []);
 
 export interface StorageOptions {
-  /** By default that of the objects in the token. */
+  /** The format of the counter objects. By default, the format of those that the token already has. */
   readonly format?: ObjectFormat;
-  /** Checks the writes of SoftHSM. */
+  /** For SoftHSM: checks that each write has reached the token's files. */
   readonly folder?: SoftHsmFolder | undefined;
 }
 
@@ -136,15 +136,15 @@ export class Pkcs11Storage extends TokenStorage {
   }
 
   /**
-   * Searches twice. SoftHSM leaves out a file that it fails to open, and a cluster answers from one member.
-   * No proof can notice that the very last object is missing.
+   * Searches twice. SoftHSM leaves out a file that it fails to open, and an HSM cluster answers from only one
+   * member. The completeness check (pages/proof.ts) cannot detect that the newest object is missing.
    */
   #search(template: Template): Handle[] {
     const handles = [...this.#session.find(template), ...this.#session.find(template)];
     return [...new Map(handles.map((handle) => [handle.toString('hex'), handle])).values()];
   }
 
-  /** @returns undefined if the object is somebody else's */
+  /** @returns undefined if the object is not one of Holdfast's counter objects */
   #examine(handle: Handle): Found | undefined {
     let found = this.#load(handle);
     for (let reads = 1; reads < READS && found.verified === undefined; reads += 1)

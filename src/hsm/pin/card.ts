@@ -52,7 +52,7 @@ export function codeOn(card: string): string {
   return rows.map((row, i) => readRow(row, i + 1)).join('');
 }
 
-/** @throws `malformed` if it is not a card, or if its words and its code do not match */
+/** @throws `malformed` if it is not a card, or if its printed fields and its code do not match */
 export function readCard(card: string): Share {
   const fields = Object.fromEntries(
     [...card.replaceAll('\r', '').matchAll(LINE)].map(([, name, value]) => [name, value?.trim()]),

@@ -37,7 +37,7 @@ export function fitPinFormat(
   return { ...USUAL, length };
 }
 
-/** Draws each character with the same chance: bytes above the last full range are drawn again. */
+/** Generates a random PIN. It uses rejection sampling, so that all characters are equally likely. */
 export function generatePin(random: Random, format: PinFormat | undefined): string {
   if (format === undefined) return toBase64url(random(PIN_BYTES));
   const { characters, length } = format;

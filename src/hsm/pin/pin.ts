@@ -27,7 +27,10 @@ export interface PinOptions {
   readonly key?: string;
   /** Tells custodians that the caller will store the PIN. */
   readonly storesPin?: PinProtection | undefined;
-  /** For a command that takes the custodians' cards itself, in place of the socket. That PIN is not kept. */
+  /**
+   * For a command that takes the custodians' cards itself, in place of the socket. A PIN from this function is not
+   * kept for restarts.
+   */
   readonly cardsPin?: (() => Secret<string>) | undefined;
 }
 

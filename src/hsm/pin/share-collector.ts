@@ -2,9 +2,9 @@
  * Collects the shares of a token's PIN until there are enough. It uses no socket and no token. The unlock
  * socket (unlock-socket.ts) calls it.
  *
- * It never tries a PIN on a token, because tokens lock after a few wrong PINs. Instead each share has a
- * checksum and names the PIN that it belongs to, and the PIN holds a check that all shares must agree on
- * (shares.ts). It keeps shares of different splittings apart, so that an old card cannot block the right
+ * It never tries a PIN on a token, because tokens lock after a few wrong PINs. Instead each share has a checksum
+ * and names the PIN that it belongs to, and the PIN holds a check that all shares must agree on (shares.ts). If the
+ * PIN was split more than once, it keeps each set of shares separate, so that an old card cannot block the current
  * ones. It overwrites shares after use.
  */
 import { fail, type Secret } from '#protocol/base';
@@ -45,7 +45,7 @@ export class ShareCollector {
     };
   }
 
-  /** The numbers of the shares that gave the PIN. */
+  /** The numbers of the shares from which the PIN was reconstructed. */
   get used(): readonly number[] {
     return this.#used;
   }

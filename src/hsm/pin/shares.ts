@@ -29,7 +29,7 @@ export interface Share extends PinId {
   readonly count: number;
   /** How many shares are needed to recover the PIN. */
   readonly threshold: number;
-  /** Identifies the splitting: 8 hex digits that all its shares have in common. */
+  /** 8 hex digits that identify the set of shares that were made together from this PIN. */
   readonly set: string;
   readonly value: Secret<Uint8Array>;
 }

@@ -63,7 +63,10 @@ export const oneSource = (location: { readonly pinFile?: unknown; readonly pin?:
   (location.pinFile === undefined) !== (location.pin === undefined);
 export const ONE_SOURCE = 'expected either pin or pinFile';
 
-/** A token whose module is configured elsewhere. @param whose completes the text "Label of " */
+/**
+ * The schema of a token whose PKCS#11 module is configured elsewhere.
+ * @param whose completes the text "Label of "
+ */
 export const labelledLocation = (whose: string, atMost: AtMost) =>
   v.pipe(
     v.strictObject({ label: documented(word, `Label of ${whose}.`, atMost.label), ...sources(atMost) }),

@@ -11,12 +11,12 @@ import { type Code, codes, fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 
 export const CUSTODY_TYPE = 'holdfast/custody/v1';
-/** In characters. A card has about 500. */
+/** Maximum length of a line, in characters. A card has about 500. */
 const LINE_MAX = 4096;
-/** How long to wait for a line. People type before they connect. */
+/** How long to wait for a line. It can be short, because custodians type their card before they connect. */
 export const IDLE_MS = 10_000;
 
-/** What protects a PIN that a host stores: its TPM, or only whatever protects its disk. */
+/** How a host protects a stored PIN: with its TPM, or only with its disk's own protection. */
 export const pinProtection = v.picklist(['tpm', 'disk']);
 export type PinProtection = v.Output<typeof pinProtection>;
 

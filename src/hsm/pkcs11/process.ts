@@ -1,4 +1,4 @@
-/** The process that has the PKCS#11 module of a token at work. */
+/** The entry point of the child process that loads a token's PKCS#11 module for a running program. */
 import { Worker } from 'node:worker_threads';
 import { supervise } from './isolation/supervisor.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Profiles of HSM products: what no probe can find out, such as whether one is software, and what to try
- * first. What works is decided by the probe (probe.ts), and never by the name of an HSM. docs/operate/hsm.md
- * has the sources.
+ * Profiles of HSM products. They hold facts that cannot be probed, such as whether a token is software, and say
+ * which mechanisms to try first. Only the probe (probe.ts) decides what works, never the HSM's name.
+ * docs/operate/hsm.md has the sources.
  *
  * `tried: false` means that the profile was written from the vendor's documents and never ran on the HSM.
  */
@@ -22,9 +22,9 @@ export interface Profile {
   readonly software?: boolean;
   /** Set if its token objects are known to be files on the host. */
   readonly objectsOnHost?: true;
-  /** Its number for AES-KWP, which is tried first. */
+  /** The HSM's mechanism number for AES-KWP, which is tried first. */
   readonly wrapping?: number;
-  /** Its number for the key derivation function of X9.63 with SHA-256, in place of CKD_SHA256_KDF. */
+  /** The HSM's number for the key derivation function of X9.63 with SHA-256, in place of CKD_SHA256_KDF. */
   readonly kdf?: number;
   /** The forms of ECDH public data, in the order to try. */
   readonly points: readonly PointForm[];
@@ -85,7 +85,7 @@ export const profiles: readonly Profile[] = [
       manufacturerID.startsWith('nCipher') || (/^Entrust/.test(manufacturerID) && /nShield/.test(model)),
     software: false,
     objectsOnHost: true,
-    // The manual's limit for an object of PKCS#11.
+    // The maximum size of a PKCS#11 object, according to the nShield manual.
     pageBytes: 8 * 1024,
   },
   GENERIC,

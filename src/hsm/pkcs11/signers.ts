@@ -15,7 +15,9 @@ export async function withPin(location: ConfiguredLocation, options: PinOptions)
 export interface Signers {
   /** 33-byte compressed P-256 points or 32-byte Ed25519 keys, in the order of the request. */
   readonly publicKeys: readonly Uint8Array[];
-  /** As in `Token`. */
+  /**
+   * `up`: calls are served. `away`: the HSM failed, and is being reopened. `dead`: the process must be replaced.
+   */
   readonly state: Token['state'];
   readonly died: Token['died'];
   sign(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;

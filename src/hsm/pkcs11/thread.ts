@@ -11,7 +11,7 @@ export type Thread = Remote<ThreadApi, ErrorData>;
 export const startTokenProcess = (options?: ProcessOptions): ModuleProcess =>
   new ModuleProcess(new URL('./process.ts', import.meta.url), options);
 
-/** Runs `look` (capabilities/public-keys.ts) in a process of its own. */
+/** Reads a token's public keys without its PIN (capabilities/public-keys.ts), in a separate process. */
 export async function lookAtToken(
   location: Omit<OpenConfig, 'pin'>,
   stop?: AbortSignal,

@@ -1,7 +1,7 @@
 /**
- * A node's token for the rest of the program: three public keys, signatures, shares to open and evaluate, and
- * counters. All details of PKCS#11 stay in this folder. Nothing here blocks, because calls wait in a bounded
- * queue for the threads of another process.
+ * The interface through which the rest of the program uses a node's HSM token: three public keys, signatures,
+ * shares to open and evaluate, and counters. All details of PKCS#11 stay in this folder. Nothing here blocks,
+ * because calls wait in a bounded queue for the threads of another process.
  *
  * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is unavailable.
  */
@@ -39,7 +39,7 @@ export interface TokenConfig {
   readonly queueMax?: number;
   /** How long a caller waits. A PKCS#11 call that takes longer ends the module's process. */
   readonly deadlineMs?: number;
-  /** How often the HSM is asked for a sign of life. By default never. */
+  /** The interval between health checks of the HSM. By default there are none. */
   readonly heartbeatMs?: number;
   /** Called when the state becomes `away`. */
   readonly onAway?: (cause: HoldfastError) => void;
@@ -81,8 +81,8 @@ export interface TokenCounters {
   /** The sequence in the token when this process opened it, before the new start. */
   readonly foundSequence: bigint;
   /**
-   * What the token held when the other members last vouched for it, or `foundSequence` if they have done so
-   * since this start (`vouch`).
+   * The sequence that the token held when the other members last vouched for it, or `foundSequence` if they have
+   * done so since this start (`vouch`).
    */
   readonly vouchedSequence: bigint;
   vouch(): Promise<void>;
@@ -102,12 +102,12 @@ export interface TokenCounters {
   /** Number of the latest fleet entry that readmitted members; 0 for none (quorum/member/readmission.ts). */
   readonly readmitted: number;
   /**
-   * Records such an entry. Each counts once. Durable when it resolves.
+   * Records a fleet entry that readmits members. Each entry counts once. Durable when it resolves.
    * @param lifts whether the entry readmits this node, which ends a quarantine
    */
   readmit(entry: number, lifts: boolean): Promise<void>;
   /**
-   * Begins a start later than `above`, because the token lost the record of a start that others heard of.
+   * Records a new start (epoch) later than `above`. Used if the token has lost a start that other members know of.
    * Durable when it resolves.
    * @returns the sequence of the new start
    */

@@ -159,8 +159,8 @@ function run(calls: readonly Call[], next?: IdleSession): Ran {
     return { outcomes, counters: store?.state, gone: false };
   } catch (error) {
     const refused = refusalOf(error);
-    // After a failed write the counter store is unsure of the token's contents. It must be proven again,
-    // which opening a new session does.
+    // After a failed write the counter store is unsure of the token's contents. Opening a new session makes it read
+    // and verify them again.
     if (open !== undefined) open.isGone = true;
     return { outcomes: calls.map(() => ({ refused })), counters: undefined, gone: true };
   }

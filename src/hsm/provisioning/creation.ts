@@ -61,7 +61,7 @@ export interface Creation {
    */
   readBackPages(): PagesFacts | undefined;
   /**
-   * Tries what the token should forbid to somebody with its PIN.
+   * Attempts key misuse that the token should refuse even to somebody with its PIN.
    * @param targets the keys to try it on; by default those of a node, which must all exist
    */
   tryMisuse(targets?: Targets): Misuse[];
@@ -70,7 +70,9 @@ export interface Creation {
   sign(spec: KeySpec, bytes: Uint8Array): Uint8Array;
   /** Destroys a key for good. Does nothing if there is none. */
   destroyKey(spec: KeySpec): void;
-  /** Destroys the counters: all data objects, and the keys that stand in for them. */
+  /**
+   * Destroys the counters: all data objects, and the key objects that hold counters on tokens without data objects.
+   */
   destroyData(): void;
   /** @throws `token-unsuitable` unless the token can copy shares for a spare, and open such copies */
   probeCopies(): void;

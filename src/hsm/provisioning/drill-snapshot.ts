@@ -1,4 +1,6 @@
-/** The drill against a snapshot: a spare opens every part, and tries each share of its site as drill.ts does. */
+/**
+ * Tests that a spare token can restore a fleet snapshot: it decrypts every part, and opens each share of its site.
+ */
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { fastVerify } from '#platform/openssl';

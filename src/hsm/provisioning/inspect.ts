@@ -1,7 +1,7 @@
 /**
- * Reports what is in a token, for `holdfast token check`: its mechanisms, every object with its attributes,
- * the keys, and the counters. It changes nothing, and reports problems as findings. What the HSM can do is
- * the subject of check/. Calls block.
+ * Reports what is in a token, for `holdfast token check`: its mechanisms, every object with its attributes, the
+ * keys, and the counters. It changes nothing, and reports problems as findings. The folder check/ tests the HSM's
+ * capabilities. Calls block.
  */
 import * as graphene from 'graphene-pk11';
 import { HoldfastError } from '#protocol/base';

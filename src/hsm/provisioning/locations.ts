@@ -1,6 +1,6 @@
 /**
- * Where a ceremony's tokens are, according to its parameters: behind a vendor's module in a slot, or in a
- * SoftHSM in the token's own folder, which protects nothing. The kind of token is read from the token itself.
+ * The locations of a ceremony's tokens, from its parameters: a slot of a vendor's PKCS#11 module, or a SoftHSM in
+ * the token's own folder, which protects nothing. The kind of token is read from the token itself.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -21,15 +21,16 @@ export interface PinFormat {
 export const VENDORS_BYTES_MAX = 1 << 20;
 
 /**
- * Describes the appliance that a token is behind. Its image makes the PINs, and the ceremony talks to its
+ * Describes the appliance through which a token is reached. Its image makes the PINs, and the ceremony talks to its
  * agent.
  */
 export const applianceLocation = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurements of the images that it may run. */
   images: v.list(v.nonEmptyText(64), 1),
-  /** On `makers`: The CA certificates of TPM vendors, in PEM. On `endorsement`: The TPM's endorsement certificate in PEM, if the TPM does not store it. */
+  /** The CA certificates of TPM vendors, in PEM. */
   makers: v.nonEmptyText(VENDORS_BYTES_MAX),
+  /** The TPM's endorsement certificate in PEM, if the TPM does not store it. */
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */
   firmwarePrograms: v.optional(v.array(v.nonEmptyText(64))),
@@ -37,7 +38,7 @@ export const applianceLocation = v.strictObject({
   attestationKey: v.optional(v.string()),
   /** Who runs the TPM, if it is a virtual one. */
   provider: v.optional(v.nonEmptyText(255)),
-  /** How the people in the room know that nobody can clone or restore the token in this HSM. */
+  /** The ceremony participants' evidence that nobody can clone or restore the token in this HSM. */
   uncloneable: v.optional(v.nonEmptyText(1000)),
   /** The fixed part of the sealed policy, without the fleet entry (appliance/custody/sealed-policy.ts). */
   terms: v.strictObject({
@@ -83,7 +84,7 @@ export const hsmLocation = v.strictObject({
    */
   adopt: v.optional(v.strictObject({ pinFile: v.nonEmptyText(), keepPin: v.optional(v.boolean()) })),
   /**
-   * Says that the token is in a real HSM, with this class, and how the people in the room know
+   * Declares that the token is in a real HSM of this class. `reason` is the ceremony participants' evidence
    * (hsm/pkcs11/capabilities/claims.ts).
    */
   hardware: v.optional(

@@ -124,7 +124,7 @@ function otherPurpose(
   suite: ShareSuite,
   listed: ReadonlySet<number>,
 ): Misuse[] {
-  // A value that can be wrapped out is as good as read.
+  // A derived value that can be exported by wrapping counts as readable.
   const derive = (name: string): Misuse =>
     attempt(name, control, () => sharedX(session, suite, key, GENERATOR));
   const sign = (name: string, mechanism: number): Misuse =>
@@ -184,7 +184,7 @@ function lookWithoutPin(session: Session, locked: (look: () => void) => void): M
     : { attempt: name, refused: true, answer: 'C_FindObjects finds none' };
 }
 
-/** @param undo its failure must not make an attempt that succeeded count as refused */
+/** @param undo reverts a successful attempt. It is separate, so that its failure cannot look like a refusal. */
 function attempt<T>(name: string, control: () => unknown, run: () => T, undo?: (result: T) => void): Misuse {
   const { value, refusal } = judge(run, control);
   if (refusal !== undefined) return { attempt: name, refused: true, answer: refusal.message };

@@ -1,4 +1,4 @@
-/** The process that has the PKCS#11 module of a token in a ceremony. */
+/** The entry point of the child process that loads a token's PKCS#11 module during a ceremony. */
 import { Worker } from 'node:worker_threads';
 import { supervise } from '../pkcs11/isolation/supervisor.ts';
 

@@ -79,7 +79,7 @@ const api = {
     creation = openCreation({ ...slot, pin: readPin(pin) }, hook);
     claims = slot.claims;
   },
-  // The rest needs the token to be open. `void` keeps handles in this process.
+  // The remaining operations need an open token. `void` discards results, so that no handle leaves this process.
   probe: (): Facts => probeToken(opened()),
   listLacking: (): string[] => opened().listLacking(),
   describe: (): Facts => describeToken(opened()),

@@ -23,7 +23,7 @@ export interface RemoteTokenOptions extends Pick<ProcessOptions, 'environment' |
 
 type TokenProcess = Remote<TokenApi, readonly string[]>;
 
-/** What a ceremony can ask of any token, also of one behind an appliance. */
+/** The operations that a ceremony can use on any token, including an appliance's. */
 export type CeremonyToken = Omit<
   RemoteToken,
   'finishInitialisation' | 'findProblems' | 'listLacking' | 'clear' | 'tryWrongPin'
@@ -62,12 +62,12 @@ export class RemoteToken {
     return this.#call('findSlotProblems', this.#slot);
   }
 
-  /** See `clearForAdoption`. */
+  /** Removes the leftovers of interrupted checks. Returns the labels of the keys that the vendor's tool made. */
   async clear(): Promise<string[]> {
     return this.#call('clearForAdoption', this.#slot, await this.#options.pin());
   }
 
-  /** Call it before the token is opened. */
+  /** Checks that the token refuses a wrong PIN. Call it before the token is opened. */
   async tryWrongPin(): Promise<CheckResult> {
     return this.#call('tryWrongPin', this.#slot, await this.#options.pin());
   }
@@ -85,14 +85,14 @@ export class RemoteToken {
     return this.#call('adopt', this.#slot, old, pin);
   }
 
-  /** See change-pin.ts. @throws `pin-refused` */
+  /** Changes a PIN from `old` to `pin`. Without `old`, it only tests `pin`. @throws `pin-refused` */
   changePin(whose: PinId['pin'], pin: Secret<string>, old?: Secret<string>): Promise<void> {
     return this.#call('changePin', this.#slot, whose, { pin: pin.reveal() }, old && { pin: old.reveal() });
   }
 
   /** @throws `token-unsuitable`, `token-unavailable` */
   readonly probe = this.#whenOpen('probe');
-  /** As `probe`, for a token that opens no shares. */
+  /** Describes the HSM like `probe`, but runs no tests. For a token that opens no shares. */
   readonly describe = this.#whenOpen('describe');
   readonly listLacking = this.#whenOpen('listLacking');
   readonly createKey = this.#whenOpen('createKey');
@@ -103,7 +103,7 @@ export class RemoteToken {
   readonly createPages = this.#whenOpen('createPages');
   /** @throws `token-unsuitable` naming the call that the HSM refuses */
   readonly probeCopies = this.#whenOpen('probeCopies');
-  /** @throws `not-allowed` if the token has a mark */
+  /** @throws `not-allowed` if the token has already recorded a certified spare */
   readonly writeSpareMark = this.#whenOpen('writeSpareMark');
   readonly destroySpareMark = this.#whenOpen('destroySpareMark');
   readonly readPages = this.#whenOpen('readPages');

@@ -1,4 +1,4 @@
-/** What a ceremony does at a slot without a login: it looks at the token, and initialises it. */
+/** The ceremony steps that need no user login: reading a token's information, and initialising the token. */
 import { fail, type Secret } from '#protocol/base';
 import { findToken } from '../pkcs11/binding/find.ts';
 import { type CallHook, Module, modelOf, type TokenInfo, unpadded } from '../pkcs11/binding/pkcs11.ts';

@@ -1,6 +1,6 @@
 /**
- * Opens the counter store of a token. It takes the store from any other process, proves the contents, begins
- * a new start, and removes what the proof shows to be superseded.
+ * Opens the counter store of a token. It takes ownership from any other process, verifies that the contents are
+ * complete (proof.ts), records a new start, and removes superseded objects.
  *
  * A write that an earlier process abandoned may arrive late (docs/spec/token.md, "Late writes"). It does no
  * harm:
@@ -30,7 +30,7 @@ export interface OpenOptions extends CleanUpOptions {
 }
 
 /**
- * Reads and proves the store without changing it or taking ownership.
+ * Reads and verifies the store without changing it or taking ownership.
  * @throws `token-unsuitable` naming what is missing
  */
 export function inspectPages(storage: TokenStorage): Proven {
@@ -101,8 +101,9 @@ export function newStoreId(storage: TokenStorage, { heal }: Claim): Uint8Array {
 }
 
 /**
- * Proves the pages and the journal. If that fails and the node may heal, it rebuilds them first.
- * @returns `found`: with the objects of the rebuilt store
+ * Verifies that the pages and the journal are complete. If that fails and the node may heal, it rebuilds them
+ * first.
+ * @returns the verified store, and in `found` the token's objects after any rebuild
  */
 export function proveOrHeal(
   storage: TokenStorage,

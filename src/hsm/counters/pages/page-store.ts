@@ -1,5 +1,5 @@
 /**
- * Keeps a store's counters inside the token: pages behind a journal. When the store is idle, it merges
+ * Keeps a store's counters inside the token, as pages with a write-ahead journal. When the store is idle, it merges
  * journal objects, so that their number stays small.
  *
  * The order of the token calls makes the counters survive a crash between any two of them:
@@ -29,8 +29,8 @@ import type { Pages } from './pages.ts';
 import type { Proven } from './proof.ts';
 
 /**
- * Maximum number of objects in the token, with keys and with old versions that are still there. SoftHSM takes
- * time in proportion to it for each destroy.
+ * Maximum number of objects in the token, including keys and old versions that are not yet destroyed. In SoftHSM,
+ * the time to destroy one object grows with this number.
  */
 export const OBJECTS_MAX = 140;
 const OTHER_OBJECTS = 12;
@@ -58,7 +58,7 @@ export interface PageOptions {
 /** A link of the journal with its handle. */
 type StoredLink = Link & { readonly handle: Handle };
 
-/** What a token held when it was opened, with the handles. */
+/** The verified contents of a token when it was opened, with the handles of its objects. */
 export interface Found {
   readonly proven: Proven;
   /** The object that says which process owns the store. */
@@ -81,12 +81,12 @@ export class PageBackend implements Backend {
   #journal: StoredLink[];
   /** Objects that are no longer needed. They are destroyed later. */
   readonly #garbage: Handle[] = [];
-  /** The roots that a fence has copied. */
+  /** The old roots that `fence` has copied. They are destroyed at the next checkpoint. */
   readonly #fenced: Handle[] = [];
   #tailSeal: Uint8Array;
   #status: NodeStatus;
 
-  /** Only takes over what `openPages` has read and proven. It makes no call to the token. */
+  /** Adopts the state that `openPages` has read and verified. It makes no call to the token. */
   constructor(
     storage: TokenStorage,
     { proven, owner, handles }: Found,
@@ -151,7 +151,8 @@ export class PageBackend implements Backend {
     const { version } = this.#root.body;
     const reserved = version < NEXT_ROOT ? 0n : version % NEXT_ROOT;
     const start = reserved < lowest ? lowest : reserved + 1n;
-    // Raise the count by two, to skip the one that a checkpoint still on its way would have.
+    // Raise the count by two, to skip the count that an abandoned checkpoint, still on its way to the HSM, would
+    // use.
     const body = { ...this.#root.body, version: (version / NEXT_ROOT + 2n) * NEXT_ROOT + start };
     this.#fenced.push(this.#root.handle);
     this.#root = { handle: this.#storage.create(this.#storeId, 'root', body).handle, body };
@@ -207,7 +208,8 @@ export class PageBackend implements Backend {
     // Leaves out the last object. If a power cut destroys a digest, the proof must find a gap, and not a
     // shorter journal that looks complete.
     const older = this.#journal.slice(0, -1);
-    // Leaves out earlier starts too. A digest of theirs may arrive late, and must not overlap with a new one.
+    // Also leave out the objects of earlier starts. A digest of those objects may reach the HSM late, and must not
+    // overlap with a new one.
     const own = older.filter(({ first }) => startOf(first) === startOf(this.#status.sequence));
     const run = longestRun(own, this.#digestMax);
     // Short runs are not worth a digest. Then there are enough digests, and it is time to write a page.

@@ -16,7 +16,7 @@ import {
 import { PAGE_OVERHEAD_BYTES, type Page } from '../objects.ts';
 
 /**
- * Registrations are refused if a page has fewer free entries than this, so that those already running still
+ * Registrations are refused if a page has fewer free entries than this, so that registrations in progress still
  * fit.
  */
 export const RESERVE_ENTRIES = 64;
@@ -136,7 +136,7 @@ export class Pages {
     return { index, pages: this.#pages.length, version: version + 1n, entries: bytes.subarray(0, used) };
   }
 
-  /** Call it when the token has the next version. */
+  /** Marks a page as clean. Call it after the version from `next` has been written to the token. */
   written(index: number): void {
     const page = this.#page(index);
     page.version += 1n;

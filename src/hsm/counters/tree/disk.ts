@@ -104,7 +104,7 @@ export class Disk {
     });
   }
 
-  /** Removes everything, before another tree begins. */
+  /** Deletes all data, so that a new tree can be written. */
   clear(): void {
     this.#transaction(() => this.#database.exec('DELETE FROM nodes; DELETE FROM log; DELETE FROM base'));
   }

@@ -24,7 +24,7 @@ export const EMPTY_HASH = new Uint8Array(HASH_BYTES);
 export const ROOT_PATH = 1;
 
 export const isEmptyHash = (hash: Uint8Array): boolean => hash.every((byte) => byte === 0);
-/** Tells an inner node by its length, which no leaf can have. */
+/** Recognises an inner node by its length, which no leaf can have. */
 export const isInner = (node: Uint8Array): boolean => node.length === CHILDREN * HASH_BYTES;
 
 export function hashOf(path: number, node: Uint8Array): Uint8Array {

@@ -1,14 +1,14 @@
 /**
- * Opens a counter tree. It takes the token from any other process, and finds the newest counters that the
- * token has sealed. It handles these cases:
+ * Opens a counter tree. It takes ownership of the token from any other process, and finds the newest counters that
+ * the token has sealed. It handles these cases:
  *
  * - The disk has a write without a sealed Merkle root. That write was never acknowledged, and is dropped.
  * - The disk lacks writes that the token knows. It was rolled back, so the node continues in quarantine.
  * - The disk has nothing that the token has sealed. The node does not start, unless it may heal. Then it
  *   begins with no counters, in quarantine (docs/operate/storage.md, "Heal a store"). It does the same if it may heal
  *   and part of the tree is damaged.
- * - The token has older Merkle roots (tree-store.ts) than the disk, or none. A power cut destroyed them, or
- *   the token was rolled back. The node uses the disk, and the others find out what is missing
+ * - The token has older Merkle roots (tree-store.ts) than the disk, or none. A power cut destroyed them, or the
+ *   token was rolled back. The node uses the disk, and the other nodes find out what is missing
  *   (docs/spec/protocol.md, "Rollback").
  * - The disk has the counters of another token. The node does not start, and changes nothing.
  * - The token has pages. Their counters move to the disk, once.
@@ -182,7 +182,7 @@ function choose(
 }
 
 /**
- * Reads the state on the disk that verifies.
+ * Reads the counter tree from the disk, and verifies it against its sealed Merkle root.
  * @returns undefined if it has nothing that the token has sealed, or only a part
  */
 function read(disk: Disk, storage: TokenStorage, storeId: Uint8Array): OnDisk | undefined {

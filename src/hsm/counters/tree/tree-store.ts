@@ -38,7 +38,7 @@ const GARBAGE_MAX = 16;
 
 export type MerkleRoot = Fields<'tree'>;
 
-/** What open-tree.ts has found and proven. */
+/** The verified state with which a counter tree is opened (open-tree.ts). */
 export interface Found {
   readonly storeId: Uint8Array;
   readonly owner: Stored;

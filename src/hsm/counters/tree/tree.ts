@@ -30,7 +30,7 @@ import {
  */
 const CACHED = { inner: 131_072, leaves: 8192 };
 
-/** What a write changes. */
+/** The changes that one write makes to the tree. */
 export interface TreeUpdate {
   readonly rootHash: Uint8Array;
   /** Number of slots that are new. */

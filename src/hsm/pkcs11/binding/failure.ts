@@ -1,6 +1,6 @@
 /**
- * The errors of an HSM, and what their codes say about PINs and space. The codes are never used to decide
- * whether the HSM or the input is at fault (capabilities/refusal.ts).
+ * HSM errors, and checks of whether a return code means a refused PIN or a full token. The codes are never used to
+ * decide whether the HSM or the input is at fault (capabilities/refusal.ts).
  */
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
 import { constantName, P11 } from './constants.ts';
@@ -12,7 +12,10 @@ import { roleOfCall } from './object-roles.ts';
  */
 const TIMEOUT_MS = 5_000;
 
-/** The HSM returned something other than CKR_OK. The message has what a vendor's support asks for first. */
+/**
+ * The HSM returned something other than CKR_OK. The message names the call, the return code and the object, as
+ * vendor support needs.
+ */
 export class HsmError extends Error {
   override readonly name = 'HsmError';
   /** The return value, CKR_*. */
@@ -100,7 +103,7 @@ export function isVague(error: HsmError): boolean {
   return isUnknown(error) || [P11.CKR_GENERAL_ERROR, P11.CKR_FUNCTION_FAILED].includes(error.returned);
 }
 
-/** Evidence: the call and the HSM's answer. */
+/** Returns the evidence for a HoldfastError: the PKCS#11 call and the HSM's answer. */
 export function answerOf({ call, returned, message }: HsmError): Evidence {
   return { call, returned: `0x${returned.toString(16)}`, answer: message };
 }

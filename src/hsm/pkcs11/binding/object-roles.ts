@@ -38,7 +38,7 @@ export function roleOf(template: Template): string {
   return template[P11.CKA_SIGN] ? 'a temporary HMAC key' : 'a result of ECDH';
 }
 
-/** For a call without an object. */
+/** Describes the subject of a call that takes no object, such as "the module" or "the token". */
 export function roleOfCall(call: string): string {
   if (['C_Initialize', 'C_Finalize', 'C_GetInfo', 'C_GetSlotList'].includes(call)) return 'the module';
   return ['C_InitPIN', 'C_SetPIN'].includes(call) ? 'the new PIN' : 'the token';

@@ -185,7 +185,10 @@ export class Module {
     return new Session(this, handle);
   }
 
-  /** @throws `pin-refused` for a vendor's or a general code, if the token has counted a wrong PIN with it */
+  /**
+   * @throws `pin-refused` if the return code is vendor-defined or generic, and the token's flags show a newly
+   *   counted wrong PIN
+   */
   logIn(token: FoundToken, { handle }: Session, pin: Secret<string>): void {
     try {
       this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
@@ -228,9 +231,9 @@ export class Module {
 }
 
 /**
- * Refuses to log in if the next wrong PIN would lock the token for good (flags of CK_TOKEN_INFO; PKCS#11
- * v2.40, section 3.2). A service that restarts in a loop must not use up the last try. A person who knows the
- * PIN logs in instead.
+ * Refuses to log in if the next wrong PIN would lock the token permanently (flags of CK_TOKEN_INFO; PKCS#11 v2.40,
+ * section 3.2). A service that restarts in a loop must not use up the last try. A person who knows the PIN logs in
+ * instead.
  */
 export function requireTries({ label, flags }: TokenInfo): void {
   const token = unpadded(label);

@@ -30,7 +30,7 @@ export class Session {
     return this.#module.call(name, (p11) => run(p11, this.handle), describe);
   }
 
-  /** A call about an object, which its error then names. */
+  /** Makes a PKCS#11 call on an object. If it fails, the error describes that object. */
   #callOn<T>(
     object: Handle | Template,
     name: string,
@@ -111,7 +111,10 @@ export class Session {
     return this.find({ [P11.CKA_TOKEN]: true });
   }
 
-  /** Returns the raw value of one attribute. @param length the expected one, which saves a call */
+  /**
+   * Returns the raw value of one attribute.
+   * @param length the value's expected length, which saves a call to the HSM
+   */
   read(object: Handle, type: number, length = 0): Uint8Array {
     return this.readAll(object, [type], [length])[0] ?? new Uint8Array();
   }

@@ -1,8 +1,8 @@
 /**
- * What a fleet entry may say about a token. No call shows whether a token is hardware, or whether its objects
- * can be rolled back. So a token that is not known gets the weakest claims, and none gets class `device` by
- * its name: an HA group answers as one HSM, while its members can diverge. A ceremony may record why more is
- * true.
+ * Determines which security properties a fleet entry may claim for a token. No call shows whether a token is
+ * hardware, or whether its objects can be rolled back. So a token that is not known gets the weakest claims, and
+ * none gets class `device` by its name: an HA group answers as one HSM, while its members can diverge. A ceremony
+ * may record evidence for stronger claims.
  */
 
 import { fail } from '#protocol/base';
@@ -51,9 +51,9 @@ export function claimsWithin(token: Named, made: Claims): Claims {
 }
 
 /**
- * Returns what a fleet entry must say of a token that a ceremony has recorded. Entries repeat the recorded
- * model, because a model is only descriptive and an update can change it. The recorded claims hold unless
- * they are known to be false.
+ * Returns the claims and the model that a fleet entry must list for a token that a ceremony has recorded. Entries
+ * repeat the recorded model, because a model is only descriptive and an update can change it. The recorded claims
+ * hold unless they are known to be false.
  */
 export function listedAs(token: Named, recorded: Listed): Listed {
   const claims = claimsWithin(token, recorded);

@@ -51,8 +51,8 @@ const NEEDED: readonly (readonly [name: string, mechanism: number])[] = [
 ];
 
 /**
- * The numbers under which HSMs offer AES-KWP. Some mean another padding by CKM_AES_KEY_WRAP_PAD, and fail the
- * trial.
+ * The numbers under which HSMs offer AES-KWP. On some HSMs, CKM_AES_KEY_WRAP_PAD uses a different padding, and so
+ * fails the trial.
  */
 const KWP = [
   P11.CKM_AES_KEY_WRAP_KWP,
@@ -156,7 +156,7 @@ export function probeSigning(session: Session): void {
 }
 
 /**
- * Finds out how shares open, and then how a result leaves the token.
+ * Probes how the token unwraps shares, and then how the result of ECDH can be read out of it.
  * @throws `token-unsuitable` naming the calls that the HSM refuses
  */
 export function probeShares(session: Session, has: ReadonlySet<number>, profile: Profile): ShareSuite {
@@ -202,7 +202,7 @@ const isUnwrapRefusal = (refusal: Refusal | undefined): boolean =>
   refusal instanceof HsmError && refusal.call === 'C_UnwrapKey';
 
 /**
- * Opens a test share with the first of `suite.sealings`, and checks that no key on the way is readable or
+ * Opens a test share with the first of `suite.sealings`, and checks that no intermediate key is readable or
  * extractable. Some HSMs accept a template and then ignore it.
  */
 export function tryOpening(session: Session, suite: ShareSuite): void {

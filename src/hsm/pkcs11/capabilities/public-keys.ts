@@ -1,4 +1,4 @@
-/** Looks at a node's token without its PIN. It blocks, and finalizes the module: no token may be open. */
+/** Reads a node's public keys without its PIN. It blocks, and finalizes the module, so no token may be open. */
 import { HoldfastError } from '#protocol/base';
 import { asRefusal } from '../binding/failure.ts';
 import { findToken, type OpenConfig } from '../binding/find.ts';
@@ -15,7 +15,8 @@ export interface PublicKeys {
 
 /**
  * @returns undefined if the token shows its public keys only after a login
- * @throws `token-unavailable`, `disk-full`, `configuration`; `pin-refused` if no try is left
+ * @throws `token-unavailable`, `disk-full`, `configuration`; `pin-refused` if the PIN is locked, or has only one
+ *   try left
  */
 export function look(location: Omit<OpenConfig, 'pin'>): PublicKeys | undefined {
   let module: Module | undefined;

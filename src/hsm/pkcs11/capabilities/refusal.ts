@@ -1,7 +1,8 @@
 /**
  * Tells an HSM that refuses something from one that is failing. Return codes cannot: HSMs answer bad input and
- * their own faults with the same ones, vendors add their own, and some appear at random. So a refusal counts if it
- * repeats around a control: a similar call that must succeed (docs/spec/token.md, "Refusals").
+ * their own faults with the same ones, vendors add their own, and some appear at random. So an error counts as a
+ * refusal only if it occurs both before and after a control, which is a similar call that must succeed
+ * (docs/spec/token.md, "Refusals").
  */
 import { type Handle, HsmError, P11, type Session } from '../binding/pkcs11.ts';
 
@@ -44,7 +45,7 @@ function outcomeOf<T>(run: () => T): Verdict<T> {
   }
 }
 
-/** @returns undefined if the HSM refuses to tell this attribute of the object */
+/** @returns undefined if the HSM refuses to return this attribute of the object */
 export function readOptional(session: Session, object: Handle, type: number): Uint8Array | undefined {
   return judge(
     () => session.read(object, type),

@@ -25,7 +25,7 @@ const rowOf = (table: SharedArrayBuffer, thread: number): Row => ({
 const inherited = getEnvironmentData(KEY) as SharedArrayBuffer | undefined;
 const own = inherited && rowOf(inherited, threadId);
 
-/** Makes a call into the module. Such calls must not be nested. */
+/** Makes a call into the module, and records it in shared memory while it runs. Such calls must not be nested. */
 export function watched<T>(name: string, call: () => T): T {
   if (own === undefined) return call();
   own.name.write(name.padEnd(NAME_BYTES), 'latin1');

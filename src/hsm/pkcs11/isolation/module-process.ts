@@ -14,17 +14,20 @@ import { TIMEOUT_VARIABLE, usualLimitMs } from './time-limit.ts';
 
 const EXIT_MS = 3_000;
 const STDIO = ['ignore', 'ignore', 'inherit', 'ipc'] as const;
-/** Node's options for memory and for where code may come from. Others, such as --eval, are the parent's own. */
+/**
+ * The Node.js options that the child inherits: memory limits and restrictions on code. Others, such as --eval, are
+ * not passed on.
+ */
 const INHERITED_OPTION = /^--(no-|disable-[\w-]+=|preserve-symlinks|[\w-]+-size=)/;
 
 export interface ProcessOptions {
   /** Environment variables for the module, such as SOFTHSM2_CONF. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
-  /** A command that runs the process in the surroundings that its module needs. */
+  /** A wrapper command that starts the process in the environment that its module needs. */
   readonly launcher?: readonly string[];
   /** Whom the process runs as. */
   readonly user?: { readonly uid: number; readonly gid: number };
-  /** By default one. */
+  /** Maximum number of threads. The default is one. */
   readonly threadsMax?: number;
   /** Called if the process crashed, or was killed because a call did not return. */
   readonly onLost?: (error: HoldfastError) => void;
@@ -43,7 +46,7 @@ export class ModuleProcess {
   #missedReports = 0;
   #ended: HoldfastError | undefined;
 
-  /** @param program calls `supervise` @throws `configuration` */
+  /** @param program the child's entry file, which must call `supervise` @throws `configuration` */
   constructor(
     program: URL,
     { environment, launcher = [], user, threadsMax = 1, onLost }: ProcessOptions = {},

@@ -4,7 +4,7 @@ import { isMainThread, workerData } from 'node:worker_threads';
 import { StreamPort } from '#platform/system';
 import { assert } from '#protocol/base';
 
-/** The thread ends when the parent closes the socket. */
+/** Opens this thread's socket to the parent. The thread ends when the parent closes the socket. */
 export function parentSocket(): StreamPort {
   assert(!isMainThread, 'this runs in a worker thread');
   const socket = new Socket({ fd: workerData as number, readable: true, writable: true });

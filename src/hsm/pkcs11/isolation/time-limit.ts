@@ -9,8 +9,8 @@ export const TIMEOUT_VARIABLE = 'HOLDFAST_HSM_TIMEOUT_SECONDS';
 const TIMEOUT_SECONDS = 40;
 
 /**
- * The allowed range of a running node's call timeout. It stays far below the time for which late calls are
- * expected (leftovers.ts).
+ * The allowed range of a running node's call timeout. It stays far below the time for which an abandoned call may
+ * still reach the HSM (leftovers.ts).
  */
 export const timeoutSeconds = v.int(1, 300);
 

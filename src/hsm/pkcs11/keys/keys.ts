@@ -13,7 +13,7 @@ import { readOptional } from '../capabilities/refusal.ts';
 import { withKeyPair } from '../shares/key-agreement.ts';
 import type { KeySpec } from './roles.ts';
 
-/** What the HSM says about a key. */
+/** A key's public half and attributes, as read back from the HSM. */
 export interface KeyFacts {
   readonly spec: KeySpec;
   /** A 33-byte compressed P-256 point, or a 32-byte Ed25519 key; absent for `mac`. */

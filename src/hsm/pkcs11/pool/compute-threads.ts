@@ -1,7 +1,8 @@
 /**
- * The threads that sign, open and evaluate. The first opens the sessions of all, so a token that allows too
- * few fails at the start. Most others start on demand, and none sees the PIN. A call goes to the first thread
- * that is free, and never to one that is still starting: on a busy machine that takes seconds.
+ * The threads that sign, unwrap shares and evaluate guesses. The first thread opens the sessions for all, so a
+ * token that allows too few sessions fails at startup. The other threads never see the PIN, and most start on
+ * demand. A call goes to the first thread that is free, and never to one that is still starting: on a busy machine
+ * that takes seconds.
  */
 
 import type { Thread } from '../thread.ts';
@@ -15,7 +16,7 @@ const THREAD_START_MS = 100;
 
 interface FreeThread {
   readonly thread: Thread;
-  /** The session that it is to use from now on. */
+  /** The session that the thread must use from now on. */
   readonly session?: IdleSession;
 }
 
@@ -39,7 +40,7 @@ export class ComputeThreads {
     this.#started = Promise.allSettled(Array.from({ length: atOnce - 1 }, () => this.#add()));
   }
 
-  /** No call may run during this or `disconnect`. */
+  /** Opens the sessions of all threads. No call may run during `connect` or `disconnect`. */
   async connect(request: ConnectRequest): Promise<Connected> {
     await this.#started;
     const { sessions = [], ...connected } = await this.#first.call('connect', request);

@@ -41,7 +41,7 @@ export type Value =
 
 export type CallOutcome = { readonly value: Value } | { readonly refused: ErrorData };
 
-/** What the thread is for. A compute thread with `probes` false only signs. */
+/** The role of a worker thread. A compute thread with `probes` false only signs. */
 export type ThreadRole =
   | {
       readonly role: 'compute';

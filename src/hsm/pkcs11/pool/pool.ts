@@ -64,7 +64,10 @@ function pauseAfterWriting(commits: number, tookMs: number): number {
 }
 
 const RETRY_MS = { first: 100, most: 5000 };
-/** How often the token is opened before an error counts. Devices fail single calls at random. */
+/**
+ * How many attempts are made to open the token before an error is treated as final. Devices fail single calls at
+ * random.
+ */
 const ATTEMPTS = 3;
 
 /**
@@ -85,7 +88,10 @@ const HEARTBEAT: Call = { op: 'sign', spec: NODE_KEYS.tags, bytes: utf8('holdfas
 export class Pool {
   readonly #options: PoolOptions;
   readonly #queue: Queue<LaneName, Call, Value>;
-  /** Names this pool in the token. Like the counters' state, it outlives the module's process. */
+  /**
+   * Identifies this pool as the owner of the token's counters. Like the counters' state, it outlives the module's
+   * process.
+   */
   readonly #owner = randomBytes(16);
   #threads: TokenThreads;
   #heartbeats = 0;
@@ -337,7 +343,7 @@ export class Pool {
       } catch (error) {
         if (error instanceof HoldfastError) this.#failures.note('connect', error.evidence);
         this.#isDiskFull = codeOf(error) === 'disk-full';
-        // A module may show outdated objects, so an error counts only after the module was loaded again.
+        // A module may show outdated objects, so treat an error as permanent only after the module was reloaded.
         refusals = reload && !isTransient(error) ? refusals + 1 : 0;
         // A wrong PIN is never tried again, because that locks the token.
         if (isPinRefused(error) || refusals === ATTEMPTS) this.#markDead(error);

@@ -1,8 +1,8 @@
 /**
- * A bounded queue in front of a token's threads. Calls wait in lanes. Each lane has servers, which are
- * threads. At the end of a tick the free servers share the waiting calls, at most `batchMax` each, because a
- * message to a thread costs as much as a signature. A server may rest after a batch so that more calls gather
- * for the next one. So many counter commits become one write to the token.
+ * A bounded queue in front of a token's threads. Calls wait in lanes. Each lane has servers, which are threads. At
+ * the end of a tick the free servers share the waiting calls, at most `batchMax` each, because a message to a
+ * thread costs as much as a signature. A server may wait after a batch so that more calls gather for the next one.
+ * So many counter commits become one write to the token.
  *
  * Calls fail with `overloaded` if the queue is full, with `timeout` if the answer is late (the commit may
  * still happen), and with the error of `pause` while the HSM is unavailable. The queue knows neither threads nor
@@ -33,7 +33,7 @@ interface Job<Q, R> {
 
 export interface LaneOptions {
   readonly batchMax: number;
-  /** Returns how long a server rests after a batch. */
+  /** Returns how long a server waits after a batch, so that more calls can accumulate. */
   readonly restMs?: (calls: number, tookMs: number) => number;
 }
 

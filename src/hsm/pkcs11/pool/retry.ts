@@ -1,6 +1,6 @@
 /**
- * What the pool concludes from errors: which are transient and are retried, which are final, and which
- * function of the HSM keeps failing. One error says little, because HSMs fail now and then.
+ * Classifies errors for the pool: which are transient and are retried, which are final, and which function of the
+ * HSM keeps failing. One error says little, because HSMs fail now and then.
  */
 import { type Evidence, HoldfastError } from '#protocol/base';
 
@@ -28,8 +28,8 @@ export const isTransient = (error: unknown): boolean =>
     : (error as NodeJS.ErrnoException).syscall === 'spawn';
 
 /**
- * Whether to retry a failed start. A vendor-defined code from C_Login is not retried, because the PIN is
- * unproven at a start, and that code may mean that it is wrong.
+ * Whether to retry a failed start. A vendor-defined code from C_Login is not retried, because at startup the PIN
+ * has not yet been accepted, and that code may mean a wrong PIN.
  */
 export function isWorthRetrying(error: unknown): boolean {
   if (!(error instanceof HoldfastError) || isPinRefused(error)) return false;

@@ -47,7 +47,7 @@ export interface Agreement {
 }
 
 /**
- * Derives an AES key that stays inside.
+ * Derives an AES key that cannot leave the token.
  * @param use the attribute that says what it may do, such as CKA_UNWRAP
  */
 export function deriveAesKey(
@@ -71,7 +71,8 @@ export function deriveAesKey(
 }
 
 /**
- * Derives the AES key under which a copy is wrapped (protocol/registration/copy.ts). It stays inside.
+ * Derives the AES key under which a copy is wrapped (protocol/registration/copy.ts). The key cannot leave the
+ * token.
  * @param peer which of the copy's two keys is the other party's
  * @throws `malformed` for a point off the curve
  */

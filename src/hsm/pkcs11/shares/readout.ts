@@ -40,7 +40,7 @@ export interface Readout {
   readonly keyType: number;
 }
 
-/** What `sharedX` needs to know of the HSM. */
+/** The HSM-specific settings that `sharedX` needs. */
 export interface ReadoutSuite extends Pick<Agreement, 'points' | 'kdf'> {
   readonly sealings: readonly [SealingSuite, ...SealingSuite[]];
   readonly readout: Readout;
@@ -57,7 +57,7 @@ export function wrapOnHost(key: Uint8Array, plain: Uint8Array): Uint8Array {
   return concatBytes(cipher.update(plain), cipher.final());
 }
 
-/** The ways to try, those with the fewest calls first. @param kwp the HSM's number for AES-KWP */
+/** Lists the readout methods to try, those with the fewest calls first. @param kwp the HSM's number for AES-KWP */
 export function readouts(has: ReadonlySet<number>, kwp: number): Readout[] {
   const decrypting = [
     P11.CKM_AES_CBC,

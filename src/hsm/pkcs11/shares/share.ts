@@ -52,13 +52,13 @@ export interface OpenCall extends ShareCall {
 
 /** How this HSM opens shares and hands out results, and the sealing suites that it can do (probe.ts). */
 export interface ShareSuite extends ReadoutSuite {
-  /** Its number for AES-KWP. */
+  /** The HSM's mechanism number for AES-KWP. */
   readonly wrapping: number;
   /** Attributes of a share that this HSM requires in addition to the standard ones. */
   readonly shareExtra?: Template | undefined;
   /**
-   * Set if C_UnwrapKey ignores CKA_SENSITIVE and CKA_EXTRACTABLE, as in openCryptoki. They are then set at
-   * once.
+   * Set if C_UnwrapKey ignores CKA_SENSITIVE and CKA_EXTRACTABLE, as in openCryptoki. The two attributes are then
+   * set right after the unwrap.
    */
   readonly protectsAfterUnwrap?: true;
 }
@@ -111,8 +111,8 @@ export function evaluate(
 
 /**
  * Opens the share for one use.
- * @throws `HsmError` unless it opens to a P-256 private key; `share-refused` or `malformed` if the host sees that
- * it cannot
+ * @throws `HsmError` unless it opens to a P-256 private key; `share-refused` or `malformed` if a check on the host
+ *   already rejects it
  */
 export function withShare<T>(
   session: Session,

@@ -43,7 +43,7 @@ function requireAccess(path: string, depth: number): void {
     try {
       requireAccess(join(path, name), depth - 1);
     } catch (error) {
-      // Files come and go while SoftHSM works.
+      // Ignore a missing file, because a running SoftHSM creates and deletes files all the time.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
   }

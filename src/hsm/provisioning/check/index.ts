@@ -80,8 +80,8 @@ async function check(config: CheckConfig): Promise<HsmReport> {
     ? NO_LOAD
     : await checkUnderLoad({ ...config, slot: slot.readUInt32LE(0) }, session, profile, suite, hasData);
   checks.push(...load.trials);
-  // With a node's token, only use its keys. Starting a second node would take the counters away from the
-  // running one.
+  // If the token belongs to a node, test only its keys. Starting a second node would take the counters away from
+  // the running one.
   if (hasKeys && suite !== undefined) checks.push(...checkOwnKeys(session, suite));
   if (!inUse) checks.push(runCheck('sessions', true, () => checkSessions(open)));
   // This check ends every session.

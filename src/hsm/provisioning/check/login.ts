@@ -5,7 +5,7 @@ import { HsmError, Module, P11, type TokenInfo, WRONG_PIN_FLAGS } from '../../pk
 import { recognise } from '../../pkcs11/profiles.ts';
 import type { CheckResult } from './result.ts';
 
-/** @returns why an nShield would take any PIN, as far as that shows without trying a wrong one */
+/** @returns the reason why an nShield would accept any PIN, if that can be detected without trying a wrong one */
 export function whyPinIsIgnored(info: TokenInfo): string | undefined {
   if (recognise(info).name !== 'entrust-nshield') return undefined;
   if (process.env['NFAST_NFKM_TOKENSFILE'])

@@ -1,6 +1,6 @@
 /**
- * Does with a token what a node does, through the node's own threads and counters (token.ts): it starts,
- * takes a deposit, counts and answers guesses, and starts again.
+ * Simulates a node's use of a token, through the node's own threads and counters (token.ts): it starts, takes a
+ * deposit, counts and answers guesses, and starts again.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ type StepName = (typeof STEPS)[number];
 const WINDOW_MS = 500;
 const SLOT = toId('5a'.repeat(32));
 
-/** Runs the steps until one fails. The token must have nothing of a node, and has nothing afterwards. */
+/** Runs the steps until one fails. The token must hold no keys or counters of a node, and holds none afterwards. */
 export async function checkNode(config: TokenConfig): Promise<Check[]> {
   const results = new Map<StepName, CheckResult>();
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-check-'));

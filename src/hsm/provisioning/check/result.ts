@@ -6,9 +6,9 @@ import { HsmError } from '../../pkcs11/binding/pkcs11.ts';
 export interface CheckResult {
   /** Undefined if it was not tried. */
   readonly works: boolean | undefined;
-  /** What was found, or why it does not work. */
+  /** A description of the result, or of why the check failed. */
   readonly found: string;
-  /** What was measured, by name and unit. */
+  /** The measured values, by name and unit. */
   readonly numbers?: Readonly<Record<string, number>>;
 }
 

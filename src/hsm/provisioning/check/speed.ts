@@ -31,7 +31,7 @@ export interface SpeedTestOptions extends Pick<OpenConfig, 'module' | 'initStrin
   readonly suite: ShareSuite;
 }
 
-/** What a thread answers when its time is over. */
+/** A thread's result at the end of its measurement. */
 export type SpeedTestResult = { readonly perSecond: number } | { readonly refused: string };
 
 export async function measureEvaluations(options: SpeedTestOptions): Promise<CheckResult> {
@@ -59,8 +59,8 @@ export async function measureEvaluations(options: SpeedTestOptions): Promise<Che
 }
 
 /**
- * Returns how many sessions keep a node from waiting for its HSM. A recovery takes a session about as long
- * as one evaluation: a node evaluates for only some, but signs for all.
+ * Returns how many sessions keep a node from waiting for its HSM. A recovery takes a session about as long as one
+ * evaluation: a node evaluates a share in only some recoveries, but signs in all of them.
  * @param withOne and `withFour` are evaluations a second, by the number of sessions
  */
 export function adviseSessions(withOne: number, withFour: number): number {

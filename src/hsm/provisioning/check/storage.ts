@@ -13,7 +13,7 @@ import { type Check, type CheckResult, describeRefusal, runCheck } from './resul
 
 const TEST_OBJECT = { ...TEMPORARY, [P11.CKA_CLASS]: P11.CKO_DATA };
 
-/** What the token can hold for a node. */
+/** The token's capacity for a node's counters. */
 export interface Capacity {
   readonly pages: number;
   readonly pageBytes: number;
@@ -105,7 +105,7 @@ function capacityOf(objects: number, pageBytes: number): Capacity {
   return { pages, pageBytes, accounts: accountsIn(pages, pageBytes) };
 }
 
-/** Whether somebody keeps data here. A node may be running then, and needs the space for its next vote. */
+/** Whether the token holds any data object. A node may be running then, and needs the space for its next vote. */
 export function holdsData(session: Session): boolean {
   return session.find({ [P11.CKA_CLASS]: P11.CKO_DATA }).length > 0;
 }

@@ -25,8 +25,7 @@ export const keysOfNode = (session: Session): Handle[] =>
 export const countersOfNode = (session: Session): Handle[] => findByLabel(session, 'holdfast-counters');
 
 /**
- * Removes the keys and counters of a test. It does nothing unless all keys of a node in the token are a
- * test's.
+ * Removes the keys and counters of a test. It does nothing unless all node keys in the token were made by a test.
  */
 export function removeTestNode(session: Session): void {
   const keys = keysOfNode(session);

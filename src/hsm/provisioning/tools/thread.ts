@@ -1,4 +1,4 @@
-/** The other side of tools.ts, in the process that has the module. */
+/** Handles the calls of tools.ts, in the child process that loads the PKCS#11 module. */
 
 import { serve } from '#platform/system';
 import { Secret } from '#protocol/base';

@@ -1,6 +1,6 @@
 /**
- * What commands do with a token outside of a ceremony's plan. Each function runs the one of the same name in a
- * process of its own. So it fails with `token-unavailable` if the module crashes, or if a call never returns.
+ * The token operations that CLI commands use outside a ceremony's plan. Each runs in a separate process
+ * (thread.ts). So it fails with `token-unavailable` if the module crashes, or if a call never returns.
  */
 import type { Remote } from '#platform/system';
 import { Secret } from '#protocol/base';
