@@ -1,4 +1,7 @@
-/** Base64url by Node's `Buffer`, which is several times as fast as JavaScript. A node encodes all that it sends and stores. */
+/**
+ * Base64url through Node's `Buffer`, which is several times as fast as JavaScript. That matters, because a node
+ * encodes all binary data that it sends or stores.
+ */
 import { type Base64url, setBase64url } from '#protocol/base';
 
 const native: Base64url = {

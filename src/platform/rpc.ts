@@ -26,7 +26,7 @@ export const toErrorData = ({ code, message, evidence }: HoldfastError): ErrorDa
 export const fromErrorData = ({ code, message, evidence }: ErrorData): HoldfastError =>
   new HoldfastError(code, message, evidence);
 
-/** Numbers calls, and keeps those that wait for an answer. */
+/** Assigns an id to each call, and tracks the calls that wait for an answer. */
 export class PendingCalls<T> {
   readonly #calls = new Map<number, PromiseWithResolvers<T>>();
   #nextId: number;
@@ -61,7 +61,7 @@ export class PendingCalls<T> {
   }
 }
 
-/** Arguments and results must be plain data that can be cloned. */
+/** The functions that can be called remotely. Arguments and results must be plain data that can be cloned. */
 export type Api = Readonly<Record<string, (...args: never[]) => unknown>>;
 export type ResultOf<A extends Api, Op extends keyof A> = Promise<Awaited<ReturnType<A[Op]>>>;
 type Request = { readonly id: number; readonly op: string; readonly args: never[] };

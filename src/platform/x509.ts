@@ -1,6 +1,7 @@
 /**
- * Writes the two kinds of X.509 certificates (RFC 5280, section 4.1) that nodes use among themselves, and requests
- * for others, in DER (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It parses nothing.
+ * Writes the two kinds of X.509 certificates (RFC 5280, section 4.1) that nodes use among themselves, and
+ * certificate signing requests, in DER (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It
+ * parses nothing.
  */
 import { createHash, createPublicKey, type KeyObject, randomBytes, type X509Certificate } from 'node:crypto';
 import { isIPv4 } from 'node:net';

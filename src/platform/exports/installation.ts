@@ -1,4 +1,4 @@
-/** What is installed on a machine of a deployment. */
+/** Reports which revision of a deployment is installed on a machine. */
 
 export {
   checksumOf,

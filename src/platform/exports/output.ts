@@ -1,4 +1,4 @@
-/** What commands print, and how they end. */
+/** The output, error messages and exit codes of CLI commands. */
 
 export type { Commands } from '../terminal/command-list.ts';
 export { BUILD_ADDONS, NO_PKCS11JS, plain, plainLine } from '../terminal/error-codes.ts';

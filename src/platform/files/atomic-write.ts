@@ -17,7 +17,7 @@ import {
 import { dirname } from 'node:path';
 
 export interface WriteOptions {
-  /** Others may read the file. By default only its owner may. */
+  /** Makes the file world-readable. By default only its owner may read it. */
   readonly isPublic?: boolean;
   /** The owner and the mode that the file gets, in place of `isPublic`. */
   readonly access?: Pick<Stats, 'uid' | 'gid' | 'mode'>;

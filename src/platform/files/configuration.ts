@@ -9,7 +9,7 @@ import * as v from '#protocol/schema';
 import { adviceFor, findOldKeys, type OldKey } from './old-keys.ts';
 
 /**
- * Adds the description of a key for docs/reference/node-configuration.md.
+ * Attaches the description of a configuration key to its schema, for docs/reference/node-configuration.md.
  * @param atMost the worst that an attacker who controls the key can do
  */
 export const documented = <T extends v.Schema>(schema: T, description: string, atMost: string): T => ({

@@ -1,7 +1,7 @@
 /**
- * Reads files and descriptors up to a size limit, so an endless input is refused at once. Errors name the
- * source and the cause. docs/reference/profile.md states the limits. A node's core reads text with this file,
- * and so only UTF-8. All other code uses saved-files.ts.
+ * Reads files and descriptors up to a size limit, so an endless input is refused at once. Errors name the source
+ * and the cause. docs/reference/profile.md states the limits. A node's core reads text only through this module, so
+ * it accepts only UTF-8. All other code uses saved-files.ts.
  */
 
 import {
@@ -70,8 +70,8 @@ function readInherited(fd: number, length: number): Buffer {
 }
 
 /**
- * Whether the descriptor is one of Node's own, as 3 is when the redirection was forgotten: an event queue, or
- * a pipe whose other end this process holds too. Reading it would never end.
+ * Whether the descriptor is internal to Node: an event queue, or a pipe whose other end this process also holds.
+ * Descriptor 3 is internal if the user forgot the shell redirection. Reading it would block for ever.
  */
 function isInternal(fd: number): boolean {
   const stat = fstatSync(fd);

@@ -1,6 +1,7 @@
 /**
- * Reads what an installer has left beside a program's configuration (deploy/install-revision.sh). `holdfast doctor`
- * compares that with the deployment file. It finds mistakes, and proves nothing about a hostile machine.
+ * Reads the revision and status files that the installer writes beside a program's configuration
+ * (deploy/install-revision.sh). `holdfast doctor` compares them with the deployment file. That finds mistakes, but
+ * proves nothing about a hostile machine.
  */
 import { createHash, createHmac } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -10,10 +11,10 @@ import * as v from '#protocol/schema';
 export const INSTALLATION_PATH = '/installation';
 /** The file that `holdfast deploy apply` touches every second while it may restart a node. */
 export const INSTALLING_FILE = 'installing';
-/** After this time the file is left over from a power cut. */
+/** If `INSTALLING_FILE` is older than this, it is treated as left over from a power cut. */
 const INSTALLING_MS = 60_000;
 
-/** The machines that listen nowhere, and so report their installation to the nodes. */
+/** The machines that have no listening port, and so must send their installed revision to the nodes. */
 export const REPORTING_MACHINES = ['snapshot-job', 'publisher'] as const;
 export type ReportingMachine = (typeof REPORTING_MACHINES)[number];
 
@@ -29,7 +30,7 @@ export const installationReports = v.record(
   v.object({ ...installation.entries, atMs: v.int(0) }),
 );
 
-/** What a node or a log answers at INSTALLATION_PATH. */
+/** The response of a node or a log server at INSTALLATION_PATH. */
 export const installationPage = v.object({
   installed: v.optional(installation),
   isInstalling: v.optional(v.boolean()),
@@ -52,6 +53,8 @@ export function isInstalling(configFile: string): boolean {
   return touched !== undefined && Math.abs(Date.now() - touched.mtimeMs) < INSTALLING_MS;
 }
 
-/** Derives the secret with which a machine reports to a node. It opens none of the node's other routes. */
+/**
+ * Derives the secret with which a machine reports to a node. It grants access to none of the node's other routes.
+ */
 export const reportSecret = (snapshotSecretDigest: string, machine: ReportingMachine): string =>
   createHmac('sha256', snapshotSecretDigest).update(`holdfast/installation/${machine}`).digest('hex');

@@ -46,7 +46,7 @@ function beginWriting(file: string): DatabaseSync | undefined {
 
 /**
  * @param file an empty file, which exists while the lock is held, and after a crash
- * @returns undefined while anybody holds it, also this process
+ * @returns undefined if the lock is already held, even by this process
  */
 export function tryLock(file: string): Lock | undefined {
   const folder = statSync(dirname(file), { bigint: true });

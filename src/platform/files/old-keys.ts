@@ -23,7 +23,7 @@ export const PROXY_COUNT: OldKey = {
   isOld: (value) => typeof value === 'number',
 };
 
-/** Lists the places at which this content of a file has one of the old keys. */
+/** Finds the paths of all obsolete keys in a parsed configuration file. */
 export function findOldKeys(content: unknown, oldKeys: readonly OldKey[]): FoundKey[] {
   return oldKeys.flatMap(({ path, successor, isOld = () => true }) =>
     valuesAt(content, path.split('.'), [])

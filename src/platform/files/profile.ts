@@ -1,4 +1,6 @@
-/** profile.json, in which an operator names a fleet for devices (docs/reference/profile.md). */
+/**
+ * Parses profile.json, which tells a device which fleet to trust and where to sign in (docs/reference/profile.md).
+ */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, parseJsonFile, withoutInvisible } from '#protocol/base';
@@ -22,7 +24,7 @@ const commonFields = {
    * A certification authority for the nodes' web addresses that the system does not know. For development.
    */
   caFile: v.exactOptional(v.string()),
-  /** What issues access tokens: an account service that answers at `/login`, or an OpenID provider. */
+  /** The issuer of access tokens: an account service that answers at `/login`, or an OpenID provider. */
   accounts: v.union([v.url(), openId]),
   /** The address of the web client, which adds and uses passkeys. */
   webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
@@ -32,9 +34,12 @@ const commonFields = {
   /** Accepts software tokens. */
   allowSimulated: v.boolean(),
 };
-/** With a pinned entry, whoever provides it decides which fleet this device trusts. */
+/** A profile that pins a fleet entry. Whoever provides that entry decides which fleet this device trusts. */
 const pinned = v.strictObject({ entryFile: v.string(), ...commonFields });
-/** Fleet keys over the air (docs/spec/transparency.md). The device trusts what verifies under this root. */
+/**
+ * A profile that pins a root (docs/spec/transparency.md). The device downloads the fleet's keys from the nodes, and
+ * trusts them if they verify under that root.
+ */
 const overTheAir = v.strictObject({
   /** root.json, of any version. */
   rootFile: v.string(),

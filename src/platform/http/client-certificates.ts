@@ -1,7 +1,7 @@
 /**
- * Listeners for people and programs of the operator, over mutual TLS 1.3. A configuration lists who may
- * connect, by the SHA-256 of the SubjectPublicKeyInfo of their TLS key. Names, issuers and dates in the TLS
- * certificate do not matter. A stranger gets one answer, which names the key that was found, and then the
+ * Listeners for people and programs of the operator, over mutual TLS 1.3. A configuration lists who may connect, by
+ * the SHA-256 of the SubjectPublicKeyInfo of their TLS key. Names, issuers and dates in the TLS certificate do not
+ * matter. An unlisted client gets one error response, which names the key that it presented, and then the
  * connection closes.
  */
 import { createServer } from 'node:http';
@@ -41,7 +41,7 @@ export function requireClientKey(clients: readonly string[], list: string): Requ
   };
 }
 
-/** @param app begins with `requireClientKey` */
+/** @param app must have `requireClientKey` as its first middleware */
 export function serveKnownClients(app: Express, options: KnownClientsOptions): Promise<Listener> {
   const { credentials, address, connectionsMax, requestLimitMs } = options;
   const server = createServer(

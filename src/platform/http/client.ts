@@ -104,7 +104,7 @@ export class HttpClient {
     return response;
   }
 
-  /** As `request`, with the whole body. */
+  /** Sends a request, and reads the whole response body into memory, up to `bytesMax`. */
   async read(url: string, request?: HttpRequest): Promise<HttpResponse<Buffer>> {
     const { bytesMax = BYTES_MAX } = this.#options;
     const response = await this.request(url, request);

@@ -45,8 +45,8 @@ export class ConnectionsPerAddress {
   }
 
   /**
-   * Closes the oldest connection of the address that has most, unless the new connection's address would then have
-   * more. (Attack: a few addresses, each within its limit, hold all connections.)
+   * Closes the oldest connection of the address with the most connections, unless the new connection's address
+   * would then have more. (Attack: a few addresses, each within its limit, hold all connections.)
    * @param socket an admitted connection, or one of a proxy, which takes priority over every address
    * @returns the closed connection
    */
@@ -61,7 +61,7 @@ export class ConnectionsPerAddress {
     return oldest.destroy();
   }
 
-  /** Call it when the TLS handshake is done. */
+  /** Stops counting the connection if `until` is `identified`. Call it when the TLS handshake is done. */
   identified(socket: Socket): void {
     if (this.#limit.until === 'identified') this.#release(socket);
   }

@@ -1,6 +1,6 @@
 /**
- * The HTTPS server with its protection, for a node's clients and for the readers of a log. It bounds
- * connections, time and rate, sets safe headers, and logs requests without their contents.
+ * The public HTTPS server, for a node's clients and for the readers of a log. It limits connections, request time
+ * and request rate, sets safe headers, and logs requests without their contents.
  */
 import {
   createServer,
@@ -170,7 +170,9 @@ function limitDiscarding(handle: RequestListener): RequestListener {
   };
 }
 
-/** The address that `limitRate` counts a request for: behind a proxy its client's, and in IPv6 a subnet. */
+/**
+ * The rate-limit key of a request: the client's address, even behind a proxy. For IPv6 it is the client's subnet.
+ */
 export const clientAddress = ({ ip = '' }: Request): string => ipKeyGenerator(ip);
 
 export function limitRate(requestsPerMinute: number): RequestHandler {

@@ -18,7 +18,10 @@ export interface Signer {
   readonly sign: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   /** By default the id of the key. A node names its own id, whichever of its tokens signs. */
   readonly id?: Id;
-  /** The links from the key with that id to this one, if they differ (protocol/statements/chain.ts). */
+  /**
+   * The certification chain from the key that `id` names to `publicKey`, if they differ
+   * (protocol/statements/chain.ts).
+   */
   readonly chain?: Uint8Array | undefined;
 }
 
@@ -47,7 +50,8 @@ export interface SignedHttpMessage {
 
 /**
  * @param keys the public keys whose signatures are accepted
- * @returns the id of the one of `keys` @throws `not-signed`
+ * @returns the id of the key that signed
+ * @throws `not-signed`
  */
 export async function signerOf(
   { headers, body }: SignedHttpMessage,

@@ -32,8 +32,8 @@ const LAG_STATISTICS: Readonly<Record<string, (intervals: Histogram) => number>>
 };
 
 /**
- * Adds the statistics of the event loop's lag since the last scrape. prom-client's own keep an idle process
- * busy. These take one sample a second, and only once somebody has asked for metrics.
+ * Adds the statistics of the event loop's lag since the last scrape. prom-client's built-in lag metrics keep an
+ * idle process busy. These take one sample a second, and only after the first scrape.
  */
 function addEventLoopLag(registry: Registry): void {
   const intervals = monitorEventLoopDelay({ resolution: SAMPLE_MS });

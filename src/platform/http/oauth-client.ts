@@ -1,4 +1,4 @@
-/** How a client identifies itself to an OpenID provider. The CLI and the exchange both do. */
+/** OAuth client authentication at an OpenID provider, shared by the CLI and the token exchange. */
 import * as oauth from 'oauth4webapi';
 
 /** RFC 6749, section 2.3.1. The secret goes into the form, unless the provider takes it only in the header. */

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { HoldfastError } from '#protocol/base';
 
-/** @throws what `tooLong` returns, before it keeps more than `bytesMax` */
+/** @throws the error from `tooLong` as soon as the body exceeds `bytesMax` */
 export async function readUpTo(
   body: AsyncIterable<Uint8Array>,
   bytesMax: number,
@@ -18,7 +18,7 @@ export async function readUpTo(
   return Buffer.concat(chunks);
 }
 
-/** For the small servers that do without Express. @returns UTF-8 text @throws `too-large` */
+/** Reads a request's body, for servers that do not use Express. @returns UTF-8 text @throws `too-large` */
 export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
   const tooLong = () => new HoldfastError('too-large', `expected at most ${bytesMax} bytes`);
   return (await readUpTo(request, bytesMax, tooLong)).toString('utf8');

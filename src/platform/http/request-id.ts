@@ -1,5 +1,5 @@
 /**
- * Keeps the id of a request (codec/request-id.ts) while it is served: for the log, and for the other nodes.
+ * Keeps the id of a request (codec/request-id.ts) while it is served, to log it and to forward it to other nodes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage } from 'node:http';

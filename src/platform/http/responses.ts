@@ -1,7 +1,7 @@
 /**
- * Answers requests for all listeners: one mapping from errors to HTTP, and the readers of bodies. Errors are
- * sent as {error: {code, message, evidence, next}}. An error without a code is a bug, and the answer says no
- * more than that.
+ * The HTTP helpers that all listeners share: the mapping from errors to responses, and the body parsers. Errors are
+ * sent as {error: {code, message, evidence, next}}. An error without a code is a bug, and the answer says no more
+ * than that.
  */
 import type { IncomingMessage } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler } from 'express';
@@ -12,7 +12,7 @@ import { stackOf } from '../terminal/report.ts';
 
 const TOO_LARGE = 'the body is larger than this path allows';
 
-/** Diagnostics for the operator. They never appear in an answer. */
+/** A logger for the operator. Nothing written to it appears in a response. */
 export interface Diagnostics {
   readonly info: (fields: object, message: string) => void;
   readonly warn: (fields: object, message: string) => void;
@@ -71,7 +71,9 @@ export const notFoundHandler: RequestHandler = (request) => {
   throw new HoldfastError('not-found', `there is no ${request.method} on this path`);
 };
 
-/** The error handler. Register it last. Metrics count the refusals of an overload, so it does not log them. */
+/**
+ * The error handler. Register it last. It does not log requests shed in an overload, because metrics count them.
+ */
 export function errorHandler(logger: Diagnostics): ErrorRequestHandler {
   return (thrown: unknown, { method, path }, response, next) => {
     // Use `secondsLeft` only from `overloaded`. In other errors it may be negative, or mean something else.
@@ -107,7 +109,7 @@ export function errorResponse(
   };
 }
 
-/** The system has no descriptors, memory or disk left. */
+/** The error codes for running out of file descriptors, memory or disk space. */
 const EXHAUSTED: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'ENOSPC', 'EDQUOT']);
 
 function toHoldfastError(thrown: unknown): HoldfastError {

@@ -1,6 +1,6 @@
 /**
- * Points of P-256 in both of their forms, converted by OpenSSL. Accepts and refuses the same points as
- * src/protocol/oprf/point.ts, in less time, and without arithmetic in JavaScript, which takes memory in each
+ * Converts P-256 points between compressed and uncompressed form with OpenSSL. Accepts and refuses the same points
+ * as src/protocol/oprf/point.ts, in less time, and without arithmetic in JavaScript, which takes memory in each
  * thread.
  */
 import { ECDH } from 'node:crypto';

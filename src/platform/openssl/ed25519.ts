@@ -1,4 +1,7 @@
-/** Verifies Ed25519 in OpenSSL. In JavaScript, the signatures of one bundle take a fifth of a core's start. */
+/**
+ * Verifies Ed25519 in OpenSSL. In JavaScript, verifying one bundle's signatures takes a fifth of the startup time
+ * of a node's core process.
+ */
 import { verify } from 'node:crypto';
 import { toBase64url } from '#protocol/base';
 import { setEd25519Equation } from '#protocol/notes';

@@ -28,7 +28,7 @@ export function loadProofAddon(): Native {
   return native;
 }
 
-/** Does the same as `isProven` of src/protocol/oprf/checked.ts. */
+/** Verifies the proof in a blinded element, like `isProven` of src/protocol/oprf/checked.ts, but with OpenSSL. */
 export function fastIsProven(checked: Uint8Array): checked is ProvenElement {
   return isProven(checked, (given) => {
     const sum = new Uint8Array(33);

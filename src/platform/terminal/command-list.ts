@@ -1,8 +1,8 @@
-/** How a package offers its commands to the program `holdfast`. */
+/** The format in which a package registers its commands with the `holdfast` CLI. */
 import type { Command } from 'commander';
 
 interface Listed {
-  /** What the command is for, in one line. Its own help says more. */
+  /** A one-line summary for the list of commands. The command's own help has the details. */
   readonly about: string;
   /** Each command loads only its own code, so help is quick and a node loads no client code. */
   readonly load: () => Promise<Command>;

@@ -91,7 +91,7 @@ function isForPrograms(name: string, value: Evidence[string]): boolean {
  */
 const DISTINCT_LENGTH_MIN = 6;
 
-/** Tells whether the message already says what this evidence would. */
+/** Tells whether the error's message already contains the information of this evidence field. */
 function isInMessage({ code, message, evidence }: HoldfastError, name: string): boolean {
   const value = evidence[name];
   if (message.includes(`${name} ${value}`)) return true;

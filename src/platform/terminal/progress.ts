@@ -25,7 +25,7 @@ export function endWaiting(): void {
   progressLine('');
 }
 
-/** Runs a question. Shows no progress while somebody types. */
+/** Runs a prompt, and hides the progress line while the user types. */
 export async function whileAsking<T>(ask: () => Promise<T>): Promise<T> {
   const began = beganMs;
   beganMs = undefined;

@@ -71,7 +71,7 @@ export function say(text: string): void {
   process.stderr.write(`${plain(text)}\n`);
 }
 
-/** Returns a logger that prints what a long wait reports. It prints each message once. */
+/** Returns a logger that prints status messages to stderr during a long wait. It prints each message once. */
 export function stderrLogger(): Readonly<Record<'info' | 'warn', (fields: object, message: string) => void>> {
   const printed = new Set<string>();
   const once = ({ evidence, ...fields }: { readonly evidence?: object }, message: string): void => {
@@ -152,7 +152,7 @@ function clearLine(): void {
   progressLine('');
 }
 
-/** The stack without the message, which may hold data. */
+/** Returns an error's stack trace without its message, because the message may contain sensitive data. */
 export function stackOf(error: unknown): string {
   if (!(error instanceof Error)) return typeof error;
   const frames = (error.stack ?? '').split('\n').slice(String(error.message).split('\n').length);

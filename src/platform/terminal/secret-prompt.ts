@@ -14,8 +14,8 @@ import { say } from './report.ts';
 export interface Prompt {
   (): Promise<string>;
   /**
-   * Asks for the bytes as they came, before invisible marks are removed. A passcode of an earlier release may
-   * need them.
+   * Asks for the secret as raw bytes, before invisible marks are removed. A passcode of an earlier release may need
+   * them.
    */
   readonly raw?: () => Promise<Uint8Array>;
 }

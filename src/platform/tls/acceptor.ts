@@ -98,9 +98,9 @@ export class Acceptor {
 
   /**
    * Makes room for a new connection if the listener is full, and returns whether there is room. If only known
-   * clients are served, it closes a connection that has not finished its handshake. (Attack: a few machines
-   * hold all connections without a handshake, and no peer can connect.) Otherwise it closes one of the
-   * address that has most.
+   * clients are served, it closes a connection that has not finished its handshake. (Attack: a few machines hold
+   * all connections without a handshake, and no peer can connect.) On other listeners it closes a connection of the
+   * address with the most connections.
    */
   #makeRoom(socket: Socket): boolean {
     const { connectionsMax, clientCertificate } = this.#options;

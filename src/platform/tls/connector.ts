@@ -3,7 +3,7 @@ import type { Connector } from '../http/client.ts';
 import type { ConnectOptions, TlsContext } from './messages.ts';
 import { tlsThread } from './thread.ts';
 
-/** @param name as in `ConnectOptions`; by default the host of the request */
+/** @param name the name expected in the server's certificate, or `any`; by default the host of the request */
 export function connectorOver(
   context: () => TlsContext,
   {

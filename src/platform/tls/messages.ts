@@ -36,7 +36,7 @@ export interface ConnectOptions {
   readonly idleLimitMs?: number;
 }
 
-/** What the TLS handshake showed of the other side. */
+/** The remote peer's address, and the certificates that it sent in the TLS handshake. */
 export interface RemotePeer {
   readonly address: string;
   readonly port: number;

@@ -28,7 +28,7 @@ interface Native {
   ) => Ssl;
   /** Returns the descriptors of two sockets that are connected with each other. */
   channel(): [number, number];
-  /** What the handshake that paused last on this thread has to sign. */
+  /** Returns the key and the bytes to sign for the handshake that paused last on this thread. */
   signatureRequest(): SignatureRequest;
   /** Gives r || s to the handshake that continues next on this thread. */
   supplySignature(signature: Uint8Array): void;

@@ -8,7 +8,7 @@ import { type PlaintextSocket, tlsThread } from './thread.ts';
 export interface ServeTlsOptions extends Omit<ListenOptions, 'address'> {
   readonly address: Address;
   readonly credentials: TlsCredentials;
-  /** What the context needs besides certificate and key. */
+  /** The TLS context's options other than certificate and key. */
   readonly context: Pick<TlsContext, 'ca' | 'minVersion'>;
   /** Called for each new connection before its first request. */
   readonly onConnection?: (socket: PlaintextSocket) => void;

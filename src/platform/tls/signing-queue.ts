@@ -10,7 +10,7 @@
  */
 export const SIGNING_MAX = 16;
 
-/** Must not reject. */
+/** Signs for one handshake. Its promise must not reject. */
 type Task = () => Promise<void>;
 
 /** The waiting tasks by address, in the order of their turns. No set is empty. */
@@ -23,8 +23,8 @@ export class SigningQueue {
   #running = 0;
 
   /**
-   * @param isKnown known addresses have every second turn, however many others wait. They do not have all,
-   *   because a stranger may share such an address.
+   * @param isKnown known addresses get every second turn, however many others wait. They do not get every turn,
+   *   because an attacker may share such an address.
    * @returns a function that withdraws the task, and says whether it was still waiting
    */
   add(address: string, task: Task, isKnown = false): () => boolean {

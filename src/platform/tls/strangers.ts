@@ -27,7 +27,7 @@ export class Strangers<Connection> {
     return this.#networks.delete(connection);
   }
 
-  /** Call it when the handshake is done. */
+  /** Stops tracking a connection, and remembers its network as known. Call it when the handshake is done. */
   identified(connection: Connection): void {
     const network = this.#networks.get(connection);
     if (network !== undefined) this.#known.keep(network, true);
@@ -39,8 +39,8 @@ export class Strangers<Connection> {
   }
 
   /**
-   * Returns the oldest connection of the network that has most. Known networks are chosen only if there are
-   * no others.
+   * Returns the oldest connection of the network with the most unfinished connections. Networks that have finished
+   * a handshake before are chosen only if there are no others.
    */
   nextToClose(): Connection | undefined {
     const all = [...Map.groupBy(this.#networks, ([, network]) => network)];
