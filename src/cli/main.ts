@@ -1,12 +1,13 @@
 /**
- * The entry of the `holdfast` command. A node's core must not load commander or any other command, so this
- * file imports nothing until it knows what is asked.
+ * The entry of the `holdfast` command. A node's core must not load commander or any other command, so this file
+ * imports nothing until it knows which command was requested.
  */
 import type { RunCore } from '#node/core';
 
 const [group, ...args] = process.argv.slice(2);
 
-// In TPM custody, the agent of an appliance names its socket. No other core loads the appliance's code.
+// In TPM custody, the appliance's agent passes its socket in this variable. Only then is the appliance's code
+// loaded.
 const agentSocket = process.env['HOLDFAST_ANCHOR'];
 const runCore: RunCore | undefined =
   agentSocket === undefined

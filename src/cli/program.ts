@@ -31,7 +31,7 @@ const newProgram = (): Command =>
         }
       ).version,
     )
-    // These errors quote arguments, which may be the names of files.
+    // Sanitise commander's errors, because they quote arguments, which may be file names.
     .configureOutput({ outputError: (text, write) => write(plain(text)) })
     .configureHelp(SHORT_HELP)
     .showHelpAfterError('(--help says more)')
@@ -88,13 +88,16 @@ export async function runProgram(): Promise<void> {
 const itemsOf = (value: unknown): unknown[] =>
   Array.isArray(value) || value instanceof Map || value instanceof Set ? [...value] : [value];
 
-/** Whether nothing is dropped: the value is the same, or is a collection that has grown. */
+/** Whether an option's new value preserves the earlier one: it is equal, or is a collection that has grown. */
 function keeps(now: unknown, before: unknown): boolean {
   const earlier = itemsOf(before);
   return isDeepStrictEqual(itemsOf(now).slice(0, earlier.length), earlier);
 }
 
-/** The last value counts, so that a wrapper's default can be overridden. But the person may have meant both. */
+/**
+ * Warns if an option is passed twice with different values, because the user may have meant both. The last value
+ * wins, so that a wrapper's default can be overridden.
+ */
 export function warnOfRepeatedOptions(command: Command, warn: (text: string) => void): void {
   for (const option of command.options.filter(({ variadic }) => !variadic)) {
     let before: unknown;

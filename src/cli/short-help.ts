@@ -1,10 +1,10 @@
 /**
- * `--help` shows one way for each job: that of ordinary hosts, the deployment file and the backup command.
+ * `--help` lists only the commands for the usual setup: ordinary hosts, the deployment file and the backup command.
  * `--help-all` adds the rest. Only the printed help differs, so completion and suggestions know all commands.
  */
 import { type Command, Help } from 'commander';
 
-/** The commands that only `--help-all` lists, by the command that has them. */
+/** The commands that only `--help-all` lists, keyed by their parent command. */
 export const ADVANCED_COMMANDS: Readonly<Record<string, readonly string[]>> = {
   holdfast: [
     ...['move', 'key', 'key64', 'accounts'],
@@ -20,10 +20,10 @@ export const ADVANCED_COMMANDS: Readonly<Record<string, readonly string[]>> = {
     // The steps of `deploy snapshot`, `deploy drill` and `deploy restore`.
     ...['snapshot', 'report-drill', 'propose-restore', 'restore'],
   ],
-  // `deploy` holds ceremonies without a file of parameters.
+  // `deploy` runs ceremonies without a parameter file, so most operators do not need these.
   'holdfast ceremony': ['plan', 'dry-run', 'script', 'rehearse', 'run'],
   'holdfast token': ['drill'],
-  // The daily job runs it. A person runs `deploy snapshot`.
+  // Only the daily job uses `snapshots run`. People use `deploy snapshot`.
   'holdfast snapshots': ['run'],
 };
 

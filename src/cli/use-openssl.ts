@@ -1,4 +1,7 @@
-/** Imported on demand, because a person's commands start without loading any curve. */
+/**
+ * Switches Ed25519 verification to OpenSSL. Imported on demand, so that end users' commands load no curve at
+ * startup.
+ */
 import { verifyEd25519WithOpenSsl } from '#platform/openssl';
 
 verifyEd25519WithOpenSsl();

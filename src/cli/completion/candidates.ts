@@ -9,7 +9,7 @@ export interface Candidate {
 /** The parser's state after the fully typed words of a command line. */
 interface Position {
   readonly command: Command;
-  /** How many arguments the command has got. */
+  /** How many positional arguments have been typed for the command. */
   readonly operands: number;
   /** The option whose value comes next. */
   readonly option?: Option | undefined;
@@ -64,7 +64,7 @@ function allowedAt({ command, operands, option, isLiteral }: Position, typed: st
 
 /**
  * Returns the completions for the word that is being typed.
- * @param words those after the name of `command`; the last is being typed, and may be empty
+ * @param words the words after the name of `command`; the last is being typed, and may be empty
  * @returns nothing where any text may follow, such as a path
  */
 export function candidatesFor(command: Command, words: readonly string[]): Candidate[] {

@@ -1,4 +1,4 @@
-/** `holdfast completion`: prints a shell's script, and answers that script at each Tab. */
+/** `holdfast completion`: prints a shell's completion script, and lists candidates when that script asks. */
 import { Command } from 'commander';
 import { type Commands, print } from '#platform/output';
 import { withHelpAll } from '../short-help.ts';
@@ -28,7 +28,7 @@ export function completion(groups: readonly Commands[]): Command {
   return command.addHelpText('after', '\nFor example, in ~/.bashrc:\n  eval "$(holdfast completion bash)"');
 }
 
-/** The program has only the names of its other commands, so this loads the one that the words begin with. */
+/** Returns the completions. Commands are loaded lazily, so this first loads the one that the first word names. */
 async function complete(
   program: Command,
   groups: readonly Commands[],
