@@ -1,6 +1,6 @@
 /** The service that receives account events from the nodes (docs/integrate/notifications.md). It keeps all of them. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../src/operator/local/ports.ts';
@@ -9,7 +9,7 @@ import type { TestFleet } from '../../test/e2e/fleet.ts';
 import { end } from '../../test/end.ts';
 import { PYTHON } from '../../test/python.ts';
 
-const DOCUMENT = join(import.meta.dirname, '../../docs/integrate/notifications.md');
+const RECEIVER = join(import.meta.dirname, '../../examples/notice_receiver.py');
 
 interface Told {
   /** All nodes give an event the same id. */
@@ -46,12 +46,9 @@ export class EventService {
   }
 
   start(fleet: TestFleet): void {
-    const [, program = ''] = /```python\n([\s\S]*?)```/.exec(readFileSync(DOCUMENT, 'utf8')) ?? [];
-    const file = join(this.#folder, 'receiver.py');
-    writeFileSync(file, program);
     const issuer = String(fleet.config('accounts')['issuer']);
     this.#command = [
-      file,
+      RECEIVER,
       join(fleet.folder, 'fleet-entry.json'),
       this.#log,
       `${this.#port}`,
