@@ -14,7 +14,7 @@ import {
   type Stats,
   writeFileSync,
 } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 
 export interface WriteOptions {
   /** Makes the file world-readable. By default only its owner may read it. */
@@ -31,7 +31,7 @@ export function writeAtomically(
   content: Uint8Array | string,
   { isPublic = false, access, step }: WriteOptions = {},
 ): void {
-  makeFolder(dirname(file), isPublic ? 0o755 : 0o700);
+  makeFolder(resolve(dirname(file)), isPublic ? 0o755 : 0o700);
   const temporary = `${file}.new`;
   step?.('write');
   const handle = openSync(temporary, 'w', isPublic ? 0o644 : 0o600);
@@ -50,7 +50,10 @@ export function writeAtomically(
   sync(dirname(file));
 }
 
-/** Creates a folder, and syncs the folders above it, because they hold the new entries. */
+/**
+ * Creates a folder, and syncs the folders above it, because they hold the new entries.
+ * @param folder an absolute path
+ */
 function makeFolder(folder: string, mode: number): void {
   const first = mkdirSync(folder, { recursive: true, mode });
   if (first === undefined) return;

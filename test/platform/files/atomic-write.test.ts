@@ -1,4 +1,5 @@
 /** Files are written whole, or not at all. */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,4 +27,11 @@ it('a file that cannot be read is not mistaken for a missing one', async () => {
   await expect(files.read('entries')).rejects.toMatchObject({ code: 'EISDIR' });
   await files.removeFolder('entries');
   expect(await files.read('entries/0')).toBeUndefined();
+});
+
+it('a file is written into new folders that a relative path names', () => {
+  const program = `import { writeAtomically } from '${new URL('../../../src/platform/files/atomic-write.ts', import.meta.url)}';
+    writeAtomically('a/b/file', 'text');`;
+  execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: folder, timeout: 60_000 });
+  expect(readdirSync(join(folder, 'a/b'))).toEqual(['file']);
 });
