@@ -48,10 +48,8 @@ export function secretOption(name: string, what: string): Option {
     `--${name}-fd <number>`,
     `read ${what} from this file descriptor instead of asking`,
   ).argParser((text) => {
-    const fd = Number(text);
-    if (!Number.isInteger(fd) || fd < 0)
-      throw new InvalidArgumentError('expected the number of an open file descriptor');
-    return fd;
+    if (!/^\d+$/.test(text)) throw new InvalidArgumentError('expected the number of an open file descriptor');
+    return Number(text);
   });
 }
 

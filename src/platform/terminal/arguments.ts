@@ -2,7 +2,6 @@
 import { InvalidArgumentError } from 'commander';
 
 export function seconds(text: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 0) throw new InvalidArgumentError('expected seconds');
-  return value;
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('expected seconds');
+  return Number(text);
 }
