@@ -159,8 +159,6 @@ function findingOf(check: Check, recovering: Check | undefined, shown: Verdict['
   }
 }
 
-// Reports the spares and replacements of an entry, and the old tokens that may still hold shares.
-
 /** For each replaced or withdrawn token that is not proven destroyed: whether only its host's TPM can open it. */
 function oldTokens(fleet: EntryFleet, node: EntryNode): boolean[] {
   const destroyed = successionOf(fleet, node)?.destroyed?.map(({ incarnation }) => incarnation) ?? [];
