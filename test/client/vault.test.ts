@@ -123,7 +123,7 @@ describe('a passcode', () => {
     },
   );
 
-  it('whose store() call threw keeps its key, once status has shown it as stored or another device has recovered it', async () => {
+  it('protects its key from being overwritten although store() threw, once status or a recovery has shown it as stored', async () => {
     for (const isTold of [true, false]) {
       const fleet = new MemoryFleet();
       const [device, other] = [new Device(fleet, 'alice'), await fleet.connect('alice')];

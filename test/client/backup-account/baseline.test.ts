@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { baselineOf, compare } from '../../../src/client/account/device/baseline.ts';
 import { turnedOn } from './world.ts';
 
-it('reports no method as removed that an outage, a lost record or a restored fleet hides', async () => {
+it('a recovery method is not reported as removed if an outage, a lost record or a fleet restore only hides it', async () => {
   const { world, phone } = await turnedOn();
   await phone.account.addMethod(world.choose('recovery-code') as never);
   const reading = await (await world.stranger()).account.read({});

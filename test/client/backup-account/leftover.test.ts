@@ -26,7 +26,7 @@ async function withLeftover(kind: 'recovery-code' | 'passkey', isMoved: boolean)
   return { world, phone, earlier, memory };
 }
 
-test('the alert names the earlier key and no lost device, offers to use it first, and stops no backup', async () => {
+test('the alert about an earlier key’s recovery method advises using that method first, and stops no backup', async () => {
   const { phone } = await withLeftover('recovery-code', false);
   const { alerts, canBackUp } = phone.account.state;
   expect(canBackUp).toBe(true);
@@ -39,7 +39,7 @@ test('the alert names the earlier key and no lost device, offers to use it first
 });
 
 describe.for([false, true])('in an account that has moved: %s', (isMoved) => {
-  test.for(['code', 'passkey', 'key'])('a rotation asks first, and keeps the key of a %s', async (way) => {
+  test.for(['code', 'passkey', 'key'])('a rotation asks for confirmation, and keeps the earlier key once the person unlocks with its %s', async (way) => {
     const { world, phone, earlier } = await withLeftover(way === 'passkey' ? way : 'recovery-code', isMoved);
     const passcode = world.newPasscode();
     expect(await phone.account.reportLostDevice(passcode)).toMatchObject({ kind: 'confirm', losses: accept });
@@ -79,7 +79,7 @@ test.for(['recovery-code', 'passkey'] as const)(
   },
 );
 
-test('a code that turns up during the waiting time ends the rotation at once, and its key is kept', async () => {
+test('entering an old recovery code during the waiting time lets the rotation finish at once, and keeps that code’s key', async () => {
   const { world, phone, earlier } = await withLeftover('recovery-code', true);
   const passcode = world.newPasscode();
   await phone.account.reportLostDevice(passcode, { accept });

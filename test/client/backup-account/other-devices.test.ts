@@ -19,7 +19,7 @@ describe('a change of a recovery method', () => {
     expect(await changesSeenBy(second.account)).toEqual(['method-changed passcode']);
   });
 
-  it('is not undone by a consent from before it, although the device has refreshed since', async () => {
+  it('is not overwritten with a confirmation that the person gave before it, even after a refresh', async () => {
     const { world, phone, second } = await turnedOn('recovery-code');
     const code = world.choose('recovery-code') as never;
     expect(await phone.account.addMethod(code)).toMatchObject({ kind: 'confirm' });
@@ -83,7 +83,7 @@ describe('a change of a recovery method', () => {
     expect(await changesSeenBy(second.account)).toEqual([]);
   });
 
-  it('is a new passcode in an account that had none', async () => {
+  it('is reported as an added method if it sets the account’s first passcode', async () => {
     const { world, phone, second } = await turnedOn('recovery-code');
     await phone.account.changePasscode(world.newPasscode());
     expect(await changesSeenBy(second.account)).toEqual(['method-added passcode']);
@@ -119,7 +119,7 @@ describe('a recovery by contacts', () => {
     expect(kindsOf(await phone.account.refresh())).toContain('key-given-out');
   });
 
-  it('is told to a device that unlocks later, unless the key has been replaced', async () => {
+  it('raises an alert on a device that unlocks later, unless the key has been replaced', async () => {
     const { world, phone, memory, passcode } = await recovered();
     const alertsAfterUnlock = async (typed: string) => {
       const account = memory.openBackupAccount('dana');
@@ -148,7 +148,7 @@ it('each device asks for a rotation once the account has left a fleet of softwar
     expect(kindsOf(account.state)).not.toContain('left-software-fleet');
 });
 
-it('a requested reset is urgent on its own device once it is ready, and may be a deletion on the others', async () => {
+it('a reset raises an urgent alert on the requesting device once it can be finished, and other devices call it a reset or a deletion', async () => {
   const { phone, fresh, memory } = await turnedOn();
   await fresh.account.requestReset();
   expect(fresh.account.state.alerts).toMatchObject([{ isOwn: true, isUrgent: false }]);
@@ -224,7 +224,7 @@ describe('a recovery code that another device has just added', () => {
       return { world, use: (account) => account.turnOn(method) };
     }));
 
-  it('is not replaced under the consent to replace an earlier one', async () => {
+  it('is not replaced if the person has only confirmed replacing the previous code', async () => {
     const { world, phone, second } = await turnedOn();
     const add = ({ account } = phone) =>
       account.addMethod(world.choose('recovery-code') as never, { accept: ['recovery-code'] });

@@ -94,7 +94,7 @@ test('with a locked passcode and no other method, the device makes no backup, an
   });
 });
 
-test('`lock` keeps the key in memory while nothing else would give it back', async () => {
+test('`lock` keeps the key in memory if no working recovery method could recover it', async () => {
   const { world, laptop, passcode, key } = await turnedOn();
   const { account } = laptop;
   await account.unlock({ passcode });

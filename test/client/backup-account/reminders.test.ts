@@ -126,7 +126,7 @@ describe('signOut', () => {
     },
   );
 
-  it('takes a right answer to the reminder as a use of the passcode, until a wrong one follows', async () => {
+  it('needs no confirmation after a right answer to the passcode reminder, but does after a wrong one', async () => {
     const { phone, second, passcode } = await turnedOn();
     await phone.account.checkPasscode('not the passcode');
     for (const { account } of [phone, second]) expect(await account.signOut()).toMatchObject(ASKS);

@@ -96,7 +96,7 @@ describe('two services with the same namespace, tenant and person', () => {
     expect(await open(one).prepareBackup()).toEqual({ key, urgentAlerts: [] });
   });
 
-  it('stay apart if the person has brought one key to both', async () => {
+  it('keep separate key lists even if the person uses the same key in both', async () => {
     const [one, two] = [new MemoryFleet(), new MemoryFleet()];
     const key = await turnOn(open(one));
     await (await two.connect('alice')).store('830947', key);
@@ -117,7 +117,7 @@ describe('two services with the same namespace, tenant and person', () => {
 });
 
 describe('a changed profile of the same service', () => {
-  it('has the keys without a request if it lists a known fleet, even after backups were turned off', async () => {
+  it('finds the saved keys without a request if it lists a known fleet, even after backups were turned off', async () => {
     const fleet = new MemoryFleet();
     const account = open(fleet);
     const key = await turnOn(account);
@@ -126,7 +126,7 @@ describe('a changed profile of the same service', () => {
     expect(await open(fleet).keysForRestore()).toEqual([key]);
   });
 
-  it('neither shows nor clears a new record while the link to the known one cannot be read', async () => {
+  it('fails with a storage error, and deletes no key, while the file that links it to the saved keys is unreadable', async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(open(fleet));
     fleet.replace();
@@ -139,7 +139,7 @@ describe('a changed profile of the same service', () => {
     expect(await account.keysForRestore()).toEqual([key]);
   });
 
-  it('finds the keys by a recovery method if it lists no known fleet, and keeps what was typed before', async () => {
+  it('finds the saved keys through a recovery method if it lists no known fleet, and keeps a key that was typed meanwhile', async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(open(fleet));
     fleet.replace();
@@ -160,7 +160,7 @@ describe('a changed profile of the same service', () => {
   });
 });
 
-describe('the list that 0.8 shared', () => {
+describe('the key list that release 0.8 shared between services', () => {
   it('gives the key to the profile that last read it, without a request', async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(openAs08(fleet));
@@ -193,7 +193,7 @@ describe('the list that 0.8 shared', () => {
     expect([await open(fleet).keysForRestore(), readFileSync(list, 'utf8')]).toEqual([[key], '{"keys']);
   });
 
-  it("keeps its notes while the service's own notes cannot be read, and saves nothing over those", async () => {
+  it("loses neither its own saved state nor the service’s if the service’s state is unreadable during the migration", async () => {
     const fleet = new MemoryFleet();
     const profile = fleet.optionsFor('alice').profile as Profile;
     const [keyStore, texts] = [memoryTexts(), memoryTexts()];
@@ -214,7 +214,7 @@ describe('the list that 0.8 shared', () => {
     expect(await store.notes.load()).toMatchObject({ report: {}, resetHandle: 'handle' });
   });
 
-  it("is not taken over without 0.8's notes, which may report the key as stolen", async () => {
+  it("is not migrated while the saved state of 0.8 is unreadable, because that may report the key as stolen", async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(openAs08(fleet));
     const show = hide(filesOf('holdfast.notes.'));
@@ -224,7 +224,7 @@ describe('the list that 0.8 shared', () => {
     expect(await account.prepareBackup()).toMatchObject({ key });
   });
 
-  it('gives a key that the person had brought to two services to both, until each signs out', async () => {
+  it('gives a key that the person used in two services to both, and a sign-out removes it from only one', async () => {
     const [one, two] = [new MemoryFleet(), new MemoryFleet()];
     const key = await turnOn(openAs08(one));
     await (await two.connect('alice')).store('830947', key);
@@ -234,7 +234,7 @@ describe('the list that 0.8 shared', () => {
     expect([await open(one).keysForRestore(), await open(two).keysForRestore()]).toEqual([[key], []]);
   });
 
-  it('loses the key at a sign-out that is the first call under a new profile', async () => {
+  it('has its key deleted by signOut, even if that is the first call under a new profile', async () => {
     const fleet = new MemoryFleet();
     await turnOn(openAs08(fleet));
     fleet.replace();
@@ -256,7 +256,7 @@ describe('the list that 0.8 shared', () => {
     );
   });
 
-  it('keeps a requested reset for its own service', async () => {
+  it('keeps a pending reset for the service that requested it, even if another service opens the list first', async () => {
     const [one, two] = [new MemoryFleet(), new MemoryFleet()];
     await turnOn(one.openBackupAccount('alice'));
     await openAs08(one).requestReset();

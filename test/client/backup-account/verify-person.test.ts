@@ -34,13 +34,13 @@ describe('a setup that was interrupted after the passcode', () => {
     }
   }
 
-  it('is finished with the same passcode without a question', async () => {
+  it('can be finished with the same passcode without verifying the person', async () => {
     const { phone, chosen } = await interrupted();
     expect(await phone.account.turnOn(chosen)).toMatchObject({ kind: 'done' });
     expect([phone.verified, phone.account.state.methods.length]).toEqual([[], 2]);
   });
 
-  it('does not let the holder choose another method, or try passcodes without a limit', async () => {
+  it('does not let whoever holds the phone choose another method, or try passcodes without a limit', async () => {
     const { phone } = await interrupted();
     const { account } = phone;
     expect(await account.turnOn({ recoveryCode: account.newRecoveryCode() })).toMatchObject({
@@ -52,7 +52,7 @@ describe('a setup that was interrupted after the passcode', () => {
     expect(await account.exportKey()).toBeUndefined();
   });
 
-  it('does not let the holder choose a passcode after locking the first one', async () => {
+  it('does not let whoever holds the phone choose a new passcode after locking the first one', async () => {
     const { phone, world } = await interrupted();
     for (let guess = 0; guess < 10; guess += 1)
       await phone.account.unlock({ passcode: `guess number ${guess}` });
@@ -70,7 +70,7 @@ describe('a setup that was interrupted after the passcode', () => {
     expect(await phone.account.exportKey()).toBeUndefined();
   });
 
-  it('keeps the alert about the code if it is repeated without one', async () => {
+  it('keeps the interrupted-change alert if turnOn is repeated without the recovery code', async () => {
     const { phone, chosen } = await interrupted();
     await phone.account.turnOn({ passcode: chosen.passcode });
     expect(phone.account.state.alerts).toContainEqual(
@@ -109,7 +109,7 @@ describe.each(Object.entries(GUARDED))('%s', (action, use) => {
     expect(phone.verified).toEqual([]);
   });
 
-  it('throws in an app without the option, even just after an unlock', async () => {
+  it('throws in an app that passes no verifyPerson, even just after an unlock', async () => {
     const { memory, passcode } = await withCode();
     const account = memory.openBackupAccount('dana', { verifyPerson: undefined as never });
     expect(await account.unlock({ passcode })).toMatchObject({ kind: 'done' });
@@ -157,7 +157,7 @@ it.each([undefined, 'yes', 1])('only true verifies the person, and not %s', asyn
   });
 });
 
-it('the person is verified once, after the question and even for a double click, while backups go on', async () => {
+it('verifyPerson is called once, after the confirmation, even for a double click, and does not block backups', async () => {
   const { memory, passcode, key } = await turnedOn();
   const verifyPerson = vi.fn(async () => (await account.prepareBackup()).key === key);
   const account: BackupAccount = memory.openBackupAccount('dana', { verifyPerson });
@@ -169,7 +169,7 @@ it('the person is verified once, after the question and even for a double click,
   expect(verifyPerson).toHaveBeenCalledOnce();
 });
 
-it('cancelling a request and finishing a rotation need no option', async () => {
+it('cancelling a request and finishing a rotation work without verifyPerson', async () => {
   const { world, phone, memory } = await withCode();
   const passcode = world.newPasscode();
   const { userId, storage, keyStore } = phone;

@@ -126,7 +126,7 @@ describe('vanished files', () => {
     expect(phone.alerts).toMatchObject([{ names: ['pictures/old-1000.jpg'] }]);
   });
 
-  it('all stay, in a bounded number of snapshots, if one vanishes before each backup', async () => {
+  it('can all be restored, from a bounded number of snapshots, if one vanishes before each backup', async () => {
     const world = new World();
     const phone = await world.phone({ keepDays: 1 });
     phone.shoot('old', 37, 100);

@@ -59,7 +59,7 @@ describe('a database with a damaged page', () => {
     expect((await phone.backups.devices()).map(({ id }) => id)).not.toContain(intact);
   });
 
-  it('raises a new alert for further damage once the person has kept the data, and not before', async () => {
+  it('raises a new alert for further damage only after the person has accepted the earlier damage', async () => {
     const phone = await new World().usedPhone();
     for (const page of [10, 20]) {
       damagePage(phone, page);
@@ -76,7 +76,7 @@ describe('a database with a damaged page', () => {
     expect([20, 30].map(isOverwritten)).toEqual([true, false]);
   });
 
-  it('is restored only after a question, and the new device can still go back to the intact snapshot', async () => {
+  it('is restored only after confirmation, and the new device can still go back to the intact snapshot', async () => {
     const world = new World();
     const old = await world.usedPhone();
     damagePage(old);
@@ -92,7 +92,7 @@ describe('a database with a damaged page', () => {
     expect([phone.count('old'), phone.kinds]).toEqual([3000, []]);
   });
 
-  it('is not restored unasked even if it is the only backup, which a quiet alert reports', async () => {
+  it('raises a non-urgent alert if it is the only backup, and is still restored only after confirmation', async () => {
     const world = new World();
     const old = await world.phone();
     old.say('old', 3000);

@@ -62,7 +62,7 @@ describe.each([
     expect(await later.backups.backUp()).toMatchObject({ kind: 'done' });
   });
 
-  it("takes the page's table for its marks, and a restore asks after a migration has dropped it", async () => {
+  it("stores lineage markers in the manual’s table, and a restore asks which backup to use if a migration drops that table", async () => {
     const world = new World();
     const app = await startApp(world, '');
     const restore = async () => (await startApp(world, '')).backups.restore();
@@ -125,7 +125,7 @@ it('no other copy of SQLite opens the database, which would release the app’s 
   expect(() => sqliteDatabase(db, () => db, { library })).toThrow('another copy of SQLite');
 });
 
-it("the page's key store saves no readable key, and loses none while the keychain is locked", async () => {
+it("the manual's sample key store saves no readable key, and loses none while the keychain is locked", async () => {
   const flip = (bytes: Buffer) => Buffer.from(bytes.map((byte) => ~byte));
   const safeStorage = {
     encryptStringAsync: async (text: string) => flip(Buffer.from(text)),

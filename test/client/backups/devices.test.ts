@@ -16,7 +16,7 @@ async function desktopAndLaptop(world: World, keepDays?: number) {
 }
 
 describe('with several backups, restore', () => {
-  it('proposes the newest data, and not the newest snapshot, whatever else the person has accepted', async () => {
+  it('proposes the backup whose data changed last, not the one uploaded last, and asks even if another loss was accepted', async () => {
     const world = new World();
     const { desktop, laptop } = await desktopAndLaptop(world);
     await desktop.live(1, 'later', 2 * DAY_MS);
@@ -80,7 +80,7 @@ it('a device that has not restored gets one alert about another device’s backu
   expect([desktop.kinds, laptop.kinds, await namesIn(desktop)]).toEqual([[], [], ['desktop', 'laptop']]);
 });
 
-it('two phones with the same copied state keep their own days, and raise no alert', async () => {
+it('two phones with the same copied state each keep their own daily backups, and raise no alert', async () => {
   const world = new World();
   const phone = await world.device('phone', { keepDays: 5 });
   const clone = await phone.clone();
@@ -152,7 +152,7 @@ it('a device whose database was made anew is offered its own backup, although an
   expect(phone.count('phone')).toBe(100);
 });
 
-it('two idle devices with the same data have an alert each, whose answer covers only that device', async () => {
+it('two idle devices with the same data each get an alert, and answering one never deletes the other’s backup', async () => {
   const world = new World();
   const { desktop } = await desktopAndLaptop(world);
   await desktop.backups.backUp();
@@ -172,7 +172,7 @@ it('two idle devices with the same data have an alert each, whose answer covers 
 
 describe('deleteBackup', () => {
   it.each(['the same', 'another'])(
-    'leaves the snapshots of a device that the deleted one has restored, and that has %s name',
+    'keeps the snapshots of the device that the deleted backup was restored from, if the deleted device has %s name',
     async (which) => {
       const world = new World();
       const desktop = await world.device('desktop');
@@ -198,7 +198,7 @@ describe('deleteBackup', () => {
     });
   });
 
-  it('through an alert needs the question that has named the backup', async () => {
+  it('through an alert asks for a confirmation that names the backup, even if the loss is accepted in advance', async () => {
     const world = new World();
     await world.device('laptop');
     const phone = await world.device('phone');
@@ -298,7 +298,7 @@ it('deleteAll stops if another device turns backups on again meanwhile', async (
   expect((await world.find('laptop')).inNewest).toEqual({ messages: 100, photos: 2 });
 });
 
-it('a backup stays on offer if the device that has restored it excludes some of its files', async () => {
+it('a backup is still listed for restore if the device that restored it excludes some of its files', async () => {
   const world = new World();
   await world.device('phone');
   const laptop = await world.phone({ device: 'laptop', exclude: ['media'], keepDays: 1 });
@@ -308,7 +308,7 @@ it('a backup stays on offer if the device that has restored it excludes some of 
   expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
 });
 
-it('such a backup leaves the offer once its own device has continued it', async () => {
+it('a backup that was restored with excluded files is listed only once after its own device backs up again', async () => {
   const world = new World();
   const phone = await world.device('phone');
   const laptop = await world.phone({ device: 'laptop', exclude: ['media'] });
@@ -320,7 +320,7 @@ it('such a backup leaves the offer once its own device has continued it', async 
   expect([(await world.find('phone')).photos, laptop.kinds]).toEqual([2, []]);
 });
 
-it('an earlier day does not come on offer because the restoring device excludes some of its files', async () => {
+it('restoring an older daily backup with some files excluded does not add it to the list of device backups', async () => {
   const world = new World();
   const phone = await world.device('phone');
   const earlier = await phone.newestId();
@@ -331,7 +331,7 @@ it('an earlier day does not come on offer because the restoring device excludes 
   expect((await world.devices()).map(({ id }) => id)).not.toContain(earlier);
 });
 
-it('a device that restores its own backup does not keep that on offer for newly excluded files', async () => {
+it('a device that excludes files and then restores its own backup still has only one listed backup', async () => {
   const world = new World();
   const phone = await world.device('phone');
   phone.options = { ...phone.options, exclude: ['media'] };
@@ -367,7 +367,7 @@ it('a call refuses an unknown option', async () => {
   await expect(backups.restore({ snapshotId: 'a' } as object)).rejects.toThrow('no option "snapshotId"');
 });
 
-it('the progress of each call is in the state, names its phase, only rises, and ends full', async () => {
+it('each call reports its progress in the state, with its phase, never decreasing, and ending at 100 percent', async () => {
   const world = new World();
   const phone = await world.device('phone');
   const other = await world.device('laptop');

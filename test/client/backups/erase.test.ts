@@ -23,7 +23,7 @@ const hasSecret = async (world: World): Promise<boolean> =>
   Buffer.from(await (await world.history().open()).read('messages.db')).includes(SECRET);
 
 describe('erase', () => {
-  it('needs the person, also after the holder has turned backups on anew', async () => {
+  it('requires verifyPerson, even if whoever holds the phone has just turned backups off and on', async () => {
     const world = new World();
     const phone = await withDeletedSecret(world);
     world.fleet.advance(600_000);
@@ -65,7 +65,7 @@ describe('erase', () => {
     expect([await erase(phone), phone.kinds]).toMatchObject([{ kind: 'done' }, []]);
   });
 
-  it('does not report those pages after an interruption either', async () => {
+  it('does not report the pages that its own VACUUM frees as a loss if it is interrupted', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.database.exec('UPDATE messages SET body = substr(body, 1, 45)');
@@ -175,7 +175,7 @@ describe('erase', () => {
     expect((await world.find('other')).messages).toBe(20);
   });
 
-  it('leaves the other devices’ backups, with their own earlier days and what vanished there', async () => {
+  it('keeps all snapshots of other devices, including older daily ones and those with vanished files', async () => {
     const world = new World();
     const laptop = await world.device('laptop');
     const phone = await world.phone();

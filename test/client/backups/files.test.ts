@@ -79,7 +79,7 @@ function moveMedia(phone: Phone): string {
 }
 
 describe('a link to a folder', () => {
-  it('is left out as a whole folder unless the app names it, and its files stay in the backups', async () => {
+  it('is skipped unless it is listed in followLinks, and the files that were backed up before stay in the backups', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     moveMedia(phone);
@@ -93,7 +93,7 @@ describe('a link to a folder', () => {
     expect((await world.find('late')).photos).toBe(0);
   });
 
-  it('is followed if the app names it, and its files have not vanished while its disk is away', async () => {
+  it('is followed if it is listed in followLinks, and its files do not count as vanished while its target is missing', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     phone.options = { followLinks: ['media'] };
@@ -111,7 +111,7 @@ describe('a link to a folder', () => {
     expect(lstatSync(join(next.folder, 'media')).isDirectory()).toBe(true);
   });
 
-  it('gets the restored files if the app names it, and a file that is replaced there stays in the backups', async () => {
+  it('receives the restored files if it is listed in followLinks, and a file that is overwritten there stays in the backups', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const phone = await world.phone({ followLinks: ['media/'] });
@@ -124,7 +124,7 @@ describe('a link to a folder', () => {
     expect(await world.versionsOf('media/old-1000.jpg')).toContain('edited');
   });
 
-  it('gets no restored file unless the app names it', async () => {
+  it('receives no restored file unless it is listed in followLinks', async () => {
     const world = new World();
     await world.usedPhone();
     const phone = await world.phone();

@@ -52,7 +52,7 @@ it('a restore replaces a database whose log stays because a read-only connection
   expect([phone.count('late'), (await world.find('late')).messages]).toEqual([1, 2]);
 });
 
-it('replaced data comes back with what was only in its log, also after a kill during the swap', async () => {
+it('restoring replaced data includes the rows that were only in its write-ahead log, even after a kill during the swap', async () => {
   const world = new World();
   const former = await world.device('former');
   const phone = await world.phone();

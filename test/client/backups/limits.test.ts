@@ -53,7 +53,7 @@ it('a restore does not replace a file that no snapshot can hold', async () => {
   expect((await world.find('own')).messages).toBe(1);
 });
 
-it('the database and the files of the last snapshot come before new and grown files', () => {
+it('at the size limit, the database and files that are already backed up take priority over new and grown files', () => {
   const sizes = new Map([
     ['db', 8e9],
     ['new', 6e11],

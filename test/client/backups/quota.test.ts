@@ -47,7 +47,7 @@ describe('a video that does not fit into the quota', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('keeps its last copy if it is a file that has grown, and needs no room if the storage has it already', async () => {
+  it('keeps its last copy if it has grown, while a duplicate of a stored file is still backed up', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.quotaBytes = world.bucket.usedBytes + 700e3;

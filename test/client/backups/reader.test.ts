@@ -116,7 +116,7 @@ function afterEachRead(work: (offset: number) => void): void {
 
 const integrityOf = (db: DatabaseSync) => db.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
 
-it('a day’s backup copies only the changed chunks, checks on the reader, and sends no request while it reads', async () => {
+it('a daily backup copies only changed chunks, runs no check on the app’s connection, and sends no request while it reads', async () => {
   const app = await App.start();
   expect(await app.copiedBytes()).toBe(statSync(app.path).size);
   for (const change of [INSERT, 'DELETE FROM messages WHERE rowid % 3000 = 0', 'SELECT 1']) {
@@ -149,7 +149,7 @@ it.each([
       app.open();
     },
   ],
-])('a snapshot is one committed state beside a writer that %s while the file is read', async (_, write) => {
+])('a snapshot holds one committed state even if a writer %s while the file is read', async (_, write) => {
   const app = await App.start();
   const offsets: number[] = [];
   afterEachRead((offset) => {
@@ -161,7 +161,7 @@ it.each([
   expect([integrityOf(app.db), countIn(app.db, 'old')]).toEqual(['ok', 0]);
 });
 
-it('the app writes in every turn of the event loop, and is never refused', async () => {
+it('no write of the app fails during a backup, even if it writes in every turn of the event loop', async () => {
   const app = await App.start();
   let [written, whileReading, isRunning] = [0, 0, true];
   const writer = (async () => {
@@ -178,7 +178,7 @@ it('the app writes in every turn of the event loop, and is never refused', async
   expect(await app.inBackup((db) => [integrityOf(db), countIn(db, 'new') % 2])).toEqual(['ok', 0]);
 });
 
-it('a copy is discarded if the file changes in spite of the reader', async () => {
+it('a backup fails if the database file changes although the reader connection is open', async () => {
   const app = await App.start();
   await app.backUp();
   afterEachRead((offset) => offset > 0 && truncateSync(app.path, statSync(app.path).size + 4096));
@@ -197,7 +197,7 @@ it('an abort stops the reading, and leaves no reader and no thread', async () =>
   expect([onRead.mock.calls.length, app.isReading, app.threadCount]).toEqual([1, false, 0]);
 });
 
-it('no snapshot is made of a copy that has lost its end', async () => {
+it('no snapshot is made if the temporary copy of the database is truncated', async () => {
   const app = await App.start();
   const copy = join(app.own, 'temporary/copy');
   app.onRequest = () => existsSync(copy) && truncateSync(copy, statSync(app.path).size - 100);
@@ -387,7 +387,7 @@ describe.each(['WAL', 'DELETE'])('without a reader, in journal mode %s,', (mode)
     expect(copyExists).toEqual([true]);
   });
 
-  it('damage is found, and protects the snapshot before', async () => {
+  it('a damaged database page raises an alert, and only the new snapshot is marked as corrupt', async () => {
     const app = await start();
     await app.backUp();
     app.db.close();

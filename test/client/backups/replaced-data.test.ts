@@ -18,7 +18,7 @@ function makeReadOnly({ bucket }: World): void {
 }
 
 describe('replaced data', () => {
-  it('is no device’s backup, and needs no request while the database is closed', async () => {
+  it('is saved without being listed as a device’s backup, and causes no request while the database is closed', async () => {
     const world = new World();
     const former = await world.device('former');
     const phone = await world.phone({ device: 'new' });
@@ -30,7 +30,7 @@ describe('replaced data', () => {
     expect((await world.find('own')).messages).toBe(1);
   });
 
-  it('ends the device’s own earlier backup, but not one that it had only restored', async () => {
+  it('removes the device’s own earlier backup from the list, but not another device’s backup that it had restored', async () => {
     const world = new World();
     const ids: string[] = [];
     for (const name of ['first', 'second', 'third']) ids.push(await (await world.device(name)).newestId());
@@ -44,7 +44,7 @@ describe('replaced data', () => {
   });
 
   it.each(['tablet', 'phone'])(
-    'gives back the backup of a lost %s that the person has only tried',
+    'leaves the backup of a lost %s listed if the person restores it and then switches back',
     async (name) => {
       const world = new World();
       const tablet = await (await world.device(name)).newestId();
@@ -56,7 +56,7 @@ describe('replaced data', () => {
     },
   );
 
-  it('does not hide a backup that the person has only tried, even if a file of it has vanished', async () => {
+  it('leaves a backup listed if the person restores it and then another one, even if one of its files has vanished', async () => {
     const world = new World();
     const tablet = await (await world.device('tablet')).newestId();
     const laptop = await (await world.device('laptop')).newestId();
@@ -80,7 +80,7 @@ describe('replaced data', () => {
     expect((await world.find('own')).messages).toBe(0);
   });
 
-  it('protects the files that had vanished from the device unnoticed', async () => {
+  it('raises an alert about files that had vanished from the device unnoticed before the restore', async () => {
     const world = new World();
     const id = await (await world.device('laptop')).newestId();
     const phone = await world.device('phone');
@@ -158,7 +158,7 @@ describe('replaced data', () => {
     expect(phone.kinds.filter((kind) => kind === 'replaced-data')).toEqual(kinds);
   });
 
-  it('is given up only by the owner', async () => {
+  it('can be discarded only if the person is verified', async () => {
     const world = new World();
     const phone = await unsaved(world);
     world.fleet.advance(HOUR_MS);
@@ -167,7 +167,7 @@ describe('replaced data', () => {
     expect(asideOn(phone)).toHaveLength(2);
   });
 
-  it('includes a file on a device without a database, which needs the question too', async () => {
+  it('includes an overwritten file on a device without a database, so that restore also needs confirmation', async () => {
     const world = new World();
     const former = await world.phone();
     for (const name of ['settings.json', 'same']) former.write(name, 'of five years');
@@ -197,7 +197,7 @@ describe('replaced data', () => {
   });
 });
 
-describe('a cancelled restore leaves its backup on offer', () => {
+describe('a cancelled restore leaves its backup available', () => {
   it('before the database has arrived', async () => {
     const world = new World();
     await world.device('former');
@@ -261,7 +261,7 @@ describe('signOut', () => {
     });
   });
 
-  it('claims no loss if it is called again', async () => {
+  it('needs no further confirmation if it is called again', async () => {
     const phone = await new World().device('phone');
     await phone.account.signOut({ accept: ['keys-on-device'] });
     expect((await phone.account.signOut({ accept: ['keys-on-device'] })).kind).toBe('done');

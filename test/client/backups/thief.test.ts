@@ -61,7 +61,7 @@ const forgeTwin = (world: World, owner: Phone, items: readonly Item[], held: rea
   forge(world, { marks: marksOf(owner).slice(-1) }, { held }, items);
 
 describe('after a rotation', () => {
-  it('restore asks before it takes the only backup', async () => {
+  it('restore warns that a thief may have made the only backup, and asks for confirmation', async () => {
     const world = new World();
     const phone = await world.device('phone');
     await phone.account.reportLostDevice('271828');
@@ -71,7 +71,7 @@ describe('after a rotation', () => {
     });
   });
 
-  it('a thief’s snapshot hides no backup, is not proposed, and lets none expire', async () => {
+  it('a thief’s snapshot is not proposed for restore, and causes no other backup to be hidden or to expire', async () => {
     const world = new World();
     const laptop = await world.device('laptop');
     const last = await laptop.newestId();
@@ -84,7 +84,7 @@ describe('after a rotation', () => {
     expect(backups.map(({ id }) => id)).toContain(last);
   });
 
-  it('a thief’s snapshot with the mark of the last one cannot hide another device’s backup, or let it expire', async () => {
+  it('a thief’s snapshot that copies the latest lineage marker cannot hide another device’s backup, or let it expire', async () => {
     const world = new World();
     const laptop = await world.phone({ device: 'laptop' });
     await laptop.live(1, 'laptop');
@@ -98,7 +98,7 @@ describe('after a rotation', () => {
     }
   });
 
-  it('a thief’s replaced data ends no device’s backup', async () => {
+  it('a thief’s snapshot that claims to replace other devices’ backups removes none of them from the list', async () => {
     const world = new World();
     const ids = [
       await (await world.device('laptop')).newestId(),
@@ -111,7 +111,7 @@ describe('after a rotation', () => {
     expect(await namesIn(phone)).toEqual(['phone', 'tablet', 'laptop']);
   });
 
-  it('a thief’s snapshot with a copied mark hides no loss, and raises no false alert', async () => {
+  it('a thief’s snapshot with a copied lineage marker hides no loss, and raises no false alert', async () => {
     const world = new World();
     const phone = await world.device('phone');
     await forgeTwin(world, phone, [{ name: 'planted', data: new Uint8Array(9) }]);
@@ -121,7 +121,7 @@ describe('after a rotation', () => {
     expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'vanished-files', names }]);
   });
 
-  it('a thief’s snapshot with a copied mark cannot keep a new phone from asking about an emptied database', async () => {
+  it('a thief’s snapshot with a copied lineage marker cannot keep a new phone from asking about an emptied database', async () => {
     const world = new World();
     const lost = await world.device('phone');
     lost.say('old', 1000);

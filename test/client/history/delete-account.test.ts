@@ -188,7 +188,7 @@ describe('an account with a key', () => {
     expect([results, (await backend.read()).isEmpty]).toEqual(['waiting,superseded', false]);
   });
 
-  it('stays cancelled if the first call was interrupted before it saved the handle', async () => {
+  it('is not deleted if the owner cancels after the first call crashed before saving the deletion handle', async () => {
     const steps: Step[] = [
       { days: 0, during: ['crash before', 2] },
       { days: 1, before: 'cancel' },
@@ -209,7 +209,7 @@ describe('an account with a key', () => {
 });
 
 describe('an account for which no fleet has a key', () => {
-  it('loses its backups 30 days after the one message', async () => {
+  it('has its backups deleted 30 days after the user was notified, and the user is notified only once', async () => {
     const backend = await Backend.withKey();
     const results = await resultsOf(
       backend,
@@ -220,13 +220,13 @@ describe('an account for which no fleet has a key', () => {
     expect([results, backend.notifiedOnDays]).toEqual(['waiting,waiting,done', [2]]);
   });
 
-  it('waits from the day on which the message was sent', async () => {
+  it('counts the 30 days from when the notification was sent, not from a call that crashed before sending it', async () => {
     const steps: Step[] = [{ days: 0, during: ['crash before', 4] }, { days: 30 }, { days: 29 }, { days: 1 }];
     expect(await resultsOf(new Backend(), ...steps)).toBe('crash,waiting,waiting,done');
   });
 
   it.each([2, 3, 4])(
-    'deletes no key that comes back after a crash at step %d, around the message',
+    'does not delete a key that reappears after the backend crashed at step %d, around sending the notification',
     async (at) => {
       const backend = await Backend.withKey();
       const first: Step = { days: 0, before: 'restore', during: ['crash after', at] };
@@ -240,7 +240,7 @@ describe('an account for which no fleet has a key', () => {
     expect(await resultsOf(backend, { days: 0 }, { days: 30, before: 'upload' })).toBe('waiting,in-use');
   });
 
-  it('counts an upload between the first call and the first answer of the fleet, and sends no message', async () => {
+  it('counts as in use, and gets no notification, if a device uploads after a first call that found the fleet down', async () => {
     const backend = new Backend();
     const results = await resultsOf(backend, { days: 0, isFleetDown: true }, { days: 1, before: 'upload' });
     expect([results, backend.notifiedOnDays]).toEqual(['no-quorum,in-use', []]);

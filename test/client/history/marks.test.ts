@@ -38,7 +38,7 @@ describe('open without an id', () => {
     await expect(site.restored()).rejects.toMatchObject({ code: 'not-allowed' });
   });
 
-  it('takes unrelated data only after "replaces", which does not apply if an item is skipped', async () => {
+  it('picks a snapshot of unrelated data only if it was backed up with "replaces" and no item was skipped', async () => {
     const { phone, id } = await usedPhone();
     phone.marks = [];
     const options = { replaces: [id], skipUnreadable: true };
@@ -49,7 +49,7 @@ describe('open without an id', () => {
     expect(await phone.backUp(ALL, options)).toMatchObject(ALONE);
   });
 
-  it('takes no snapshot under an earlier key', async () => {
+  it('refuses to pick a snapshot that was made under an earlier key', async () => {
     const { phone, site } = await usedPhone();
     site.keys.unshift(NEW_KEY);
     await expect(site.restored()).rejects.toMatchObject({ code: 'not-allowed' });
@@ -57,7 +57,7 @@ describe('open without an id', () => {
   });
 });
 
-it('a thief’s snapshot with the parent’s mark ends no protection, and lets no other backup expire', async () => {
+it('a thief’s snapshot that copies the parent’s lineage marker causes no protected snapshot or other backup to be pruned', async () => {
   const { phone, site, id } = await usedPhone();
   await phone.backUp([]);
   const other = await new Phone(site).backUp();

@@ -41,7 +41,7 @@ describe("the parent snapshot's copy of an item", () => {
     expect(await next.backUp(FEWER)).toMatchObject({ skipped: [], gone: [{ name: 'media/5' }] });
   });
 
-  it('is kept during a restore, whatever has arrived and wherever the data moves', () => {
+  it('is kept during an unfinished restore, whichever items have arrived, even across device transfers and rotations', () => {
     const step = fc.record({
       brought: fc.subarray(PHOTOS),
       event: fc.constantFrom('transfer', 'rotation', 'backup of other data', 'none'),

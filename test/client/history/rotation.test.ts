@@ -121,7 +121,7 @@ it.each(['the same', 'a new'])(
   },
 );
 
-it("a thief's manifest cannot pass off a chunk of the new key as another", async () => {
+it("a thief's manifest that points to a pack of the new key fails as damaged, and does not corrupt the next backup", async () => {
   const site = new Site();
   const state = memoryTexts();
   await site.device({ state }).backup([photo(1)]);

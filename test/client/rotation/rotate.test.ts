@@ -323,7 +323,7 @@ test("rotate drops a replaced key's history only with consent, and keeps it if t
   expect(await vault.earlierKeys(done.key)).toEqual([key, second, first]);
 });
 
-test("during an unfinished rotation, no call takes over a thief's contacts or their waiting time", async () => {
+test("a new contact or a repeated rotate never adopts a thief's contacts or their waiting time during an unfinished rotation", async () => {
   const { fleet, vault, key } = await plainAccount();
   await invite(vault, key, 'Mallory', 0);
   const newKey = generateKey();
