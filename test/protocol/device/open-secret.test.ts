@@ -143,7 +143,7 @@ describe('a registration', () => {
     expect(refused).toBeLessThan(core);
   });
 
-  it('continues an interrupted guess with the same passcode only', () => {
+  it('gets the same OPRF element from a saved blind only with the same passcode, so an interrupted guess can continue', () => {
     const { blind, element } = blindInput(RIGHT, systemRandom);
     expect(blindInput(RIGHT, systemRandom, blind).element).toEqual(element);
     expect(blindInput(WRONG, systemRandom, blind).element).not.toEqual(element);

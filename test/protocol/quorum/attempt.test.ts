@@ -322,7 +322,7 @@ describe('a member that receives the confirmation of a correct guess', () => {
   });
 
   it.for(['before', 'after'])(
-    'keeps a correct guess that a quorum acknowledged, even if a liar completes a lock certificate',
+    'does not lock after a correct guess that a quorum acknowledged, even if a lying member completes a lock certificate',
     (when) => {
       const [a, b, c] = bench.members;
       for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);

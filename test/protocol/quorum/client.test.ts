@@ -159,7 +159,7 @@ describe('a client that deposits a key', () => {
       expect(phone.sent('register')).toEqual([]);
     });
 
-    it('also finishes a possibly seen activation with the recovery code, whose generations are separate', () => {
+    it('also finishes an activation that a member may have seen if the key was recovered with the recovery code', () => {
       phone.receiveOnlyFrom('activate', []);
       phone.run(deposit(phone.client));
       phone.instead = () => undefined;
@@ -408,7 +408,7 @@ describe('a client that asks for the status of an account', () => {
       expect(locked([a, b].map((by) => statement(by, other)))).toBe(false);
     });
 
-    it('but not with a lock that a liar completed after a quorum accepted a success', () => {
+    it('but not if a lying member completed the lock certificate after a quorum accepted a correct guess', () => {
       const votes = bench.guess(deal, 1, new Uint8Array(33).fill(1), [a, b, c]);
       for (const member of [b, c]) accepted(member.handle(bench.confirm(deal, 1, votes)));
       expect(locked([a, b].map((by) => statement(by, deal)))).toBe(false);

@@ -159,7 +159,7 @@ describe('a coordinator that relays a guess', () => {
       expect(said.map(({ node }) => node)).toEqual(ids(a, b));
     });
 
-    it('would ask all members if this were not the first try', () => {
+    it('asks all members for an answer if the request is a retry instead', () => {
       expect(evaluators({}, false).asked).toEqual(ids(a, b, c));
     });
 

@@ -98,13 +98,13 @@ it('a share copy is refused unless it names the incarnation that signed it', () 
     );
 });
 
-it("share copies by the member's own later tokens displace no stored copy", () => {
+it("share copies made by the member's own successor tokens do not replace a stored copy", () => {
   const known = [copyBy(a)];
   expect(merged(known, copyBy(a, 1), copyBy(a, 2))).toBe(known);
 });
 
 it.for(['its own', "another's"])(
-  'a replaced token displaces no share copy that %s successor needs',
+  'a share copy from a replaced token does not evict one that %s successor needs',
   (whose) => {
     const site = whose === 'its own' ? a : b;
     const known = [copyBy(site)];

@@ -158,7 +158,7 @@ describe("a holder of the old backup key cannot use withheld votes after that ke
     },
   );
 
-  it('because a deletion without a key is announced, but gets no vote while the votes are open', () => {
+  it('because deleting that method without a key is refused while those votes are outstanding', () => {
     const thiefs = bench.deal(3);
     bench.certify(thiefs, bench.replacing(thiefs, first as Deal));
     const last = bench.deal(2, true, { method: RECOVERY_CODE });

@@ -123,7 +123,7 @@ describe('a vote for a registration', () => {
   });
 });
 
-it("a readmission raises the guess count of each generation, even if it already raised the previous one's", () => {
+it("a readmission raises the guess count of a new registration, even if it already raised that of the previous one", () => {
   const { registration } = bench.deal(2, false, { guesses: 10 });
   const record = { place: place(), raised: { entry: 1, generation: 1, tried: 7, skipped: 7 } };
   const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 7, cleared: 5 };
@@ -175,7 +175,7 @@ describe('a cancellation', () => {
     });
   });
 
-  it('spreads by catch-up, which skips one by an earlier owner and refuses a foreign one', () => {
+  it('reaches other members by catch-up, which ignores it if the wrong owner key signed, and refuses it from another tenant', () => {
     const next = announce();
     a.learn({ cancels: [bench.cancelling(next, deal, next.owner)] });
     expect(waiting()).toHaveLength(1);
@@ -228,7 +228,7 @@ describe('catch-up', () => {
 });
 
 describe('a lock', () => {
-  it('is learnt once, for the active registration, and raises the counters of a token that signed a lower one', () => {
+  it('is accepted once, only for the active registration, and raises the guess count of a token that locked at a lower one', () => {
     expect(c.run(learnLock(c.member, lockOf(bench.deal(1))))).toBe(false);
     const { slot } = deal.registration;
     c.counters.set(slot, { ...c.counters.get(slot)!, tried: 3, locked: true });
@@ -264,7 +264,7 @@ describe('a lock', () => {
   });
 });
 
-it('a member in quarantine votes only on a registration whose voters all answered its hello before', () => {
+it('a member in quarantine votes on a registration only if all its voters answered the member’s hello before they voted', () => {
   const votes = (...voters: BenchMember[]) => {
     c.membership = { newSince: new Map(voters.map(({ key }) => [key.id, 0n])) };
     return decodeMessage('node/status', bench.statuses(deal, [c])[0]!.bytes).voting;
@@ -320,7 +320,7 @@ it('a tenant at its account limit cannot create another account, but can add rec
   expect(isRefusal(a.handle(bench.register(other)))).toBe(false);
 });
 
-it('the vote for a later registration, with its owner and heir keys, survives the activation of an earlier one', () => {
+it('a member keeps the owner keys of its vote for a later registration when an earlier one becomes active', () => {
   const [second, third] = [bench.deal(2), bench.deal(3, false, { by: 'heir' })];
   const activeRegistration = bench.certify(second, bench.replacing(second, deal));
   const later = bench.certify(third, bench.replacing(third, deal));
@@ -350,7 +350,7 @@ describe('authority over an account', () => {
     expect(coolingOffSeconds(a.member, account({ others }))).toBe(30);
   });
 
-  it('changes with the first depositor, so that announced changes must wait again', () => {
+  it('changes when votes go to another first depositor, so that announced changes must wait again', () => {
     const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ method: place().method, owner }] }));
     expect(new Set([voted(a.key.publicKey), voted(b.key.publicKey), objectorsId(account({}))]).size).toBe(3);
   });
@@ -366,7 +366,7 @@ describe('authority over an account', () => {
     expect(heirs).toBeUndefined();
   });
 
-  it('allows deleting a passkey without the owner key only if that same slot has open votes', () => {
+  it('allows deleting a passkey without the owner key only if that same slot has votes for an unfinished change', () => {
     const { registration } = bench.deal(2, true, { method: PASSKEYS[0]! });
     const needs = PASSKEYS.slice(0, 2).map((method) =>
       needsOwnerKey(registration, account({ open: [{ method, owner: undefined }] })),

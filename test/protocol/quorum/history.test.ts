@@ -120,7 +120,7 @@ describe('the event history of a slot', () => {
     expect(parseEvents(text)).toEqual(events);
   });
 
-  it('omits from an overlong feed only the oldest cancellations whose announcement is gone', () => {
+  it('drops only the oldest cancellations whose announcement is no longer listed, if it has too many lines', () => {
     const line = (kind: EventKind, n: number) => ({
       slot: NO_ID,
       ...event(kind, n),

@@ -71,7 +71,7 @@ describe('a member signs a lock statement', () => {
     expect(requested(a)).toBe('stated');
   });
 
-  it('only after n-q+1 others have reported, because it may have forgotten a correct guess that it acknowledged', () => {
+  it('only after enough other members (n-q+1) have reported, because a rollback may have erased a correct guess', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), bench.members);
     const votes = bench.guess(deal, 3, element(3), bench.members);
     const snapshot = { counters: new Map(a.counters), records: new Map(a.records) };
@@ -170,7 +170,7 @@ describe('a member that receives a lock certificate', () => {
     expect(c.records.get(slot)?.grace).toEqual(grace);
   });
 
-  it('keeps the statements, because they show what their members counted', () => {
+  it('learns the commit sequence of each member that signed it', () => {
     useUp();
     const lock = certificate();
     c.seen.clear();

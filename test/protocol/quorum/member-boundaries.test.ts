@@ -92,7 +92,7 @@ it('a tenant at its account limit cannot create an account, but its users can st
   expect(codeOf(a.handle(bench.register(next, bench.replacing(next, deal))))).toBe('accepted');
 });
 
-it('a member acknowledges a replacement and a deletion as opened, and records each as its own kind of event', () => {
+it('a member acknowledges a replacement and a deletion with `opened` set, and records each as its own kind of event', () => {
   let before = deal;
   for (const next of [bench.deal(2), bench.deal(3, true)]) {
     const ack = accepted(

@@ -120,7 +120,7 @@ describe('a member that is asked to vote under a new attempt number', () => {
 });
 
 describe('a member that learns of a guess with a quorum certificate', () => {
-  it('first remembers the votes as used, even if its counters are ahead of its empty store', () => {
+  it('records the voters’ commit sequences, even if it has already counted a later guess', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     c.learn({ attempt: { votes } });
     bench.guess(deal, 2, element(2), [b, c]);

@@ -206,7 +206,7 @@ describe('for a passkey, a member', () => {
     },
   );
 
-  it("consumes its own nonce in the challenge, and counts the passkey's uses and copies", () => {
+  it("consumes its own nonce in the challenge, and counts the passkey's uses and those that suggest a cloned passkey", () => {
     const nonces = bench.members
       .toReversed()
       .map(({ key, position }) => ({ node: key.id, nonce: new Uint8Array(32).fill(position) }));

@@ -74,7 +74,7 @@ describe("after a member has raised a slot's guess count for a readmission", () 
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.record.raised?.skipped).toBe(5);
   });
 
-  it('it raises the count of later registrations of an earlier era too, which may be old bytes with new votes', () => {
+  it('it also raises the count of a later registration from before the readmission’s era, which may be a replay', () => {
     expect(raiseForReadmission(7, counters(0, 0, 2), raised.record, registration(2))?.counters.tried).toBe(7);
     expect(raiseForReadmission(7, counters(0), BARE, FIRST)?.counters.tried).toBe(7);
   });
@@ -106,7 +106,7 @@ describe('the era of a passcode', () => {
     );
   });
 
-  it('only rises, keeps the serial number, and exists in no other slot', async () => {
+  it('never decreases, leaves the serial part of the generation number unchanged, and does not apply to other slots', async () => {
     await fc.assert(
       fc.property(entry, entry, serial, fc.constantFrom(...ALL_METHODS), (era, recorded, number, method) => {
         const next = inCurrentEra(member(recorded), { ...BARE.place, method }, inEra(number, era));
@@ -141,7 +141,7 @@ describe('the era of a passcode', () => {
     expect([2047, 2048, 2 ** 32 - 1].map((era) => inEra(5, era))).toEqual([2047 * 2 ** 20 + 5, 5, 5]);
   });
 
-  it('does not carry the floor of a resynchronisation into other eras', () => {
+  it('is ignored in a resync’s floor on generations: only the floor’s serial part applies in other eras', () => {
     const limited = { limits: { floor: inEra(9, 2) } } as Member;
     expect([1, inEra(1, 3)].map((voted) => votedUpTo(limited, counters(0, 0, voted)))).toEqual([
       9,
@@ -149,7 +149,7 @@ describe('the era of a passcode', () => {
     ]);
   });
 
-  it('allows three guesses after a correct one until the member has announced its readmission', () => {
+  it('limits a member to three guesses after a correct one, until it has announced its readmission', () => {
     const waits = (announced: number, attempt: number, guesses = 10) =>
       awaitsReadmission(member(2, announced), counters(5, 5), registration(inEra(1, 2), guesses), attempt);
     expect([waits(1, 8), waits(1, 9), waits(2, 9), waits(1, 9, 0x7fff_ffff)]).toEqual([

@@ -136,7 +136,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence, started: 2n * EPOCH, altered: replay }).kind).toBe('undecided');
   });
 
-  it('is shown a used vote of its own that its token forgot', () => {
+  it('is found to be rolled back if others have a vote of its own that its token has forgotten', () => {
     const sequence = useVote();
     const verdict = start({ found: sequence - 1n, started: 2n * EPOCH });
     expect(verdict).toMatchObject({
@@ -145,7 +145,7 @@ describe('a member that starts', () => {
     });
   });
 
-  it('is shown a forgotten vote after any number of restarts, because its token keeps the last vouched sequence', () => {
+  it('is still found to be rolled back after a start at which it reached no member that knew the forgotten vote', () => {
     const sequence = useVote();
     const [, , c] = bench.members;
     c.memory.clear();
@@ -153,7 +153,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence - 1n, started: 3n * EPOCH }).kind).toBe('rolled-back');
   });
 
-  it('may repeat its hello, because its statements about itself count neither for nor against it', () => {
+  it('stays undecided while too few members answer its hello, and rejoins when it repeats the hello to enough of them', () => {
     const sequence = useVote();
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [] }).kind).toBe('undecided');
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [bench.members[1]] }).kind).toBe(
@@ -162,7 +162,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('rejoined');
   });
 
-  it('is not quarantined because of its own new votes when it votes from the start', () => {
+  it('is not quarantined because of votes that it has cast since this start', () => {
     const found = useVote();
     const [a, b] = bench.members;
     const started = 2n * EPOCH;
@@ -221,7 +221,7 @@ describe('a member whose token was rolled back by more than one start', () => {
   });
 });
 
-describe("what others say of a member's past", () => {
+describe("a report by other members of a member's earlier votes and starts", () => {
   const far = 0xffffn * EPOCH;
 
   it("counts only with the member's own signature, so that a liar quarantines nobody", () => {

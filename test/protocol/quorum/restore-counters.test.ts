@@ -98,7 +98,7 @@ it('a stored record restores a lock that a quorum signed, for this registration 
   });
 });
 
-it('a stored lock is restored only with its generation, because the token may have ended it since', () => {
+it('a stored lock is restored only if the token is not already at a later generation', () => {
   guess(1, 2, 3);
   lock();
   expect([restored().locked, restored({ voted: 2, active: 2 }).locked]).toEqual([true, false]);

@@ -41,7 +41,7 @@ const set = (changed: object) =>
   c.counters.set(deal.registration.slot, { ...NEW_COUNTERS, voted: 1, active: 1, ...changed });
 const record = () => c.records.get(deal.registration.slot);
 
-it('in a resync, a readmission justifies the guess count that it raises to, only for the active registration', () => {
+it('a resync accepts the guess count that a readmission sets, but only for the active registration', () => {
   set({ tried: 2, cleared: 2 });
   const supported = (wanted: Target, readmitted: number) =>
     c.run(withSupport(c.member, wanted, [], readmitted)).supported.tried;
@@ -51,7 +51,7 @@ it('in a resync, a readmission justifies the guess count that it raises to, only
   expect(supported(target({ tried: 3 }, { tried: 3 }), 1)).toBe(3);
 });
 
-it('in a resync, signed statuses justify the attempt number after theirs, and no later one', () => {
+it('a resync accepts a guess count one above what signed statuses show, but no higher', () => {
   bench.votes(deal, 1, element, [a, b]);
   const shown = [bench.statuses(deal, [a, b])];
   expect(
@@ -59,7 +59,7 @@ it('in a resync, signed statuses justify the attempt number after theirs, and no
   ).toEqual([1, 0]);
 });
 
-it('a resync ignores an unjustified guess count for a recovery code', () => {
+it('a resync ignores a recovery code’s guess count that no evidence supports', () => {
   const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const tried = (supported: object) =>
@@ -68,7 +68,7 @@ it('a resync ignores an unjustified guess count for a recovery code', () => {
   expect([tried({ tried: 4 }), tried({ active: 0, tried: 4 })]).toEqual([4, 0]);
 });
 
-it("in a resync, the token's own guess count justifies one more, unless that count was unproven itself", () => {
+it("a resync accepts a guess count one above the token's own, unless that count was itself unproven", () => {
   const raises = [0n, UNPROVEN].map((guess) => {
     set({ tried: 4, guess });
     return c.run(raiseSlot(target({ tried: 5 }), 0));
@@ -106,7 +106,7 @@ it('no attempt number counts as skipped without a readmission', () => {
   expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 7, guess: 0n });
 });
 
-it('a resync accepts a vote at most one step beyond the active generation, and a new generation is not unproven', () => {
+it('a resync caps the voted generation at one step beyond the active one, and does not mark the guess count as unproven', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({
     voted: 40 + GENERATION_STEP,
     guess: 0n,
@@ -122,7 +122,7 @@ it('a resynchronised guess count stays unproven until a certificate shows that s
   expect([doubted(1, UNPROVEN), doubted(2, UNPROVEN), doubted(2, 0n)]).toEqual([false, true, false]);
 });
 
-it('a resync accepts a fence that the fenced member reports, but not one that only one other member reports', () => {
+it('a resync accepts a cutoff for a member’s old votes (a fence) from that member, but not from one other member alone', () => {
   const heads = (ofA: number[], ofB: number[]) =>
     [ofA, ofB].map((fences, i) => ({
       signer: bench.members[i]!.key.id,
@@ -135,7 +135,7 @@ it('a resync accepts a fence that the fenced member reports, but not one that on
   expect(c.run(unsupportedFences(c.member, heads([0, 5, 0], [0, 0, 0])))).toEqual([a.key.id]);
 });
 
-it('a resync blames only reports that reach the disputed count, and allows a list twice as long as the others', () => {
+it('a resync blames only reports that claim at least the disputed count, and drops a list over twice as long as the others', () => {
   const wanted = target({ tried: 5 });
   expect([undefined, target({ tried: 4 }), wanted].map((entry) => reaches(entry, wanted))).toEqual([
     false,
@@ -147,7 +147,7 @@ it('a resync blames only reports that reach the disputed count, and allows a lis
   expect([9, 10].map((pages) => plausible(bench.fleet, lists(pages)).length)).toEqual([3, 2]);
 });
 
-it('a resync accepts a fence up to the epoch of a start that this member has seen', () => {
+it('a resync accepts a cutoff for a member’s old votes (a fence) up to the latest start of that member that it has seen', () => {
   const heads = [a, c].map(({ key }, i) => ({
     ...{ signer: key.id, pages: 1, floor: 0, readmitted: 0 },
     fences: [0, i === 0 ? 5 : 0, 0],

@@ -71,7 +71,7 @@ describe("merging the members' reports in a resync", () => {
     });
   });
 
-  it("uses a list's floor for a slot that the list omits", () => {
+  it("uses a member's `floor` as its voted generation for a slot that its list omits", () => {
     const listed = { floor: 0, entry: entry({ voted: 5, active: 0 }) };
     const unlisted = (floor: number) => ({ floor, entry: undefined });
     expect(mergeSlot(FIVE, NO_ID, [listed, unlisted(5), unlisted(0), unlisted(0)]).voted).toBe(5);
@@ -177,8 +177,8 @@ describe('pages', () => {
   });
 });
 
-describe('a token that took part', () => {
-  it('votes for no registration at or below its floor, and reports that in its status', () => {
+describe('a token that has been resynchronised', () => {
+  it('votes for no generation at or below the floor that the resync set, and reports that floor in its status', () => {
     const bench = new Bench();
     const [a] = bench.members;
     limit(a, { floor: 2 });
@@ -188,7 +188,7 @@ describe('a token that took part', () => {
     accepted(a.handle(bench.register(bench.deal(3))));
   });
 
-  it('refuses a vote that was cast before a fence, even if its store remembers no start', () => {
+  it('refuses a vote from before the cutoff that the resync set for its voter, even if its store remembers no start', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
@@ -324,7 +324,7 @@ describe('a false resync report', () => {
     expect(c.counters.get(own)?.tried).toBe(0);
   });
 
-  it('raises the floor by one step at most, and fences nobody who has not started', () => {
+  it('raises the generation floor by one step at most, and is blamed if it alone cuts off another member’s votes', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const head = (by: BenchMember, floor: number, fences: number[]) => ({

@@ -124,7 +124,7 @@ it('a request for a registration that is not the active one is refused, and told
   expect(code(counted({}), undefined, 1)).toMatch(/^unknown-generation: the store has no record/);
 });
 
-it('a record counts as lost if the token has a later registration, or a correct guess without which no guess is left', () => {
+it('a record counts as lost if the token has a later registration, or a correct guess that the record needs for the next guess', () => {
   succeed(1);
   const { registration } = deal;
   const lost = (counters: Partial<Counters>, proof = {}, of = registration) =>
@@ -207,7 +207,7 @@ it('a member that votes on the basis of signed statuses stores them before it co
   expect(recordOf(c).shown).toEqual(shown);
 });
 
-it('a member accepts an activation without shares only for the active generation, or in quarantine', () => {
+it('a member accepts an activation without shares only if that generation is already active, or the member is in quarantine', () => {
   const next = bench.deal(2);
   const whole = bench.certify(next, bench.replacing(next, deal));
   const activeRegistration = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
@@ -307,7 +307,7 @@ it('a record that gets its own share back keeps the shares of others', () => {
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
-it('an activation that was interrupted before its acknowledgement loses no share to a sender without any', () => {
+it('a member that was interrupted before acknowledging an activation keeps its shares when it is resent without them', () => {
   const { activationAck: _, ...record } = recordOf(a);
   const { activeRegistration = expect.fail('nothing is active') } = record;
   a.records.set(deal.registration.slot, record);

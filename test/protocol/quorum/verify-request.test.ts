@@ -34,14 +34,14 @@ describe('a member accepts a request', () => {
     expect(refusalOf(() => a.run(reportEvents(a.member, request())))).toBe('malformed');
   });
 
-  it('only for the account and the way in that the pass names', () => {
+  it('only for the account and the recovery method that the access token names', () => {
     const { caller, request: signed } = request();
     expect(
       status({ caller: { ...caller, place: { ...caller.place, method: RECOVERY_CODE } }, request: signed }),
     ).toBe('pass-refused');
   });
 
-  it('only with a signature by the client key that the pass names', () => {
+  it('only with a signature by the client key that the access token names', () => {
     const { caller, request: signed } = request();
     const thief = bench.keys.make('a thief');
     const clientKey = { clientKey: thief.publicKey, clientKeyId: thief.id };

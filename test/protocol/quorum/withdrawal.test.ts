@@ -250,7 +250,7 @@ test.for([
   },
 );
 
-test("a member does not vote to withdraw its own site's spare, or one whose fence, vote or start it has seen", () => {
+test("a member does not vote to withdraw its own site's spare, or a spare that it has seen begin to take over", () => {
   const { sequence } = tokens[1]!;
   const check = (changes: object, remembered?: string) => () => {
     const member = { self: nodes[1]!.id, fleet: withoutSuccessors(made), verify, ...changes } as Member;

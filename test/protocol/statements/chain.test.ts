@@ -187,7 +187,7 @@ describe('among the signed statements about spares', () => {
     return { asked, incarnation: step.value.get(nodes[0]!.id)?.incarnation };
   }
 
-  test('a depositor asks further nodes only while it lacks the key of a successor that reports', async () => {
+  test('a depositing client asks further nodes only until it has the key of each successor token that reported a status', async () => {
     expect(await depositorSees([ofA1])).toEqual({ asked: 1, incarnation: 1 });
     expect(await depositorSees([ofA0], [ofA1])).toEqual({ asked: 2, incarnation: 1 });
     expect(await depositorSees()).toEqual({ asked: 3, incarnation: undefined });

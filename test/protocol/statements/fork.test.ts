@@ -151,7 +151,7 @@ test.each([
   ]);
 });
 
-test('an audit of a cloned entry knows the successors that the entry names', async () => {
+test('an audit detects a forked successor chain even if the fleet entry was copied with structuredClone', async () => {
   const { succession } = await successorsOf(made, nodes[0]!, 1);
   const entry = entryWith({ successions: [publishedSuccession(succession)] });
   const nonce = new Uint8Array(32);

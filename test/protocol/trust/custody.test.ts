@@ -134,7 +134,7 @@ describe('a fleet without an HSM', () => {
   });
 });
 
-test('no provider runs the TPMs of a majority, in any spelling, and spares count', async () => {
+test('registrations are blocked if one provider runs the TPMs of a majority of nodes, counting spares and any spelling', async () => {
   expect((await judge({ held: [{ provider: 'Cloud' }, { provider: 'Other' }] })).register).toEqual([]);
   expect((await judge({ held: [{ provider: 'Cloud' }, {}, { provider: 'CLOUD' }] })).register).toEqual([
     'spread',

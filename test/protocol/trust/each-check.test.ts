@@ -108,7 +108,7 @@ test('of two bundles with the same entry, the one with a later cosignature or on
   }
 });
 
-test('a verdict that lacks a part is not trusted, even if no check failed', () => {
+test('a verdict with a missing field is not trusted, even if no check failed', () => {
   const whole = { bundle: {}, entry, fleet: {}, roots, seenAfter: three };
   const verdict = (changed: object) => ({ checks: [], ...whole, ...changed }) as unknown as Verdict;
   expect(requireTrusted(verdict({}))).toEqual(whole);
@@ -124,7 +124,7 @@ describe('an entry with two fleets', () => {
   });
   const node = base.fleets[1]!.nodes[0]!.id;
 
-  test('continues a readmission only from the same fleet', () => {
+  test('may carry over a readmission only if the previous entry had it for the same fleet', () => {
     const readmitted = { entry: 1, nodes: [node] };
     const inFirst = { ...base, fleets: base.fleets.with(0, { ...base.fleets[0]!, readmitted }) };
     expect(checkReadmitted(second({ readmitted }), second({ readmitted }))).toBeUndefined();

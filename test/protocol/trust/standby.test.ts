@@ -11,7 +11,7 @@ import { COSIGNERS, ROOT_KEYS, STANDBY, signedBy, standbyRoot } from './standby-
 const root = await standbyRoot();
 const { operator, witness, standby } = ROOT_KEYS;
 
-test("a standby witness's takeover needs the signature made in advance, the operator's and the standby's", () => {
+test("a standby witness's takeover needs three signatures: the first witness's, made in advance, the operator's and the standby's", () => {
   expect(verifyNextRoot(root, signedBy(takeoverOf(root), operator, standby)).log.text).toBe(STANDBY.log);
   for (const next of [
     signedBy(takeoverOf(root), operator),

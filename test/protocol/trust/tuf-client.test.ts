@@ -146,7 +146,7 @@ describe('tuf-js and we both refuse', () => {
     expect(asWeFollow(pinned, [second])).toBe('2');
   });
 
-  test('to trust anything under an expired root, although we follow it', async () => {
+  test('to trust anything under an expired root, although both accept it as the next root', async () => {
     const expired = signedBy({ version: 2, expires: '2020-01-01T00:00:00Z' }, all);
     // A timestamp with any content. The client checks the root first.
     const { version, why } = await asTufFollows(pinned, [expired]);

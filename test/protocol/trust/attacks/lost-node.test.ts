@@ -40,7 +40,7 @@ describe('a lost node', () => {
     }
   });
 
-  test('does not vouch for a sealing key that somebody replaced, its own or another’s', async () => {
+  test('cannot have its earlier signature reused for a fleet in which its own or another node’s sealing key was replaced', async () => {
     const world = await published();
     const first = world.leaves[0]!.entry;
     for (const exchanged of [1, 2]) {
