@@ -17,7 +17,7 @@ const naming = (machine: OperatorContext, ...releases: readonly string[]): Opera
   fleets: [running(planned(), ...releases)],
 });
 
-test('a rebuilt publisher with an old folder renews the cosignatures, but does not bring the release back', async () => {
+test('a publisher that is rebuilt from an old folder renews the cosignatures, but does not permit a dropped release again', async () => {
   const { at, machines } = twoMachines();
   for (const releases of [['0a'], ['0a', '0b'], ['0b'], ['0c']])
     await publish(naming(machines[0], ...releases));
@@ -33,7 +33,7 @@ test('a rebuilt publisher with an old folder renews the cosignatures, but does n
   expect(at.world.leaves.at(-1)!.entry.fleets[0]!.measurements).toEqual(rebuilt.fleets[0]!.measurements);
 });
 
-test('a release whose entry never reached the log was not dropped', async () => {
+test('a release does not count as dropped if the entry that permitted it never reached the log', async () => {
   const [machine] = twoMachines().machines;
   await publish(naming(machine, '0a'));
   const witness = { ...machine.witness, submit: () => Promise.reject(new Error('timeout')) };
@@ -43,7 +43,7 @@ test('a release whose entry never reached the log was not dropped', async () => 
   expect(await publish(naming(machine, '0b'))).toMatchObject({ sequence: 4 });
 });
 
-test('a new fleet does not bring a dropped release back, and one fleet does not get it back from another', async () => {
+test('a dropped release is not permitted again for a new fleet, or because another fleet still permits it', async () => {
   const [machine] = twoMachines().machines;
   const fleets = (first: string, second: string): OperatorContext => ({
     ...machine,

@@ -35,7 +35,7 @@ const servedReadmissions = (at: TestOperator) =>
     (bundle) => parseSignedEntry(parseBundle(bundle).entry).entry.fleets[0]!.readmitted?.entry,
   );
 
-test('a fleet that serves is readmitted only by force, and before anybody is asked for cards', async () => {
+test('readmitting a fleet that is in service needs force, and is refused before anybody is asked for cards', async () => {
   const { at, first, readmit } = await withMajority();
   for (const { url } of planned().nodes.slice(1)) at.ready.add(url);
   await expect(publish(withoutCards(first), { readmit })).rejects.toThrow('2 of the 3 nodes are in service');

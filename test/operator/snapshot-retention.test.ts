@@ -250,7 +250,7 @@ test('a snapshot that is dated in the future is reported as overdue', () => {
   expect(isOverdue(ahead, infoOf(FACTS, [ahead]), KEEP_DAYS)).toBe(true);
 });
 
-test('of two concurrent snapshots, both count as the newest', () => {
+test('two concurrent snapshots are both exempt from expiry as the newest', () => {
   const both = [0, DAY_MS].map((takenMs) => infoOf({ ...FACTS, takenMs }, []));
   expect([...exemptions(both).keys()]).toEqual(both);
 });

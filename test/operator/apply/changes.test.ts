@@ -44,7 +44,7 @@ const BLANK = {
 const changes = (files: object, found: Partial<Found> = {}, overrides = {}, target: Partial<Target> = {}) =>
   changesFor({ ...TARGET, ...target }, mapOf(files), { ...CURRENT, ...found }, overrides);
 
-test('a machine that has its folder gets nothing', () => {
+test('nothing is sent to or installed on a machine that already has all files of its folder', () => {
   expect(changes({ ...FILES, ...TOKEN })).toEqual({
     send: [],
     remove: [],
@@ -70,7 +70,7 @@ test.each<[string, Partial<Found>]>([
 });
 
 test.each(['3-c', '2-other'])(
-  'a machine that has begun revision %s refuses the folder, unless a flag allows it',
+  'a machine that has begun to install revision %s refuses the folder, unless --allow-older is passed',
   (attempted) => {
     expect(() => changes(FILES, { attempted })).toThrow('--allow-older');
     expect(changes(FILES, { attempted }, { allowOlder: true }).needsInstaller).toBe(true);
@@ -97,7 +97,7 @@ test('files of earlier folders are removed, and those that an admin or the insta
 describe('a token', () => {
   const successor = { token: { name: 'node-1-spare-1', replaced: 1, isInFiles: true } };
 
-  test('goes to a blank host, and to one whose token it replaces', () => {
+  test('is sent to a blank host, and to a host whose token it replaces', () => {
     expect(changes({ ...FILES, ...TOKEN }, BLANK).send).toContain(Object.keys(TOKEN)[0]);
     expect(changes({ ...FILES, ...TOKEN }, {}, {}, successor).token).toBe('to-send');
   });
@@ -111,7 +111,7 @@ describe('a token', () => {
     expect([token, send.filter((path) => path in TOKEN)]).toEqual([state, []]);
   });
 
-  test('goes to a host whose first installation by hand has failed before it', () => {
+  test('is sent to a host whose first manual installation failed before it installed the token', () => {
     expect(changes({ ...FILES, ...TOKEN }, { ...BLANK, attempted: '2-b', replaced: 0 }).token).toBe(
       'to-send',
     );

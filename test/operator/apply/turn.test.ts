@@ -60,7 +60,7 @@ async function installAtOnce(
 
 const schedules = fc.array(fc.nat(20), { minLength: 150, maxLength: 150 });
 
-test('at most one node is down, whatever the order of the steps, and no flag stays up', async () => {
+test('concurrent installations take at most one node down, in any order of steps, and leave no node marked as installing', async () => {
   const fates = fc.array(fc.constantFrom('returns', 'stays down', 'is interrupted'), {
     minLength: 2,
     maxLength: 5,
@@ -73,7 +73,7 @@ test('at most one node is down, whatever the order of the steps, and no flag sta
   );
 });
 
-test('an admin whose turn does not come gives up, and names the node that is in the way', async () => {
+test('an installation gives up if another node stays down, and says that another node is not ready', async () => {
   const { installed, outcomes } = await installAtOnce([], ['stays down', 'stays down']);
   expect(installed).toBe(1);
   expect(outcomes.filter(({ status }) => status === 'rejected')).toMatchObject([

@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 describe('cards and drills', { timeout: 300_000 }, () => {
-  test('a ceremony keeps each file until its card is read back, from a copy', async () => {
+  test('a ceremony deletes each card’s file only after its custodian has read the card back from their own copy', async () => {
     mkdirSync(temporary);
     await fleet.describe(provider.issuer);
     const files = () => globSync(fleet.at('ceremonies/*/custody/*.cards'));
@@ -55,7 +55,7 @@ describe('cards and drills', { timeout: 300_000 }, () => {
     expect(files()).toEqual([]);
   });
 
-  test('one custodian tests a card', async () => {
+  test('"custodian check" accepts a typed card or a card file, and refuses a card that belongs to no share file', async () => {
     expect(await fleet.type('holdfast custodian check', room.custodian('Eve', 'nodes'))).toMatch(
       /The card of Eve for the role "nodes" works.*node-3-spare-1/,
     );

@@ -43,7 +43,7 @@ afterAll(async () => {
 });
 
 describe('the webhook and the daily check', { timeout: 300_000 }, () => {
-  test('a file without the two keys gets warnings, before and after its ceremony, unless it declines them', async () => {
+  test('a deployment file without "webhook" and "alerts" gets warnings from the ceremony and doctor, unless they are "none"', async () => {
     const warnings = /warning +webhook.*warning +alerts/s;
     Object.assign(fleet.file, { webhook: undefined, alerts: undefined });
     fleet.file.snapshots.to = store;
@@ -64,7 +64,7 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
     expect([signal, body]).toEqual(['fail', expect.stringMatching(/snapshot: .*node-3: not ready/s)]);
   });
 
-  test('the webhook of the deployment file hears of a new key', async () => {
+  test('the webhook in the deployment file is called when a user stores a new key', async () => {
     await fleet.install();
     await fleet.untilReady();
     await fleet.type(
@@ -75,7 +75,7 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
     await expect.poll(() => events, PATIENT).toContain('POST /events');
   });
 
-  test('the job reports a duty that is due, a fault beside it, and then success', async () => {
+  test('the job reports overdue maintenance as a failure, alerts again for an additional fault, and succeeds once both are fixed', async () => {
     await expect.poll(runJob, PATIENT).toMatchObject({
       code: 0,
       signal: 'fail',
@@ -108,7 +108,7 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
     expect([signal, body]).toEqual(['fail', expect.stringContaining('node-2: not ready')]);
   });
 
-  test('the job fails if the alert service does not know its address, and does not print that address', async () => {
+  test('the job fails if the alert service answers "not found", and does not print the secret alert URL', async () => {
     await change({ alerts: service.unknownUrl });
     const { code, screen } = await runJob();
     expect([code, screen]).toEqual([9, expect.stringContaining('answers "not found"')]);

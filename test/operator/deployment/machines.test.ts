@@ -76,7 +76,7 @@ test.for([false, true])(
   },
 );
 
-test('the files of release 0.8 count as generated, and its tokens as handed out', async () => {
+test('in a folder of release 0.8, files are not reported as edited, and tokens are not exported again', async () => {
   forgetRevisions();
   const before = Object.values(paper.contents('hosts/node-1/etc/*'));
   paper.edit(ADMINS, CHANGE);
@@ -121,7 +121,7 @@ test('two admins never share a folder', async () => {
   await expect(paper.generate({ export: stick })).rejects.toThrow('B C and B-C would share');
 });
 
-test('an export replaces no other folder, and then hands out no token', async () => {
+test('an export refuses to overwrite an unrelated folder, and then records no token as handed out', async () => {
   paper.edit(ADMINS);
   mkdirSync(join(stick, 'bea'), { recursive: true });
   writeFileSync(join(stick, 'bea/letter.txt'), 'Dear Bob');

@@ -49,12 +49,12 @@ describe('a readmission of a pinned fleet', { timeout: 300_000 }, () => {
     );
   });
 
-  test('is not repeated from a copy of the folder that does not know it', async () => {
+  test('is not repeated from an older copy of the deployment folder that has no record of it', async () => {
     const { screen } = await fleet.try(`(cd ../before-readmission && ${READMIT} --force)`);
     expect(screen).toMatch(/readmission 2, which this folder does not know.*--again 2/);
   });
 
-  test('is begun again only with its number, and only once', async () => {
+  test('can be repeated only with --again and its number, and each number works only once', async () => {
     expect((await fleet.try(`${READMIT} --force`)).screen).toContain('pass --again 2');
     await fleet.type(`${READMIT} --force --again 2`);
     expect((await fleet.try(`${READMIT} --force --again 2`)).screen).toContain('pass --again 3');
@@ -63,7 +63,7 @@ describe('a readmission of a pinned fleet', { timeout: 300_000 }, () => {
     expect(readmission()).toBeUndefined();
   });
 
-  test('the commands of a logged fleet say that this one has no log', async () => {
+  test('the publishing commands say that a fleet without a log has nothing to publish', async () => {
     expect(await fleet.type('holdfast deploy sign --publish')).toContain('nothing to publish');
     expect((await fleet.try('holdfast operator publish')).screen).toContain('nothing to publish');
   });
