@@ -88,7 +88,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await fleet?.close();
   });
 
-  test('nothing is installed by a dry run, without a yes, or without a terminal to ask at', async () => {
+  test('nothing is installed in a dry run, if the admin answers no, or if there is no terminal for the prompt', async () => {
     await handOut(`${commandsOf('3.')[0]} --export /media/stick`);
     expect(await apply(0, '--dry-run')).toMatch(
       /node-1 \(node-1.example.org\): first installation.*the token node-1/s,
@@ -203,7 +203,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await expect.poll(() => existsSync(join(host.root, 'etc/holdfast/installing'))).toBe(false);
   });
 
-  test('apply fails if a change cuts a node off from the others, and does not install those', async () => {
+  test('apply fails if a change cuts a node off from its peers, and then leaves the other nodes unchanged', async () => {
     const before = (await invocations()).slice(1);
     const peers = { 'node-2': '127.0.0.1:1', 'node-3': '127.0.0.1:1' };
     fleet.edit(({ sites }) =>
@@ -221,7 +221,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await apply(0);
   });
 
-  test("a machine without an address, two nodes at one, and another node's host are reported", async () => {
+  test("apply reports a machine without an SSH address, two nodes at one address, and a host that runs another node", async () => {
     const withMachines = async (machines: object, code: number) => {
       const saved = readFileSync(fleet.vault('holdfast.yaml'));
       fleet.edit((file) => Object.assign(file.machines, machines));

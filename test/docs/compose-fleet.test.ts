@@ -82,7 +82,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     fleet?.close();
   });
 
-  test('three nodes take a backup, and only the first on the engine stores its PIN', async () => {
+  test('three nodes serve a backup, and only the first node on a container engine stores its PIN', async () => {
     for (const site of fleet.file.sites.slice(0, 2)) site.storePin = 'disk';
     await fleet.holdCeremony();
     expect(await apply(NODES.join(' '))).toMatch(/has stored the PIN.*has the PIN of node-1.*Up to date/s);
@@ -149,7 +149,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     },
   );
 
-  test('a certificate that was renewed on the host stays, until the folder brings another', async () => {
+  test('a certificate that was renewed on the host is kept until the installed folder has a new one', async () => {
     await fleet.type(at('node-1', 'echo >>etc/tls.pem && cp etc/tls.pem ~/renewed.pem'));
     await install('node-1');
     await fleet.type(

@@ -170,7 +170,7 @@ test('a spare dies, and a ceremony that is interrupted and repeated replaces it 
 });
 
 test(
-  'the last release still uses the site, and a node that restarts with old files keeps the withdrawal',
+  'a client of the last release still recovers, and a node that restarts with old files keeps the spare’s withdrawal',
   LONG,
   async () => {
     await stop(1);

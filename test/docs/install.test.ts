@@ -92,7 +92,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     expect(installed(path)).toBe(generated);
   });
 
-  test('a folder is refused if a later one was begun, even if that one did not finish', async () => {
+  test('a host folder is refused if the installation of a newer one has begun, even if that did not finish', async () => {
     const older = join(paper.root, 'before-the-change');
     cpSync(paper.at('hosts/node-1'), older, { recursive: true });
     paper.edit({ login: { minWaitSeconds: 60 } });
@@ -108,7 +108,7 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     await change();
   });
 
-  test("the folder's certificate is installed once, whatever its date, and a renewal on the host then stays", async () => {
+  test("the folder's certificate is installed once, whatever its file date, and does not overwrite a later renewal on the host", async () => {
     await host.type('echo >>node-1/tls.pem && touch -d 2001-01-01 node-1/tls.pem');
     await host.type(`${INSTALL} && cmp node-1/tls.pem /etc/holdfast/tls.pem`);
     await host.type(`echo >>/etc/holdfast/tls.pem && touch node-1/tls.pem && ${INSTALL}`);

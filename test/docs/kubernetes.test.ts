@@ -118,7 +118,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     await fleet.backUp();
   });
 
-  test("applying today's folders restarts no node, and a drain then waits", async () => {
+  test("applying the current release's folders restarts no node, and the disruption budget then blocks a drain", async () => {
     for (const node of NODES) {
       const before = await coreOf(node);
       await apply(node);

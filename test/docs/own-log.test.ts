@@ -159,7 +159,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(await register('bob')).toMatchObject({ code: 0 });
   });
 
-  test('the online machines have only their own tokens, and neither takes the role of the other', async () => {
+  test('the publisher and the log host have only their own tokens, and each refuses to install the other’s folder', async () => {
     const labelsOn = ({ root }: Host) =>
       globSync('{root,var/lib}/**/token.object', { cwd: root }).map(
         (file) =>
@@ -175,7 +175,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect((await publisher.try('sh log-host/install.sh')).screen).toContain('this machine is the publisher');
   });
 
-  test('any web server can read the evidence, which says what software tokens protect', async () => {
+  test('the published evidence is world-readable, says that keys are kept in software, and verifies', async () => {
     const evidence = '/var/lib/holdfast-evidence';
     const page = await publisher.type(
       `runuser -u nobody -- cat ${evidence}/index.html ${evidence}/*-entry-1/VERIFY.txt`,

@@ -195,7 +195,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     });
   });
 
-  test('the spare replaces a dead token, with the same cards and count, and serves a recovery', async () => {
+  test('the spare replaces a dead token, with the same cards and guess count, and serves a recovery', async () => {
     await fleet.expectWrongGuessLeaves(9);
     await untilSpareIsCurrent(fleet.ports, 0);
     await fleet.host(0).type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast/tokens/*`);
@@ -244,7 +244,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(readFileSync(vault('release-keys'), 'utf8')).not.toContain(lost);
   });
 
-  test('steps 7 to 9 exchange one file each way', async () => {
+  test('in steps 7 to 9 the witness and the cosigner send their offers, and join with the digest that the ceremony shows', async () => {
     const { witness, cosigner } = fleet;
     await fleet.getOffers();
     const before = room.cards.size;
@@ -259,7 +259,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await operator.type(generate);
   });
 
-  test('step 10 publishes one company with its replaced token, for a new device', async () => {
+  test('step 10 publishes the fleet’s keys, the log passes an audit, and a new device opens the backup', async () => {
     const [apply, verify = ''] = commandsOf('10.');
     const publisher = fleet.host(1);
     expect(await fleet.apply(apply)).toMatch(/Served by node-1, node-2, node-3.*Handed out again: entry 1/s);

@@ -97,7 +97,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     expect((await operator.try(begin)).screen).toContain('these nodes are ready');
   });
 
-  test('step 1 is one ceremony without a blank token, also if it is repeated', async () => {
+  test('step 1 runs one ceremony that needs no blank token, and repeating it asks for nothing', async () => {
     await loseTokens(SITES);
     saveFile(undefined);
     expect(await doctorAt(0)).toMatch(/next: Connect the token.*deploy restore/);
@@ -108,7 +108,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     expect(await operator.try(begin)).toEqual(waiting('holdfast deploy apply node-1 --force'));
   });
 
-  test('during step 2, doctor names the hosts that are left, and then the command', async () => {
+  test('during step 2, doctor names the hosts that still need installing, and then the next command to run', async () => {
     await fleet.apply('holdfast deploy apply node-1 --force --yes', 6);
     await fleet.until(0, 'resync-waits');
     expect(await doctorAt(0)).toContain('This host has the approval of a restore');
@@ -146,13 +146,13 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     return;
   }
 
-  test('the last release opens the key while no site has a spare', async () => {
+  test('a client of the last release recovers the key while no site has a spare', async () => {
     const onDevice = onLastRelease(operator);
     await onDevice('setup --profile clients/profile.json');
     expect(await onDevice('restore ~/backups --to ~/restored-by-last-release')).toContain('Passcode');
   });
 
-  test('at its next start a node rejoins as usual, although its file still readmits it', async () => {
+  test('at its next start a node rejoins as usual, although its fleet entry still lists the readmission', async () => {
     expect(await doctorAt(0)).toMatch(/spare of node-1: none.*deploy spare node-1/);
     await fleet.host(0).type('systemctl restart holdfast-core holdfast-server');
     await fleet.unlock(0);

@@ -119,7 +119,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     expect(await curl('/operator/snapshot/endRestore -d {}')).toMatch(/ 404$/);
   });
 
-  test('the timer catches up after a reboot, with a replaced token, and the old snapshot expires', async () => {
+  test('the timer runs a missed snapshot after a reboot and a token replacement, and the old snapshot expires', async () => {
     await fleet
       .host(0)
       .type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast/tokens/*');

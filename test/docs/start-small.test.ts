@@ -40,7 +40,7 @@ function whoRotates(): Person {
   };
 }
 
-test('five sites get into the log with 15 commands, although each of three admins installs twice', () => {
+test('setting up five sites and publishing them in the log takes at most 15 commands, counting those of all three admins', () => {
   const once = ['1.', '2.', '4.', '5.', 'Ask the witnesses', 'When three'].flatMap(commandsOf);
   // Step 3 is typed by all three. Of step 6, one command is typed by two.
   expect(once.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(15);

@@ -83,7 +83,7 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     expect(await fleet.host(0).type('ls /var/lib /var/lib/holdfast/core /run')).not.toContain('-pin');
   });
 
-  test('custodians are told of the storage before they type, and a host without a TPM stays as it is', async () => {
+  test('custodians are told that the host stores the PIN before they type their cards, and a host without a TPM is left unchanged', async () => {
     fleet.edit((file) => Object.assign(file, parse(codeBlocks(PAGE, 'yaml')[0]!)));
     await fleet.type(GENERATE);
     expect(readFileSync(fleet.vault('sheets/eve.txt'), 'utf8')).toContain(

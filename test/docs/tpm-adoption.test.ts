@@ -62,7 +62,7 @@ test('the hosts of release 0.4 pass their tokens to the new image, which adopts 
   await expect.poll(verified, PATIENT).toMatch(/past is unproven.*(custody node-\d is good.*){3}/s);
 });
 
-test('the adopted spare takes over, and the key opens with the guesses that it had', LONG, async () => {
+test('the adopted spare takes over with the same guess count, and the key can be recovered', LONG, async () => {
   for (const host of [0, 3]) await hosts[host]!.powerOff();
   fleet.serving[0] = 3;
   await fleet.powerOn(3);

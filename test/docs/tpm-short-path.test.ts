@@ -111,7 +111,7 @@ const offering = (line: number, port: number | undefined): string =>
     .replace(/\w+\.example\.org:8443/, `localhost:${port}`)
     .replace('--log', `--log --operator-port ${operatorPort}`);
 
-test('the witness and the cosigner make their offers', LONG, async () => {
+test('the witness and the cosigner each create an offer file for the operator', LONG, async () => {
   expect(await witness.type(offering(0, witnessPort))).toContain(pageCommand('5.'));
   await third.type(offering(1, thirdPort));
   const loopback = { host: '127.0.0.1' };
@@ -191,7 +191,7 @@ test("the operator's commands can be run again, and ask nothing", LONG, async ()
   expect(read()).toEqual(before);
 });
 
-test("the observer refuses a package that only the operator's list has", LONG, async () => {
+test("the observer's build refuses a package that is only in the operator's packages.lock", LONG, async () => {
   const planted = `${'a'.repeat(64)} file:${at(observer, 'planted.deb')}\n`;
   appendFileSync(at(observer, 'image-1/packages.lock'), planted);
   expect((await observer.try(pageCommand('3.'))).screen).toMatch(/other packages.*planted\.deb/s);

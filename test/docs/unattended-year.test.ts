@@ -120,7 +120,7 @@ describe('a year without an operator', { timeout: 3_600_000 }, () => {
     await untilAlertsAre(dueAlerts());
   });
 
-  test('a new name for a host is certified at once, and restarts nothing', async () => {
+  test('a new host name gets a certificate at once, and restarts nothing', async () => {
     const host = fleet.host(0);
     const certificate = () => host.type('cat /etc/holdfast/tls.pem');
     const before = { processes: await host.invocations(), certificate: await certificate() };
@@ -132,7 +132,7 @@ describe('a year without an operator', { timeout: 3_600_000 }, () => {
     expect(await host.invocations()).toBe(before.processes);
   });
 
-  test('a host refuses a folder from before a succession', async () => {
+  test('a host refuses a folder that was generated before a fleet was added or retired', async () => {
     await fleet.host(0).type('cp /etc/holdfast/stage . && echo 9 >/etc/holdfast/stage');
     await expect(fleet.install(0, [])).rejects.toThrow('before a fleet was added or retired');
     await fleet.host(0).type('mv stage /etc/holdfast');

@@ -142,7 +142,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     expect(screen.match(/keeps the root of their tree/g)).toHaveLength(6);
   });
 
-  test("the ceremony finishes, and each host gets its own token's files alone", async () => {
+  test("the ceremony finishes, and each host gets only the files of its own token", async () => {
     await operator.type(commandsAt(0, '4.')[0]!, room.person);
     expect(readdirSync(vault('pins'))).toEqual([]);
     expect(globSync('*/new-token/*', { cwd: vault('hosts') }).sort()).toEqual([
@@ -197,7 +197,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     await untilAllVote(hosts, ports);
   });
 
-  test('the two spares alone remember the wrong guess, and open the backup', async () => {
+  test('with only the two spares running, the earlier wrong guess is still counted, and the backup is restored', async () => {
     for (const site of [0, 1])
       await expect.poll(() => read(site, '/ready'), PATIENT).toMatchObject({ inReach: 3 });
     await hosts[2]!.type(STOP);
