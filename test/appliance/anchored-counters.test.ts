@@ -193,7 +193,7 @@ test('a host votes again after six power cuts in 30 days, and not after a sevent
   await counters.vouch();
 });
 
-test('a copy of the token that is older than the anchor counts as a reset, even after a clean stop', async () => {
+test('booting a token copy that is older than the TPM’s record counts as a counter reset, even after a clean stop', async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -269,7 +269,7 @@ test("a voting node records another node's readmission in its token", async () =
   expect(it.readmitted).toBe(3);
 });
 
-test('a spare in quarantine notes its import of a snapshot, and still counts no guess', async () => {
+test('a spare in quarantine records that it imported a snapshot, and still counts no guess', async () => {
   const { counters, guess } = await host().boot(0n, { quarantined: true });
   const restored = { entry: 2, snapshot: OTHER, tokens: [{ node: SLOT, incarnation: 1 }] };
   const dependencies = { fleet: { nodes: [{ id: SLOT }] }, token: { counters }, restored: () => restored };

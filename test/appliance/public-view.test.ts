@@ -115,7 +115,7 @@ describe('the witness', () => {
 });
 
 describe('a takeover without a next spare', () => {
-  test('activates the last token permanently, and only by its own signature', async () => {
+  test('activates the site’s last token, which no later entry may undo or list as absent', async () => {
     const fleet = await ModelFleet.make();
     const [[, site], before] = [fleet.sites, fleet.entry([])];
     site.published = { ...site.published!, takenOver: {} };

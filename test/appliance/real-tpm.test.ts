@@ -71,7 +71,7 @@ test('the agent survives two timeouts of each TPM command, one before and one af
   expect([sent.size > 10, sent.has('nvundefine')]).toEqual([true, false]);
 });
 
-test("if the TPM fails to derive the image's key, the token opens at the next boot as the image's own", async () => {
+test("if the TPM fails to derive the image's key, the next boot opens the token and still counts the state as sealed by the image", async () => {
   const real = host.tpm2;
   const tpm2: typeof real = (args, input) =>
     args[0] === 'hmac' ? Promise.reject(new Error('no')) : real(args, input);

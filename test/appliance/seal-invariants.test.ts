@@ -200,7 +200,7 @@ test('invariant 2: booting a forged state invalidates the real one', async () =>
   expect(host.held).toBeUndefined();
 });
 
-test('invariant 3: a lost or forged anchor is above the true one, and takes at most 30 days of running with it', async () => {
+test('invariant 3: a lost or forged anchor is replaced by a higher one, and at most 30 days of counted running time are lost', async () => {
   const host = await newHost();
   await host.agent.anchor.allowReset();
   for (let day = 0; day < 100; day += 1) {
@@ -280,7 +280,7 @@ test.for(['secrets', 'anchor'])(
   },
 );
 
-test('invariant 2: a commit mark under another key does not count', async () => {
+test('invariant 2: a commit file from another host does not let a forged state be unsealed', async () => {
   const [host, other] = [await newHost(), await newHost()];
   const real = host.disk;
   let forged = {};
@@ -339,7 +339,7 @@ test('invariant 4: a spare whose seal has no label, as in release 0.4, does not 
   await expect(host.call('take', { slot: SLOT })).rejects.toThrow('cannot open now');
 });
 
-test('the old firmware keeps its seal unless the token works under the new one', async () => {
+test('the old firmware’s seal is not removed unless the token works under the new firmware', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await fleet.admitFirmware(2);
@@ -363,7 +363,7 @@ test('invariant 1: a firmware whose PCRs the host cannot predict is refused befo
   expect(host.held?.gate).toMatchObject({ firmwares: undefined });
 });
 
-test('invariant 2: a cancelled firmware cannot unseal anything, wherever its admission has failed', async () => {
+test('invariant 2: a cancelled firmware update cannot unseal anything, at whichever step its admission was interrupted', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   for (let failAt = 6; failAt <= 14; failAt += 1) {

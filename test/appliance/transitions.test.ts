@@ -80,7 +80,7 @@ test("further log entries do not restart a change's waiting time, and a nonce is
   await expect(admit()).rejects.toThrow('ask for a nonce');
 });
 
-test("an upgrade that is interrupted anywhere never leaves a state that is both the image's own and sealed for the next", async () => {
+test("after an upgrade is interrupted anywhere, the old disk never counts as sealed by the image while the next image can unseal it", async () => {
   for (let failAt = 0; failAt <= 14; failAt += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();
@@ -247,7 +247,7 @@ test('through forty firmware updates, the token opens under both firmwares durin
   expect(host.held?.isOwn).toBe(false);
 });
 
-test("an entry may change a host's firmware only to one that has waited for that host", async () => {
+test("an entry may change a host's firmware only if the previous entry proposed that firmware for that host", async () => {
   const fleet = await ModelFleet.make();
   const [first, ...others] = JSON.parse(fleet.entry([]).line).fleets[0].custody;
   const custody = [{ ...first, host: { ...first.host, firmware: hash(Buffer.alloc(64, 2)) } }, ...others];
