@@ -41,7 +41,7 @@ it('`put` simplifies a name that is refused twice, and reports an entry that fit
   expect(placement.notRestored.at(-1)).toEqual({ path: 'c', why: 'it is too large for this file system' });
 });
 
-it('`put` does not use a folder of the backup that has the name of the folder for moved entries', async () => {
+it('`put` moves entries to a numbered folder if the backup already has a folder with the usual name', async () => {
   const usual = dirname((await placement.put([LONG], write))!);
   rmSync(usual, { recursive: true });
   mkdirSync(usual);

@@ -42,7 +42,7 @@ test.each([
   expect(await laptop.run(checkKey)).toMatchObject({ key: {}, risks: [] });
 });
 
-test('a person who gives up a rotation after a weak passcode goes on backing up', async () => {
+test('backups continue after a rotation is refused because the new passcode is weak', async () => {
   const { laptop } = await setUp();
   expect((await laptop.try((session) => rotateKey(session, rotation(PIN, '123456')))).error?.code).toBe(
     'weak-passcode',
@@ -93,7 +93,7 @@ test('with a locked passcode, a backup is made only while something may open it,
   expect(await advice()).toContain('holdfast passcode change --recovery-code');
 });
 
-test('an unlock without guesses left says at once that nodes are missing, names the other methods, and ends', async () => {
+test('an unlock without guesses left fails at once, says that nodes are missing, and names the other recovery methods', async () => {
   const { world, laptop, other } = await setUp();
   world.fleet.cause({ event: 'outage', node: 0 });
   for (let guess = 0; guess < 10; guess += 1) await other.recover(NEW_PIN);

@@ -30,7 +30,7 @@ test('an announced deletion waits, even on a device with the owner key', async (
   expect(await other.checkKey(key)).toBe('current');
 });
 
-test('a reset that is ready deletes nothing without a yes', async () => {
+test('finishing a reset deletes nothing if the person answers no', async () => {
   const { world, laptop, other, key } = await setUp();
   await laptop.run((session) => announceReset(session, yes));
   world.fleet.memory.advance(8 * DAY_MS);

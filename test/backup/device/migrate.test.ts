@@ -61,7 +61,7 @@ test('a key that 0.8 knew to be replaced makes no backup, even offline', async (
   expect((await terminal.run(checkKey)).key).toBeUndefined();
 });
 
-test('kept keys and the keys for other programs stay, and leave the profile, even if the migration runs twice', async () => {
+test('saved backup keys and keys for other programs are moved out of device.json and kept, even if the migration runs twice', async () => {
   const [earlier, tools, earlierTools] = [generateKey(), generateKey(), generateKey()].map(base64url);
   const { terminal, key } = await oldHome((key) => ({
     key: base64url(key),
@@ -96,7 +96,7 @@ test('a device without the owner key backs up until the key is rotated', async (
   expect((await terminal.run(checkKey)).refusal?.message).toContain('holdfast key --adopt');
 });
 
-test('the claim for a reset order stays the same', async () => {
+test('`resetClaim` returns the same value after the migration', async () => {
   const { terminal, key } = await oldHome(() => ({ backup: undefined }));
   expect(await terminal.run(({ account }) => account.resetClaim())).toBe(claimOf(key));
 });
@@ -124,12 +124,12 @@ test('the key that an interrupted rotation of 0.8 has saved finishes it, althoug
   expect(await terminal.home.oldRotation()).toEqual([ofOtherAccount]);
 });
 
-test('a kept key that 0.8 has deleted from the fleet is forgotten only after the question', async () => {
+test('a saved key that 0.8 has deleted from the fleet is forgotten only after confirmation', async () => {
   const { terminal } = await oldHome((key) => ({ backup: undefined, key: base64url(key) }));
   await expect(terminal.run((session) => forgetKey(session, no))).rejects.toThrow('no');
 });
 
-test('a key whose deletion 0.8 has left unfinished makes backups again once the person brings it back', async () => {
+test('a key whose deletion 0.8 left unfinished makes backups again once the person stores it with a new passcode', async () => {
   const { terminal, key, recipient } = await oldHome(() => ({ backup: undefined }));
   const options = { replace: true, given: keyOfDigits(key), confirm: yes };
   await terminal.run((session) => setPasscode(session, typing(NEW_PIN), options));
