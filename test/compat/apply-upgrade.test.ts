@@ -106,7 +106,7 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
     expect(await fleet.apply(APPLY, 1)).toContain('the log does not permit this release yet');
   });
 
-  test('keeps a webhook that was written into a host until the operator gives it up', async () => {
+  test('refuses to install over a webhook that was added by hand to a host’s node.json', async () => {
     const file = join(fleet.host(0).root, 'etc/holdfast/node.json');
     const generated = readFileSync(file, 'utf8');
     writeFileSync(

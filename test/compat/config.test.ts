@@ -115,7 +115,7 @@ describe.each([
   });
 });
 
-test('the command lists each old key of a node', async () => {
+test('the migration lists each outdated key in a node’s configuration', async () => {
   const { out } = await withProxies(at('node-0.1.json'));
   expect(out.match(/(?<=json: )\S+/g)).toEqual([
     'passes',
@@ -174,7 +174,7 @@ describe('an error changes none of the files:', () => {
   test('a number of proxies without their addresses', () =>
     expectRefusal('witness-0.1.json', "is the number 1: pass the proxies' addresses with --proxies"));
 
-  test('a proxy that is no address', () =>
+  test('a --proxies value that is not an address or a subnet', () =>
     expectRefusal('witness-0.1.json', 'expected an address or a subnet', '--proxies', 'proxy.example'));
 
   test.each([

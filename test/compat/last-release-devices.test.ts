@@ -19,7 +19,7 @@ const release: { openHistory: typeof openHistory } = createRequire(import.meta.u
 const oldDeviceIn = ({ key, bucket, fleet }: World) =>
   release.openHistory({ key, storage: bucket.storage(), device: 'old', clock: () => fleet.nowMs });
 
-it('its prune removes no device’s last backup and no protected snapshot', async () => {
+it('a prune by the last release removes no device’s last backup and no protected snapshot', async () => {
   const world = new World();
   const drawer = await world.device('drawer');
   const cancelled = await world.phone({ device: 'cancelled' });
@@ -60,7 +60,7 @@ it('its prune removes no device’s last backup and no protected snapshot', asyn
   expect([phone.photos.length, clone.count('clone')]).toEqual([4, 3000]);
 });
 
-it('its restore takes the newest data, and neither replaced data nor an idle phone’s', async () => {
+it('a restore by the last release takes the newest data, and not replaced data or an idle phone’s later backup', async () => {
   const world = new World();
   const former = await world.device('former');
   const phone = await world.phone({ device: 'phone' });

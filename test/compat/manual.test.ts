@@ -79,7 +79,7 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
     expect(lines.filter((line) => !all.includes(line) && !line.includes("'alice'"))).toEqual([]);
   });
 
-  test('each exception is in a sample, and has a step in the changelog', () => {
+  test('each exempted incompatibility occurs in a sample, and has an upgrade step in the changelog', () => {
     const [, newestEntry] = readPage('CHANGELOG.md').split(/^## /m);
     for (const { step, from } of EXCEPTIONS) {
       expect([...programs.values()].join('\n')).toContain(from);

@@ -33,7 +33,7 @@ const after = await world.bundle({
   cosigners: [STANDBY_KEYS.witness, world.operator, COSIGNERS[0]!],
 });
 
-test('its client registers under the standby, and no longer trusts the replaced witness', () => {
+test('the last release’s verifier follows a takeover by the standby witness, and no longer trusts the replaced witness', () => {
   const verify = (line: string, options = {}) => {
     const policy = { minCosigners: 1, allowSimulated: false };
     const { checks, seenAfter } = verifyBundle(

@@ -41,7 +41,7 @@ test.each(['thirdParties', 'minCosigners'])("an appliance's sealed digest is the
   expect(settings.sealedPolicyDigest).toBe(hash(utf8(JSON.stringify(sealed))));
 });
 
-test('its node gets the new key', () => {
+test('an appliance’s node gets the old key `thirdParties` as `minCosigners`', () => {
   expect(settingsWith({ thirdParties: 2 }).config.transparency).toEqual({
     rootFile: 'root.json',
     freshnessMs: 5,
@@ -49,6 +49,6 @@ test('its node gets the new key', () => {
   });
 });
 
-test('both keys at once are refused', () => {
+test('appliance settings with both `thirdParties` and `minCosigners` are refused', () => {
   expect(() => settingsWith({ thirdParties: 0, minCosigners: 2 })).toThrow('thirdParties');
 });

@@ -113,7 +113,7 @@ it('an app gets an alert if the update that switches it to Backups empties the d
   expect((await app.switched().backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
 });
 
-it("the current phone's backup stays on offer when a former phone switches to Backups", async () => {
+it("the current phone's backup is still listed when a former phone switches to Backups", async () => {
   const world = new World();
   const former = await usedApp(world);
   const current = await oldApp(world);

@@ -164,7 +164,7 @@ test('a device that never used the old fleet moves from it by its profile', asyn
   await old.restores('bob.backup --home bob-new --passcode-fd 3', OTHER_PASSCODE);
 });
 
-test('when the old fleet is gone, the new one opens all backups, and a late device follows', async () => {
+test('when the old fleet is gone, the new one opens all backups, and a device that had not moved can still switch to it', async () => {
   await old.stop();
   await setUpForNext('alice', 'new');
   await old.restores('alice.backup --home new --passcode-fd 3', PASSCODE);

@@ -80,7 +80,7 @@ function testCommandAndNewUser(): void {
 }
 
 function testEras(): void {
-  test('a passcode that was set after the restore keeps its era and its guess count', async () => {
+  test('a passcode that was set after the restore keeps its post-restore generation number and its guess count', async () => {
     const vault = await newDevice(stored, 'mistyped-after');
     expect(await vault.recover(WRONG_PASSCODE)).toMatchObject({ kind: 'wrong', guessesLeft: 5 });
     expect(await vault.recover(PASSCODES.first)).toMatchObject({

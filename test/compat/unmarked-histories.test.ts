@@ -40,7 +40,7 @@ describe.each(['0.5', '0.6'])('a history of release %s', (version) => {
     return { site, ...phone, id: (await phone.old.backup(ALL)).id };
   }
 
-  it('continues without a new upload, and keeps its last snapshot until the app replaces that', async () => {
+  it('continues without uploading its data again, and keeps its last snapshot until the app names it in "replaces"', async () => {
     const { site, old, updated } = await usedPhone();
     const large = photo(9, 900_000);
     const { id } = await old.backup([...ALL, large]);
@@ -84,14 +84,14 @@ describe.each(['0.5', '0.6'])('a history of release %s', (version) => {
     },
   );
 
-  it('gives the last copy of an unreadable item to the updated phone', async () => {
+  it('supplies the last copy of an unreadable item to the updated phone’s backup', async () => {
     const { site, updated } = await usedPhone();
     const { id, skipped } = await updated.backup([absent(database(9)), ...PHOTOS], { skipUnreadable: true });
     expect(skipped).toMatchObject([{ name: 'db', kept: true }]);
     expect(await site.restored(id)).toEqual(contentOf(ALL));
   });
 
-  it('gives a new phone the items that its restore has yet to bring', async () => {
+  it('supplies the items that a new phone has not restored yet to that phone’s backup', async () => {
     const { site } = await usedPhone();
     const phone = site.device();
     await (await phone.open()).read('db');
