@@ -81,7 +81,7 @@ function bootNextWith(commandLine: string): void {
 describe('appliances', { timeout: 2 * HOUR_MS }, () => {
   let [first, second] = ['', ''];
 
-  test('are built twice with the same bytes', async () => {
+  test('have byte-identical images when they are built twice', async () => {
     const key = Buffer.alloc(32, 1).toString('base64url');
     first = await build('image-1', '--operator', key);
     await build('again', '--operator', key, '--lock', at('image-1/packages.lock'));

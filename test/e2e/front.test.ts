@@ -111,7 +111,7 @@ describe('the vault of an app', () => {
     expect(await client.registration(RECOVERY_CODE)).toBeUndefined();
   });
 
-  it('has the passcode of the call that succeeded, even after an interrupted call', async () => {
+  it('opens with the passcode of the store() call that succeeded, even after an interrupted call with another passcode', async () => {
     const { fetch, lost } = network();
     const [vault, key] = [await deviceOf('bob', { fetch }), generateKey()];
     lost.push('activate');

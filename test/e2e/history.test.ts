@@ -75,7 +75,7 @@ describe.runIf(storeInstalled)('with the URLs that the sample of the manual sign
 
   it('the store passes the storage contract tests', () => testStorage(httpStorage({ sign }), 7));
 
-  it('a page backs up, the device is lost, and the passcode restores: in a page, and by the CLI', async () => {
+  it('after a web page backs up and the device is lost, the passcode restores the data in a page and in the CLI', async () => {
     const fleet = await TestFleet.up(3);
     onTestFinished(() => fleet.down());
     const devices = await Devices.start();

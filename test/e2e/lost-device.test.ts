@@ -243,7 +243,7 @@ it('a retiring fleet that still has the old key is reported, and does not overri
 });
 
 it.runIf(isCommit(LAST_RELEASE.commit))(
-  'the last release loses nothing before or after a rotation',
+  'the last release’s SDK and CLI lose no secret or backup when they are used before and after a rotation',
   async () => {
     const release = checkOut(LAST_RELEASE.commit);
     const oldApp = (...args: string[]) => app(release, fleets.profiles.before, 'erin', ...args);

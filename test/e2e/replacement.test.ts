@@ -212,7 +212,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   );
 
   test(
-    'all other nodes are replaced, one as planned, and the first once more',
+    'all other nodes are replaced, one of them while it still works, and the first node is replaced a second time',
     async () => {
       await dev('replace', 'node-2');
       for (const node of [...NODES.slice(2), 'node-1']) await dev('replace', node, '--dead');

@@ -64,7 +64,7 @@ it(
 );
 
 it(
-  'setup stores the passcode only with its recovery code, also after lost answers, and replaces a code only after the check',
+  'setup stores the passcode only together with its recovery code, even after lost replies, and an old code works until the new one is confirmed',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'bob');

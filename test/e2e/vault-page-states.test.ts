@@ -166,7 +166,7 @@ it('after a deletion, no device shows the old account, and the printed key still
   await heading(other, texts.restore.ready);
 });
 
-it('a rotation keeps the last backup in view, and the next backup has the new key', async () => {
+it('after a rotation the page still shows the last backup, and the next backup uses the new key', async () => {
   await protectedKey('dee');
   const page = await newDevice('dee');
   await backUp(page, PIN);
@@ -192,7 +192,7 @@ it('a rotation keeps the last backup in view, and the next backup has the new ke
   await page.getByText(texts.restore.vouched).waitFor();
 });
 
-it('a lost device that release 0.8 has noted shows at once, and stops backups until the key is replaced', async () => {
+it('a lost-device report that release 0.8 saved is shown at once, and stops backups until the key is replaced', async () => {
   await protectedKey('dot');
   const page = await newDevice('dot');
   await page.evaluate(() => localStorage.setItem('rotation-dot', 'true'));
@@ -247,7 +247,7 @@ it('a key that release 0.8 saved during a rotation still finishes it, although t
   expect(opened.kind).toBe('opened');
 });
 
-it("the history keeps a stranger's wrong guesses at their own time, and the focus stays in a wrong field", async () => {
+it("the history lists a stranger's wrong guesses in time order, and the passcode field keeps the focus after a wrong entry", async () => {
   await protectedKey('eli');
   const page = await newDevice('eli');
   await page.goto(`${url}/#change/code`);
@@ -268,7 +268,7 @@ it("the history keeps a stranger's wrong guesses at their own time, and the focu
   for (const line of lines) expect(line).toMatch(DATE);
 });
 
-it('a change more than five minutes after the unlock asks again, and a refusal changes nothing', async () => {
+it('a change more than five minutes after the unlock asks for the passcode again, and cancelling changes nothing', async () => {
   await protectedKey('fay');
   const page = await newDevice('fay');
   await heading(page, texts.overview.title);
@@ -296,7 +296,7 @@ it('a change more than five minutes after the unlock asks again, and a refusal c
   expect(opened.kind).toBe('opened');
 });
 
-it('with two nodes stopped, an open tab says so by itself, and the printed key restores on a new device', async () => {
+it('with two nodes stopped, an open tab reports the outage without a reload, and the printed key restores on a new device', async () => {
   const printed = await protectedKey('gus');
   const page = await newDevice('gus');
   const backup = await backUp(page, PIN);
