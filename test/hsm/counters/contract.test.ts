@@ -59,7 +59,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(again.state.vouchedSequence).toBe(vouched.state.sequence);
   });
 
-  it('finds in a census the slots that were not listed, while commits continue', () => {
+  it('reports the highest generations of the slots that a listing (census) left out, while commits continue', () => {
     const store = make().open();
     const name = slot(0);
     const inForce = { ...voted(1), active: 1 };
@@ -109,7 +109,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open().state.quarantined).toBe(true);
   });
 
-  it('needs no other node to vouch if the running process knows what the token held', () => {
+  it('stays vouched for, without other nodes, when the running process reopens it at the sequence that it knows', () => {
     const site = make();
     const first = site.open({ owner });
     first.vouch();

@@ -66,7 +66,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     }
   });
 
-  test('counts in a census the old slots that nobody listed, even if they changed meanwhile', () => {
+  test('reports an existing slot that a listing (census) left out even if it changed meanwhile, and ignores new slots', () => {
     const store = newSite().open();
     store.commit([1, 2].map((i) => ({ slot: slot(i), counters: voted(i) })));
     store.beginCensus(CENSUS);

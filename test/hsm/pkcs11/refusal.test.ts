@@ -315,7 +315,7 @@ describe('on a simulated Luna HSM', () => {
       }
     });
 
-    test('wrapping is reported as not tried if the token makes no key for it', () => {
+    test('the misuse test reports wrapping as not tried if the token cannot generate a key for it', () => {
       fails = (call) => call === 'C_GenerateKey';
       const { answer } = tryMisuse(session, weak, suite).find(({ attempt }) => attempt.startsWith('wrap'))!;
       expect(answer).toMatch(/^not tried.*C_GenerateKey answers/);

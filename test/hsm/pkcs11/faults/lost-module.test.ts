@@ -68,7 +68,7 @@ it.each([
   expect(token.calls).toBe(0);
 });
 
-it('a new process does not take the token back from its next owner', async () => {
+it('a restarted module process does not take the token back from another process that now owns it', async () => {
   const { token } = await open();
   await open();
   signalModule('SIGKILL');
