@@ -187,7 +187,7 @@ it('`setUp` does not mistake the key of an earlier key backup for that of the cu
   expect(await (await newDevice('ines')).recovery.restore()).toBe(true);
 }, 900_000);
 
-it('a client that has not heard of a new backup leaves it and its key alone', async () => {
+it('a client that has not synced a new key backup changes neither that backup nor its key', async () => {
   await register('jana');
   const first = await newDevice('jana');
   await first.recovery.setUp();
