@@ -95,7 +95,7 @@ it.for([
   );
 });
 
-it('a lying member of three gets two guesses for one number, as invariant 1 says', async () => {
+it('with one lying member of three, two guesses can share one attempt number, as invariant 1 allows', async () => {
   expect((await search('guesses', ['FAULT=0', 'RESTARTS=0', 'LIAR', 'GUESSES_MAX=1'])).broken).toContain(
     'assertion violated',
   );
