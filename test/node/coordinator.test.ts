@@ -56,7 +56,7 @@ describe('a client that asks for the status of an account', () => {
     expect((await node.clients.status(request('status'))).lock).toEqual(lock);
   });
 
-  it('makes no node look for a generation that no member signed for', async () => {
+  it('causes no request for proofs when a member claims a later generation with an invalid signature', async () => {
     const [liar] = node.others;
     const fields = {
       ...deal.registration,

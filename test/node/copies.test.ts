@@ -248,7 +248,7 @@ test('share copies are removed when their generation is replaced, and when the s
   expect([await copiesAt(2, early), await copiesAt(2, locked)]).toEqual([undefined, undefined]);
 });
 
-test('a successor that takes over without copies counts the shares that its predecessor had', async () => {
+test('a successor that takes over without share copies reports its predecessor’s shares as lost', async () => {
   const lost = async (node: number) => (await at.service(node).health()).lostShares;
   // Without node 1, the certificate has the vote of node 2.
   at.cut(1);

@@ -130,7 +130,7 @@ test('a fast invalid answer does not cut off a slow, honest one', async () => {
   }
 });
 
-test('a node that learns of an attempt knows whose votes were used', async () => {
+test('a node that learns of a guess records the commit sequences of its voters', async () => {
   const eli = await Person.of(fleet, 'eli');
   await eli.deposit('135790', secret);
   fleet.cut(2);

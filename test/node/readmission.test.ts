@@ -143,7 +143,7 @@ test('each entry lifts a quarantine once, and a token that is rolled back again 
   await becomes(0, 'voting');
 });
 
-test('a node whose host withholds the entry counts three guesses at a new passcode, and the rest once it has told the others', async () => {
+test('a node whose host withholds the readmission entry allows only three guesses at a new passcode, until it has announced the readmission', async () => {
   let isWithheld = true;
   const readmission = () => (isWithheld ? undefined : { entry: 10, self: true, othersAbsent: 0 });
   await stop(0);

@@ -163,7 +163,7 @@ describe('a readmission by the operator', () => {
     expect(node.driver.membership).toBe('full');
   });
 
-  it("excuses a token's rollback once, even if the token forgot that", async () => {
+  it("lifts a token's quarantine only once, even if a rollback made the token forget the readmission", async () => {
     act = { entry: 4, self: true, othersAbsent: 0 };
     voted();
     remembered('node/hello', {
@@ -228,7 +228,7 @@ describe('a hostile server', () => {
   });
 });
 
-it('a node ignores answers that sign only the plain nonce, and not what the peer remembers', async () => {
+it('a node ignores answers to its hello whose signature does not cover the peer’s list of remembered statements', async () => {
   node.server.greet = async (hello) =>
     node.others.map(({ key }) => {
       const { fleet, signer: subject, nonce } = decodeMessage('node/hello', hello.bytes);

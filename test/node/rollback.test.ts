@@ -66,7 +66,7 @@ test('a node that starts alone does not vote until it has heard from the others'
   expect(await ada.recover('135790')).toMatchObject(opened);
 });
 
-test('a node that only repeats its question is not quarantined because of lost answers', async () => {
+test('a node is not quarantined for repeating its hello after the answers were lost', async () => {
   await fleet.stop(2);
   fleet.loseAnswersTo(2);
   await fleet.start(2);

@@ -85,7 +85,7 @@ describe('share inventories', () => {
     );
   });
 
-  test('do not follow one member that claims moves or a later generation', async () => {
+  test('ignore a single member’s claim that an account has moved, even with a later generation', async () => {
     const slot = idOf(1);
     const held = [{ slot, generation: 1, share: 'held' as const }];
     for (const generation of [1, 9]) {

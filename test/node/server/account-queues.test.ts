@@ -81,7 +81,7 @@ test('the owner waits for only one request from each other address or device, ho
     FEW,
   ));
 
-test("a request flood runs two requests at a time, and never more than a slot's lock accepts from seven nodes", async () => {
+test("a flood of requests for one account settles at two running at a time, and never overflows a slot's lock, even from seven nodes", async () => {
   const node = newNode();
   node.flood(thieves(20));
   await vi.advanceTimersByTimeAsync(1000);

@@ -84,7 +84,7 @@ it.each([
   ['brings it', [], ['brief', 'later']],
   ['stalls', SLOTS, ['brief', 'later', 'whole']],
 ])(
-  "the feed reader leaves a page once to another peer's feed, which then %s",
+  "the feed reader waits once for another peer's feed to deliver a page, and that feed then %s",
   async (_, stillLacking, expected) => {
     const answers = [SLOTS, stillLacking];
     const { calls, proven } = reading(

@@ -93,7 +93,7 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => disaster?.fleet.first.close());
 
-test('the slot index is filled from the store, and names no slot without the token', async () => {
+test('the slot index is filled from the store, and its file contains no slot id in plaintext', async () => {
   const index = await SlotIndex.open(indexOf(1), nodes().token(1).tag, () => undefined);
   expect([...index.newestFirst()]).toContain(intact.slot);
   expect(readFileSync(indexOf(1)).toString('hex')).not.toContain(intact.slot);

@@ -116,7 +116,7 @@ test("a recovery code recovers the key while the passcode's slot cannot be read"
   expect(await device.vault.recoverWithCode(plainCode)).toMatchObject({ key: plain.current!.key });
 });
 
-test('an unreadable slot whose record the device has saved fails a call after a restore, but not after a takeover', async () => {
+test('recover fails if a slot whose record the device has saved is unreadable, but only if the fleet reports a restore', async () => {
   const phone = await plain.device('phone');
   const slot = slotId(placeOf(plain.name, RECOVERY_CODE));
   const { passcode, key } = plain.current!;

@@ -243,7 +243,7 @@ test.each(['ada', 'cyd'])(
   },
 );
 
-test('a restored owner key waits out its cooling-off time, across a restart without the entry, and a new one does not wait', async () => {
+test('after a restore, changes by a restored owner key must wait, even across a restart without the fleet entry, but those by a new key need not', async () => {
   for (const passcode of ['one', 'two'])
     expect(await deposit(next, 'dan', passcode)).toMatchObject({ kind: 'deposited' });
   next.laterMs += 500 * POLICY.coolingOffSeconds;

@@ -51,7 +51,7 @@ test('a node shows its revision only once an installer has finished', async () =
   expect(await page()).toMatchObject({ installed: REPORT });
 });
 
-test('a node shows that it is being installed only while the command keeps renewing that note', async () => {
+test('a node shows that it is being installed only while its "installing" file has a recent timestamp', async () => {
   const folder = newHost();
   const { page } = await serve(folder);
   writeFileSync(join(folder, 'installing'), '');
@@ -63,7 +63,7 @@ test('a node shows that it is being installed only while the command keeps renew
   }
 });
 
-test("a report needs the machine's own secret for this node, and outlasts a restart", async () => {
+test("a node accepts another machine's installation report only with that machine's secret for this node, and keeps it across a restart", async () => {
   const folder = newHost();
   const { report } = await serve(folder);
   for (const secret of [

@@ -62,7 +62,7 @@ test.each([
 );
 
 test.each([false, true])(
-  'only a token that has not missed a restore makes an unverified start (returning: %s)',
+  'a token tries an unverified start only if it has not missed a fleet restore (missed one: %s)',
   async (isReturning) => {
     const { parts, driver, counters } = await memberOf('c0', {
       restored: isReturning ? restoreBy(['a1', 'b1']) : undefined,

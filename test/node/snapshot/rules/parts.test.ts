@@ -161,7 +161,7 @@ describe('a writer', () => {
     expect(statementOf(await partOf(member))).toMatchObject({ lost: 1, unnamed: 0 });
   });
 
-  test('passes on the wrong guesses of every lost slot', async () => {
+  test('includes the wrong guesses of every slot whose record is lost, and the importing spare counts them', async () => {
     const slots = Array.from({ length: 33 }, (_, i) => slotOf(PASSCODE, `user ${i}`));
     const given: Part[] = [];
     for (const name of OLD) {
@@ -278,7 +278,7 @@ describe('a token that imports a snapshot', () => {
     expect(await counters.read(slotOf())).toMatchObject({ active, tried });
   });
 
-  test('lets no part write a reserved slot', async () => {
+  test('ignores counters that a snapshot part gives for a reserved internal slot', async () => {
     const { run, counters } = await spareFor(
       ...OLD.map((name) => partWith(name, [lost(2, 9, RESTORE_SLOTS.clock)])),
     );

@@ -37,7 +37,7 @@ test.each<[TokenName, number, boolean, boolean]>([
   ['c0', 2, true, false],
   ['c0', 3, true, true],
   ['c1', 2, false, false],
-])('%s, with readmission %i that names it (%s), is returning: %s', async (name, entry, self, isReturning) => {
+])('whether token %s, with readmission %i (which names it: %s), counts as having missed a restore: %s', async (name, entry, self, isReturning) => {
   const { driver, counters } = await memberOf(name, {
     restored,
     readmission: { entry, self, othersAbsent: 0 },
@@ -48,7 +48,7 @@ test.each<[TokenName, number, boolean, boolean]>([
   expect(driver.absence.isReturning).toBe(false);
 });
 
-test('a token that a restore names is not returning, and one that has begun to return continues without the entry', async () => {
+test('a token that a restore names has not missed it, and one that has begun to catch up continues without the fleet entry', async () => {
   const [named, absent] = [await memberOf('a1', { restored }), await memberOf('c0', { restored })];
   await named.counters.endQuarantine();
   absent.driver.absence.beginReturn();
@@ -74,7 +74,7 @@ describe('without the entry', () => {
     [{ a0: 2, b0: 2 }, 0],
     [{ a1: 2, b1: 0 }, 0],
     [{ a0: 2, a1: 2 }, 0],
-  ])('the readmissions %o in hellos reveal restore %i', async (stated, missed) => {
+  ])('a node infers from the readmissions %o in its peers’ hellos that it missed restore %i', async (stated, missed) => {
     expect(hear(await memberOf('c0'), stated)).toBe(missed);
   });
 
@@ -156,7 +156,7 @@ test.each<[string, number, TokenName[], number]>([
   expect(parts.logEvent).toHaveBeenCalledTimes(tried === 8 ? 1 : 0);
 });
 
-test('a returning node ignores a correct guess that is forged, of another registration, or without its record', async () => {
+test('a node that missed a restore ignores a correct guess that is forged, of another registration, or without its record', async () => {
   const { votes } = success(first, 9, OLD).confirmation!;
   const { service, driver } = await returning([{ ...first, attempt: { votes } }], []);
   const genuine = success(first, 8, NEW).confirmation!;
@@ -172,7 +172,7 @@ test('a returning node ignores a correct guess that is forged, of another regist
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('a returning node does not spread its deletion if its fleet entry has only an earlier restore', async () => {
+test('a node that missed a restore does not spread its deletion if its fleet entry has only an earlier restore', async () => {
   const { stale, lists, driver, entry, holds } = await returning([deletion], [first], restoreBy(NEW, 3));
   driver.absence.beginReturn();
   entry.restored = restoreBy(['a0', 'c0'], 2);
@@ -181,7 +181,7 @@ test('a returning node does not spread its deletion if its fleet entry has only 
   expect(await holds(first)).toBe(true);
 });
 
-test('a returning node does not spread its deletion just because one peer shows a deletion older than the active record', async () => {
+test('a node that missed a restore does not spread its deletion just because one peer shows a deletion older than the active record', async () => {
   const lateDeletion = await record(4, OLD, { isDeletion: true });
   const { stale, lists, service, holds } = await returning([lateDeletion], [third]);
   await service.teach(deletion);
@@ -190,7 +190,7 @@ test('a returning node does not spread its deletion just because one peer shows 
   expect(await holds(third)).toBe(true);
 });
 
-test('a lagging peer does not hide from a returning node that the active record is closed', async () => {
+test('a lagging peer does not hide from a node that missed a restore that the active record is closed', async () => {
   const [lateDeletion, lockedFifth] = [
     await record(4, OLD, { isDeletion: true }),
     locked(await record(5, OLD)),
@@ -202,14 +202,14 @@ test('a lagging peer does not hide from a returning node that the active record 
   expect([await holds(lockedFifth), await holds(oldCode)]).toEqual([true, true]);
 });
 
-test('a forged change does not make a returning node drop a record', async () => {
+test('a forged change does not make a node that missed a restore drop a record', async () => {
   const { service, driver } = await returning([third], []);
   const activeRegistration = { ...change.activeRegistration, votes: newCode.activeRegistration.votes };
   await expect(service.teach({ activeRegistration })).rejects.toMatchObject({ code: 'not-certified' });
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('a returning node does not treat another certificate for its own record as a change', async () => {
+test('a node that missed a restore does not treat another certificate for its own record as a change', async () => {
   const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));
   const { service, hold, driver } = await returning([], []);
   await hold({ activeRegistration: first.activeRegistration });
@@ -217,7 +217,7 @@ test('a returning node does not treat another certificate for its own record as 
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('a returning node checks all pages of its store', async () => {
+test('a node that missed a restore checks all pages of its store', async () => {
   const {
     stale,
     parts: { store },
@@ -228,7 +228,7 @@ test('a returning node checks all pages of its store', async () => {
   expect(await holds(oldCode)).toBe(false);
 });
 
-test('a returning node gives up if too few peers show their records, or if it is stopped', async () => {
+test('a node that missed a restore stops catching up if too few peers show their records, or if it is stopped', async () => {
   const { stale, lists, parts } = await returning([third], [change]);
   parts.server.pull.mockResolvedValue(1);
   await expect(stale.dropIfOverwritten(lists[0]!)).rejects.toMatchObject({ code: 'no-quorum' });
@@ -236,7 +236,7 @@ test('a returning node gives up if too few peers show their records, or if it is
   await expect(stale.dropInChangedAccounts(AbortSignal.abort())).rejects.toThrow('aborted');
 });
 
-test('a returning node serves no record to its peers until it has finished', async () => {
+test('a node that missed a restore serves no record to its peers until it has caught up', async () => {
   const { service } = await returning([third], []);
   expect([await service.proofOf(headOf(third).slot), await service.changes(0, 10)]).toEqual([
     undefined,
@@ -244,7 +244,7 @@ test('a returning node serves no record to its peers until it has finished', asy
   ]);
 });
 
-test('a returning node drops a record once, under the lock of its slot', async () => {
+test('a node that missed a restore drops a record once, under the lock of its slot', async () => {
   const { stale, lists, parts, driver } = await returning([third], [change]);
   const hold = vi.spyOn(driver.locks, 'hold');
   for (const merged of [...lists, ...lists]) await stale.dropIfOverwritten(merged);
@@ -252,7 +252,7 @@ test('a returning node drops a record once, under the lock of its slot', async (
   for (const [slots] of hold.mock.calls) expect(slots).toEqual([headOf(third).slot]);
 });
 
-test('a returning node keeps the counters of a lost record, unless it has seen that record overwritten', async () => {
+test('a node that missed a restore keeps the counters of a lost record, unless it has seen that record overwritten', async () => {
   const { stale, lists, loseStore, counters, driver, holds } = await returning([third], [change]);
   const { slot } = headOf(third);
   await loseStore();
@@ -264,7 +264,7 @@ test('a returning node keeps the counters of a lost record, unless it has seen t
   expect(await holds(change)).toBe(true);
 });
 
-test('a returning node can be stopped between two slots', async () => {
+test('a node that missed a restore can be stopped between two slots while it catches up', async () => {
   const { stale, parts, holds, lists } = await returning([third, newCode], [first]);
   const stop = new AbortController();
   await stale.dropIfOverwritten(lists[0]!);
