@@ -67,7 +67,7 @@ describe('OpenSSL and JavaScript agree about', () => {
     expect(knowing(changed(publicKey, 0), bytes, made)).toBe(false);
   });
 
-  test('bytes that are divided differently from those that were verified ahead', async () => {
+  test('a signature that was verified in advance: it is refused if a byte moves from the message to the signature', async () => {
     const prepared = fastVerify();
     await prepared.ahead(publicKey, bytes, signature);
     expect(prepared(publicKey, bytes.subarray(1), Uint8Array.of(...signature, bytes[0] ?? 0))).toBe(false);

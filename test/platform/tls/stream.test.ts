@@ -162,7 +162,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   },
 );
 
-test('strangers who hold all connections lose one to a known client, which keeps its own', async () => {
+test('a known client gets a connection, and keeps its existing one, even if strangers hold all other connections', async () => {
   const { port, call } = await listen({ clientCertificate: 'known', connectionsMax: 3 });
   const first = call(known);
   await outcomeOf(first);
@@ -193,7 +193,7 @@ test('data that is larger than all buffers arrives intact over TLS', async () =>
   expect(Buffer.concat(chunks).equals(sent)).toBe(true);
 });
 
-test('strangers who fill a listener for known clients close their own handshakes, and not that of a peer', async () => {
+test('when strangers fill a listener for known clients, their connections are closed, and a peer’s handshake still completes', async () => {
   const { token, port, call } = await listen({ clientCertificate: 'known', connectionsMax: 4 });
   token.isSlow = true;
   const outcome = outcomeOf(call(known));
@@ -223,7 +223,7 @@ test('strangers from many addresses evict no handshake from an address where a p
   expect(await outcome).toBe('served');
 });
 
-test('a handshake from where a peer has connected before gets the next signature, whoever waits', async () => {
+test('a handshake from an address where a peer has connected before is signed next, ahead of waiting strangers', async () => {
   const { token, port, call } = await listen({ clientCertificate: 'known' });
   const open = call(known);
   await outcomeOf(open);
