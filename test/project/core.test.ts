@@ -106,7 +106,7 @@ test('Node loads no other file for an ordinary core and its threads, and none of
   expect(loaded.filter((file) => file.startsWith('src/appliance/'))).toEqual([]);
 });
 
-test('under an agent, Node loads the counters of the appliance, and no file that is not listed', () => {
+test('on an appliance, the core loads the TPM-anchored counters, and no file that is not listed', () => {
   const loaded = loadedByCore({ HOLDFAST_ANCHOR: join(root, 'anchor') });
   expect(loaded).toContain('src/appliance/counters/anchored-counters.ts');
   expect(loaded.filter((file) => !files.includes(file))).toEqual([]);
