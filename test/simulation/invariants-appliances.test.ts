@@ -70,7 +70,7 @@ async function operate(plan: Plan, anchor = (agent: AnchorPort) => agent) {
   };
 }
 
-test('clean restarts, and power cuts with any old disk at a minority, cost no guess', PATIENT, async () => {
+test('clean restarts, and power cuts with old disks at a minority of sites, need no unverified start, and all nodes vote again', PATIENT, async () => {
   for (const plan of plans(Math.max(4, SEEDS / 50))) {
     const { simulation, nodes, guess, restart, starts, open } = await operate(plan);
     const { chance } = simulation.world;
@@ -139,7 +139,7 @@ async function attack(plan: Plan, anchor?: (agent: AnchorPort) => AnchorPort) {
   return simulation.checks.extraGuesses;
 }
 
-test('old disks give at most three guesses for each unverified start', PATIENT, async () => {
+test('rolling disks back gains an attacker at most three guesses for each unverified start', PATIENT, async () => {
   const gains: number[] = [];
   for (const plan of plans(Math.max(12, SEEDS / 20)))
     gains.push(await attack(plan).catch((error) => expect.fail(`seed ${plan.seed}: ${error.stack}`)));

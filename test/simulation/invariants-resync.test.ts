@@ -67,7 +67,7 @@ test('tokens resynchronise despite crashes, during guesses and concurrently', { 
 );
 
 test.for([3, 5] as const)(
-  'a lying reporter among %i gains no more than invariant 1 allows, and costs no key',
+  'one of %i nodes that lies in resync reports gains no more guesses than invariant 1 allows, and no key is lost',
   { timeout: 1_800_000 },
   (size) => {
     const withLiar = plansOf(
