@@ -127,7 +127,7 @@ test('an older copy of the disk does not open the token', async () => {
   expect(host.agent.statement.custody).toBeUndefined();
 });
 
-test("a PIN that another system has sealed for the image is not reported as sealed by the image itself", async () => {
+test('a PIN that another system has sealed for the image is not reported as sealed by the image itself', async () => {
   await reset();
   await host.boot(operators);
   await handOver();

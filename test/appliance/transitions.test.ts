@@ -80,7 +80,7 @@ test("further log entries do not restart a change's waiting time, and a nonce is
   await expect(admit()).rejects.toThrow('ask for a nonce');
 });
 
-test("after an upgrade is interrupted anywhere, the old disk never counts as sealed by the image while the next image can unseal it", async () => {
+test('after an upgrade is interrupted anywhere, the old disk never counts as sealed by the image while the next image can unseal it', async () => {
   for (let failAt = 0; failAt <= 14; failAt += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();

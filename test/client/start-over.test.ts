@@ -124,7 +124,7 @@ test('finishStartOver stores no key if the old key adds a method during the dele
   expect(await phone.account.resume()).toEqual([]);
 });
 
-test("after a key is replaced with only a login, the old recovery code reports replaced, and a reset waits once for each key", async () => {
+test('after a key is replaced with only a login, the old recovery code reports replaced, and a reset waits once for each key', async () => {
   const { fleet, old, phone } = await account();
   const code = await old.addRecoveryCode(oldKey);
   await fails(replaceKey(phone, NEW_PIN, key), 'cooling-off');

@@ -221,7 +221,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await apply(0);
   });
 
-  test("apply reports a machine without an SSH address, two nodes at one address, and a host that runs another node", async () => {
+  test('apply reports a machine without an SSH address, two nodes at one address, and a host that runs another node', async () => {
     const withMachines = async (machines: object, code: number) => {
       const saved = readFileSync(fleet.vault('holdfast.yaml'));
       fleet.edit((file) => Object.assign(file.machines, machines));

@@ -62,15 +62,19 @@ test('the hosts of release 0.4 pass their tokens to the new image, which adopts 
   await expect.poll(verified, PATIENT).toMatch(/past is unproven.*(custody node-\d is good.*){3}/s);
 });
 
-test('the adopted spare takes over with the same guess count, and the key can be recovered', LONG, async () => {
-  for (const host of [0, 3]) await hosts[host]!.powerOff();
-  fleet.serving[0] = 3;
-  await fleet.powerOn(3);
-  await operator.type(pageCommand('Replace a host', 'holdfast deploy replace'), room.person);
-  await fleet.install(0);
-  await allVote();
-  await publish();
-  await hosts[2]!.powerOff();
-  expect(await fleet.restore('222333')).toContain('8 guesses are left');
-  expect(await fleet.restore('830947')).toContain('Restored');
-});
+test(
+  'the adopted spare takes over with the same guess count, and the key can be recovered',
+  LONG,
+  async () => {
+    for (const host of [0, 3]) await hosts[host]!.powerOff();
+    fleet.serving[0] = 3;
+    await fleet.powerOn(3);
+    await operator.type(pageCommand('Replace a host', 'holdfast deploy replace'), room.person);
+    await fleet.install(0);
+    await allVote();
+    await publish();
+    await hosts[2]!.powerOff();
+    expect(await fleet.restore('222333')).toContain('8 guesses are left');
+    expect(await fleet.restore('830947')).toContain('Restored');
+  },
+);

@@ -191,11 +191,15 @@ test("the operator's commands can be run again, and ask nothing", LONG, async ()
   expect(read()).toEqual(before);
 });
 
-test("the observer's build refuses a package that is only in the operator's packages.lock", LONG, async () => {
-  const planted = `${'a'.repeat(64)} file:${at(observer, 'planted.deb')}\n`;
-  appendFileSync(at(observer, 'image-1/packages.lock'), planted);
-  expect((await observer.try(pageCommand('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
-});
+test(
+  "the observer's build refuses a package that is only in the operator's packages.lock",
+  LONG,
+  async () => {
+    const planted = `${'a'.repeat(64)} file:${at(observer, 'planted.deb')}\n`;
+    appendFileSync(at(observer, 'image-1/packages.lock'), planted);
+    expect((await observer.try(pageCommand('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
+  },
+);
 
 // It builds two more images. tpm-custody.test.ts upgrades a fleet host by host.
 if (isLong)

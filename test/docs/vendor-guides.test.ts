@@ -142,7 +142,7 @@ describe("the vendors' pages", { timeout: 1_500_000 }, () => {
     expect(screen.match(/keeps the root of their tree/g)).toHaveLength(6);
   });
 
-  test("the ceremony finishes, and each host gets only the files of its own token", async () => {
+  test('the ceremony finishes, and each host gets only the files of its own token', async () => {
     await operator.type(commandsAt(0, '4.')[0]!, room.person);
     expect(readdirSync(vault('pins'))).toEqual([]);
     expect(globSync('*/new-token/*', { cwd: vault('hosts') }).sort()).toEqual([

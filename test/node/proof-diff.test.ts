@@ -33,7 +33,7 @@ const confirmed = (attempt: number): Confirmed => {
   return ask.op === 'confirm' ? ask.confirmed : expect.fail('not a confirmation');
 };
 
-it("a node skips a proof by its summary only if the proof has nothing new, as with the proof of an earlier guess", () => {
+it('a node skips a proof by its summary only if the proof has nothing new, as with the proof of an earlier guess', () => {
   const [a, b] = bench.members;
   const [first, { activeRegistration = expect.fail('nothing is active') }] = [confirmed(1), known];
   const second = { ...known, attempt: { votes: bench.guess(deal, 2, element(2), [a, b]) } };

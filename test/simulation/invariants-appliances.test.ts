@@ -70,31 +70,35 @@ async function operate(plan: Plan, anchor = (agent: AnchorPort) => agent) {
   };
 }
 
-test('clean restarts, and power cuts with old disks at a minority of sites, need no unverified start, and all nodes vote again', PATIENT, async () => {
-  for (const plan of plans(Math.max(4, SEEDS / 50))) {
-    const { simulation, nodes, guess, restart, starts, open } = await operate(plan);
-    const { chance } = simulation.world;
-    const old = new Map(nodes.map((node) => [node, [node.snapshot()]]));
-    for (let round = 0; round < 6; round += 1) {
-      await guess();
-      for (const node of nodes) old.get(node)!.push(node.snapshot());
-      // As if half a year had passed. invariants-custody.test.ts has the allowances.
-      for (const node of nodes) node.tpm = { ...node.tpm, resets: [] };
-      const minority = chance.shuffled(nodes).slice(plan.quorum);
-      if (chance.happens(0.4)) await restart(chance.some(nodes), 'cleanly');
-      else
-        await restart(minority, chance.pick(['cleanly', 'by a power cut']), (node) =>
-          chance.pick(old.get(node)!),
-        );
-      expect(
-        nodes.filter((node) => !node.votes),
-        `seed ${plan.seed}`,
-      ).toHaveLength(0);
+test(
+  'clean restarts, and power cuts with old disks at a minority of sites, need no unverified start, and all nodes vote again',
+  PATIENT,
+  async () => {
+    for (const plan of plans(Math.max(4, SEEDS / 50))) {
+      const { simulation, nodes, guess, restart, starts, open } = await operate(plan);
+      const { chance } = simulation.world;
+      const old = new Map(nodes.map((node) => [node, [node.snapshot()]]));
+      for (let round = 0; round < 6; round += 1) {
+        await guess();
+        for (const node of nodes) old.get(node)!.push(node.snapshot());
+        // As if half a year had passed. invariants-custody.test.ts has the allowances.
+        for (const node of nodes) node.tpm = { ...node.tpm, resets: [] };
+        const minority = chance.shuffled(nodes).slice(plan.quorum);
+        if (chance.happens(0.4)) await restart(chance.some(nodes), 'cleanly');
+        else
+          await restart(minority, chance.pick(['cleanly', 'by a power cut']), (node) =>
+            chance.pick(old.get(node)!),
+          );
+        expect(
+          nodes.filter((node) => !node.votes),
+          `seed ${plan.seed}`,
+        ).toHaveLength(0);
+      }
+      expect(starts()).toEqual(nodes.map(() => 0));
+      expect(await open()).toMatchObject({ result: { kind: 'opened' } });
     }
-    expect(starts()).toEqual(nodes.map(() => 0));
-    expect(await open()).toMatchObject({ result: { kind: 'opened' } });
-  }
-});
+  },
+);
 
 test(
   'a fleet comes back by itself from two power cuts at all sites, and not from four',
@@ -139,13 +143,17 @@ async function attack(plan: Plan, anchor?: (agent: AnchorPort) => AnchorPort) {
   return simulation.checks.extraGuesses;
 }
 
-test('rolling disks back gains an attacker at most three guesses for each unverified start', PATIENT, async () => {
-  const gains: number[] = [];
-  for (const plan of plans(Math.max(12, SEEDS / 20)))
-    gains.push(await attack(plan).catch((error) => expect.fail(`seed ${plan.seed}: ${error.stack}`)));
-  // The attack is a real one.
-  expect(Math.max(...gains)).toBeGreaterThanOrEqual(3);
-});
+test(
+  'rolling disks back gains an attacker at most three guesses for each unverified start',
+  PATIENT,
+  async () => {
+    const gains: number[] = [];
+    for (const plan of plans(Math.max(12, SEEDS / 20)))
+      gains.push(await attack(plan).catch((error) => expect.fail(`seed ${plan.seed}: ${error.stack}`)));
+    // The attack is a real one.
+    expect(Math.max(...gains)).toBeGreaterThanOrEqual(3);
+  },
+);
 
 const PLANTED: Record<string, (agent: AnchorPort) => Partial<AnchorPort>> = {
   'records no unverified start': () => ({ allowUnverified: async () => undefined }),

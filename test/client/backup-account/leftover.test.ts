@@ -39,21 +39,30 @@ test('the alert about an earlier key’s recovery method advises using that meth
 });
 
 describe.for([false, true])('in an account that has moved: %s', (isMoved) => {
-  test.for(['code', 'passkey', 'key'])('a rotation asks for confirmation, and keeps the earlier key once the person unlocks with its %s', async (way) => {
-    const { world, phone, earlier } = await withLeftover(way === 'passkey' ? way : 'recovery-code', isMoved);
-    const passcode = world.newPasscode();
-    expect(await phone.account.reportLostDevice(passcode)).toMatchObject({ kind: 'confirm', losses: accept });
-    const methods: Record<string, UnlockMethod> = {
-      code: { recoveryCode: String(world.codes[0]) },
-      passkey: { passkey: true },
-      key: { key: earlier },
-    };
-    expect((await phone.account.unlock(methods[way]!)).kind).toBe('earlier-key');
-    expect((await phone.account.reportLostDevice(passcode)).kind).toBe('done');
-    expect(await urgentOn(phone)).toEqual([]);
-    const key = String(await phone.account.exportKey());
-    expect(await (await world.stranger()).earlierKeys(key)).toContain(earlier);
-  });
+  test.for(['code', 'passkey', 'key'])(
+    'a rotation asks for confirmation, and keeps the earlier key once the person unlocks with its %s',
+    async (way) => {
+      const { world, phone, earlier } = await withLeftover(
+        way === 'passkey' ? way : 'recovery-code',
+        isMoved,
+      );
+      const passcode = world.newPasscode();
+      expect(await phone.account.reportLostDevice(passcode)).toMatchObject({
+        kind: 'confirm',
+        losses: accept,
+      });
+      const methods: Record<string, UnlockMethod> = {
+        code: { recoveryCode: String(world.codes[0]) },
+        passkey: { passkey: true },
+        key: { key: earlier },
+      };
+      expect((await phone.account.unlock(methods[way]!)).kind).toBe('earlier-key');
+      expect((await phone.account.reportLostDevice(passcode)).kind).toBe('done');
+      expect(await urgentOn(phone)).toEqual([]);
+      const key = String(await phone.account.exportKey());
+      expect(await (await world.stranger()).earlierKeys(key)).toContain(earlier);
+    },
+  );
 });
 
 test.for(['recovery-code', 'passkey'] as const)(

@@ -193,7 +193,7 @@ describe('the key list that release 0.8 shared between services', () => {
     expect([await open(fleet).keysForRestore(), readFileSync(list, 'utf8')]).toEqual([[key], '{"keys']);
   });
 
-  it("loses neither its own saved state nor the service’s if the service’s state is unreadable during the migration", async () => {
+  it('loses neither its own saved state nor the service’s if the service’s state is unreadable during the migration', async () => {
     const fleet = new MemoryFleet();
     const profile = fleet.optionsFor('alice').profile as Profile;
     const [keyStore, texts] = [memoryTexts(), memoryTexts()];
@@ -214,7 +214,7 @@ describe('the key list that release 0.8 shared between services', () => {
     expect(await store.notes.load()).toMatchObject({ report: {}, resetHandle: 'handle' });
   });
 
-  it("is not migrated while the saved state of 0.8 is unreadable, because that may report the key as stolen", async () => {
+  it('is not migrated while the saved state of 0.8 is unreadable, because that may report the key as stolen', async () => {
     const fleet = new MemoryFleet();
     const key = await turnOn(openAs08(fleet));
     const show = hide(filesOf('holdfast.notes.'));

@@ -62,7 +62,7 @@ describe.each([
     expect(await later.backups.backUp()).toMatchObject({ kind: 'done' });
   });
 
-  it("stores lineage markers in the manual’s table, and a restore asks which backup to use if a migration drops that table", async () => {
+  it('stores lineage markers in the manual’s table, and a restore asks which backup to use if a migration drops that table', async () => {
     const world = new World();
     const app = await startApp(world, '');
     const restore = async () => (await startApp(world, '')).backups.restore();

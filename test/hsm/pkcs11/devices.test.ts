@@ -108,7 +108,7 @@ it('the misuse test for other mechanisms tries those that the token lists', () =
   });
 });
 
-it("an HMAC key can be created and used on an HSM whose generic secret keys cannot sign", () => {
+it('an HMAC key can be created and used on an HSM whose generic secret keys cannot sign', () => {
   const creation = openCreation({ ...hsm.config('empty'), module: makeHsm(hsm.folder, 'onlyHmacKeys') });
   const spec = { label: 'tags', kind: 'mac' } as const;
   creation.createKey(spec);

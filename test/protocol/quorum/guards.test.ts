@@ -123,7 +123,7 @@ describe('a vote for a registration', () => {
   });
 });
 
-it("a readmission raises the guess count of a new registration, even if it already raised that of the previous one", () => {
+it('a readmission raises the guess count of a new registration, even if it already raised that of the previous one', () => {
   const { registration } = bench.deal(2, false, { guesses: 10 });
   const record = { place: place(), raised: { entry: 1, generation: 1, tried: 7, skipped: 7 } };
   const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 7, cleared: 5 };

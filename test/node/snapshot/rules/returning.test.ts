@@ -37,16 +37,19 @@ test.each<[TokenName, number, boolean, boolean]>([
   ['c0', 2, true, false],
   ['c0', 3, true, true],
   ['c1', 2, false, false],
-])('whether token %s, with readmission %i (which names it: %s), counts as having missed a restore: %s', async (name, entry, self, isReturning) => {
-  const { driver, counters } = await memberOf(name, {
-    restored,
-    readmission: { entry, self, othersAbsent: 0 },
-  });
-  expect(driver.absence.isReturning).toBe(isReturning);
-  expect(driver.membership === 'full').toBe(name === 'c0' && !isReturning);
-  await counters.readmit(2, false);
-  expect(driver.absence.isReturning).toBe(false);
-});
+])(
+  'whether token %s, with readmission %i (which names it: %s), counts as having missed a restore: %s',
+  async (name, entry, self, isReturning) => {
+    const { driver, counters } = await memberOf(name, {
+      restored,
+      readmission: { entry, self, othersAbsent: 0 },
+    });
+    expect(driver.absence.isReturning).toBe(isReturning);
+    expect(driver.membership === 'full').toBe(name === 'c0' && !isReturning);
+    await counters.readmit(2, false);
+    expect(driver.absence.isReturning).toBe(false);
+  },
+);
 
 test('a token that a restore names has not missed it, and one that has begun to catch up continues without the fleet entry', async () => {
   const [named, absent] = [await memberOf('a1', { restored }), await memberOf('c0', { restored })];
@@ -74,9 +77,12 @@ describe('without the entry', () => {
     [{ a0: 2, b0: 2 }, 0],
     [{ a1: 2, b1: 0 }, 0],
     [{ a0: 2, a1: 2 }, 0],
-  ])('a node infers from the readmissions %o in its peers’ hellos that it missed restore %i', async (stated, missed) => {
-    expect(hear(await memberOf('c0'), stated)).toBe(missed);
-  });
+  ])(
+    'a node infers from the readmissions %o in its peers’ hellos that it missed restore %i',
+    async (stated, missed) => {
+      expect(hear(await memberOf('c0'), stated)).toBe(missed);
+    },
+  );
 
   test('hellos reveal no restore to a new successor, to a node that knows that readmission, or if a sender does not answer', async () => {
     const stated = { a1: 2, b1: 2 };

@@ -119,11 +119,14 @@ test('a new deployment requires a waiting time of at least a day', () => {
   expect(config).toMatchObject({ tenants: [{ coolingOff: { minSeconds: 86_400 } }] });
 });
 
-test.each(['webhook', 'alerts'])('a new deployment file must set "%s" to an HTTPS URL or to "none"', (key) => {
-  const asked = parse(template({ sites: 3 }))[key];
-  expect(() => read(changed(key, asked))).toThrow(`${key}: not filled in yet`);
-  for (const wrong of ['ops@example.org', 'http://example.org/ping', ''])
-    expect(() => read(changed(key, wrong))).toThrow(key);
-  for (const right of ['none', 'https://example.org/ping'])
-    expect(read(changed(key, right))).toHaveProperty(key, right);
-});
+test.each(['webhook', 'alerts'])(
+  'a new deployment file must set "%s" to an HTTPS URL or to "none"',
+  (key) => {
+    const asked = parse(template({ sites: 3 }))[key];
+    expect(() => read(changed(key, asked))).toThrow(`${key}: not filled in yet`);
+    for (const wrong of ['ops@example.org', 'http://example.org/ping', ''])
+      expect(() => read(changed(key, wrong))).toThrow(key);
+    for (const right of ['none', 'https://example.org/ping'])
+      expect(read(changed(key, right))).toHaveProperty(key, right);
+  },
+);
