@@ -22,7 +22,7 @@ type Question<T> = (vault: NonNullable<Setup['vault']>, key: Uint8Array) => Prom
 
 /**
  * Asks the vault a question, and tolerates failures, because an outage must not stop backups.
- * @returns undefined if there is no answer, for whatever reason
+ * @returns undefined if there is no answer, for any reason but an abort
  */
 async function ask<T>(session: Session, question: Question<T>): Promise<T | undefined> {
   const { setup, signal } = session;

@@ -26,8 +26,8 @@ export function guessDelayMs(
   registration: Registration,
   attempt: number,
 ): number {
-  // Every number counted since the last success is taken for a wrong guess, even if votes were split: this
-  // member cannot tell.
+  // Count each attempt since the last success as a wrong guess, except the numbers that a readmission skipped.
+  // This member cannot tell whether an attempt ended without a quorum.
   const wrongGuesses =
     attempt - 1 - counters.cleared - (record === undefined ? 0 : skippedIn(record, counters));
   if (registration.core.place.method.kind !== 'passcode' || wrongGuesses <= 0) return 0;
