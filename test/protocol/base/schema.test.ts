@@ -58,7 +58,7 @@ test('encoding refuses a value that does not match its schema, and omits unknown
   expect(() => encodeText(schema, more)).toThrow(/does not match its own schema: secret/);
 });
 
-test('each kind of peer reply is encoded as its own kind', () => {
+test('a peer’s statement, refusal or `true` reply decodes to the value that was encoded', () => {
   const signed = { bytes: Uint8Array.of(1), signature: Uint8Array.of(2) };
   const refusal = { refused: 'locked', message: 'no', statement: signed } as const;
   const around = <T>(schema: v.Schema<T>, value: T) => v.parse(schema, JSON.parse(encodeText(schema, value)));

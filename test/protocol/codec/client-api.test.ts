@@ -121,7 +121,7 @@ describe('a client API body is refused as malformed', () => {
   const decoding = (change: Record<string, unknown>) => () =>
     decodeJson(requests.attempt, { ...json(), ...change }, 'body');
 
-  test('only if it was changed: the original is accepted', () => {
+  test('only after a change: the unchanged sample body is accepted', () => {
     expect(decoding({})).not.toThrow();
   });
 

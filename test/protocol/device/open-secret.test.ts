@@ -87,7 +87,7 @@ describe('a registration', () => {
     }
   });
 
-  it('on 5 nodes decrypts although two lie in any way, with all others up or one down, and the client names the liars', async () => {
+  it('on 5 nodes decrypts despite two false answers, and names their senders; with one more node down the result is unknown', async () => {
     const { fleet, open } = softwareFleet(5);
     const registration = await dealt(fleet, secret);
     const other = new Secret(systemRandom(32).fill(1, 0, 1));
@@ -124,7 +124,7 @@ describe('a registration', () => {
     }
   });
 
-  it('has no share that decrypts if any byte of its core fields is changed', async () => {
+  it('has no share that decrypts if any byte of the fields that all its shares depend on is changed', async () => {
     const { fleet, open } = softwareFleet(3);
     const registration = await dealt(fleet, secret);
     const core = coreOf(registration).length;

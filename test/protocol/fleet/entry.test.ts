@@ -55,7 +55,7 @@ test('a fleet entry stores the attestation of a sealing key with its node, as in
 describe('an entry is refused', () => {
   const good = () => JSON.parse(readFileSync(goldenFile, 'utf8'));
 
-  test('only if it was changed: the golden file is accepted', () => {
+  test('only after a change: the unchanged golden file is accepted', () => {
     expect(refusalOf(() => parseEntry(JSON.stringify(good())))).toBe('accepted');
   });
 
@@ -164,7 +164,7 @@ describe('an entry is refused', () => {
     expect(() => parseEntry(JSON.stringify(value))).toThrow(expect.objectContaining(refused));
   });
 
-  test('if clients cannot seal to a node, because the suite is of a later release', () => {
+  test('if a node’s share encryption suite (`sealing`) is unknown to this release', () => {
     const value = good();
     value.fleets[0].nodes[0].sealing = 'x963';
     expect(parseEntry(JSON.stringify(value)).fleets[0]!.fleet.nodes.map(({ sealing }) => sealing)).toEqual([
@@ -198,7 +198,7 @@ describe("the client's choice of a fleet", () => {
   const entry = makeEntry({ ...first, fleets: [retiring, entryFleet(first.namespace, 3)] });
   const [old, active] = entry.fleets;
 
-  test('is the active one for registrations, and for recoveries the one that the backup names', () => {
+  test('is the active fleet for storing a key, and the fleet that the backup names for recovering one', () => {
     expect(activeFleet(entry, { allowSimulated: true })).toBe(active);
     expect(fleetById(entry, old!.fleet.id, { allowSimulated: true })).toBe(old);
     expect(refusalOf(() => fleetById(entry, hash(new Uint8Array()), { allowSimulated: true }))).toBe(

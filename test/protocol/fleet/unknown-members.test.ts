@@ -68,7 +68,7 @@ describe('an entry is refused', () => {
   });
 });
 
-test('signing or admitting a fleet entry ignores none of its JSON members', () => {
+test('requireKnown refuses a fleet entry with JSON members of a later release', () => {
   expect(requireKnown(parseEntry(golden('entry'))).digest).toBe(parseEntry(golden('entry')).digest);
   expect(() => requireKnown(parseEntry(golden('later')))).toThrow(
     refused('unrecognised', 'update this program first'),

@@ -31,8 +31,8 @@ const publicOf = (k: Secret<Uint8Array>) => evaluate(k, encodePoint(GENERATOR));
 const answerOf = (k: Secret<Uint8Array>, to = checked) =>
   concatBytes(evaluate(k, elementIn(to)).subarray(1), evaluate(k, checkIn(to)).subarray(1));
 
-describe('an OPRF element with a check', () => {
-  test('begins with the element, has a valid proof, and is deterministic for the same blind', () => {
+describe('a blinded guess with its check point and proof (addCheck)', () => {
+  test('begins with the OPRF element, has a valid proof, and is the same for the same blinding factor', () => {
     expect(checked).toHaveLength(CHECKED_BYTES);
     expect(elementIn(checked)).toEqual(made.element);
     expect(isProven(checked)).toBe(true);
@@ -64,7 +64,7 @@ describe('an OPRF element with a check', () => {
     }
   });
 
-  test("cannot carry a second guess: verification fails if another guess's element replaces its check", () => {
+  test('fails verification if its check point is replaced by a point of another guess', () => {
     const second = guess('314159');
     const other = addCheck(second.element, second.blind);
     for (const check of [
@@ -79,7 +79,7 @@ describe('an OPRF element with a check', () => {
 
   // If the challenge did not cover the check, an attacker who wants to evaluate a second guess W could solve
   // for it: B' = (z * B + y * G - W) / c.
-  test('fails verification if its check was chosen after the challenge', () => {
+  test('fails verification if its check point was computed after the proof’s challenge', () => {
     const W = decodePoint(guess('314159').element);
     const challenge = (...parts: readonly Uint8Array[]) =>
       BigInt(`0x${toHex(sha256(concatBytes(utf8('holdfast/v1/checked'), ...parts)).subarray(0, 16))}`);
@@ -95,8 +95,8 @@ describe('an OPRF element with a check', () => {
   });
 });
 
-describe('an answer', () => {
-  test('by the right share gives k * B with the right sign, for every key', () => {
+describe('a node’s answer to a blinded guess', () => {
+  test('verifies, and equals the share times the OPRF element, for random and boundary shares', () => {
     for (const k of [
       ...Array.from({ length: 20 }, key),
       new Secret(encodeScalar(1n)),
@@ -108,7 +108,7 @@ describe('an answer', () => {
     }
   });
 
-  test('by another share, to another guess, or with any change is refused', () => {
+  test('is refused if it was computed with another share or for another guess, or was altered', () => {
     const [k, other] = [key(), key()];
     const publicShare = publicOf(k);
     const right = answerOf(k);
@@ -130,7 +130,7 @@ describe('an answer', () => {
     expect(verifiedAnswer(made.blind, publicOf(other), right)).toBeUndefined();
   });
 
-  test('is refused if both parts are scaled by the same factor, because the check includes the public share', () => {
+  test('is refused if both of its points are multiplied by the same factor', () => {
     const k = key();
     const doubled = (encoded: Uint8Array) =>
       encodePoint(multiply(decodePoint(evaluate(k, encoded)), 2n)).subarray(1);

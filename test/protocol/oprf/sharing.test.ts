@@ -39,7 +39,7 @@ const scenario = (spareMin: number, spareMax = 6) =>
       }),
     );
 
-test('any t partial OPRF answers, in any order, combine to k * B', async () => {
+test('any threshold of partial OPRF answers, in any order, combine to the key times the blinded element', async () => {
   await fc.assert(
     fc.property(scenario(0, 0), ({ t, n, order }) => {
       const { pieces, z } = answered(t, n);

@@ -77,7 +77,7 @@ it('a member decrypts its share at activation, unless it already did so when it 
   }
 });
 
-it('a member that lost its store decrypts its share, unless the certificate has its vote and the share is present', () => {
+it('a member that lost its database skips the trial decryption of its share only if the activation has its vote and the share', () => {
   const [a, b, c] = bench.members;
   const approved = bench.replacing(second, first);
   const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
@@ -108,7 +108,7 @@ it('a member reserves space for a new slot in a nearly full token before it stor
   expect(c.did.indexOf('commit')).toBeLessThan(c.did.indexOf('save'));
 });
 
-it('a member does not reset the guess count when its store has lost the record', () => {
+it('a repeated activation does not reset the guess count at a member whose database has lost the record', () => {
   const [a, b] = bench.members;
   const activeRegistration = bench.certify(second, bench.replacing(second, first));
   for (const member of [a, b]) accepted(member.handle({ op: 'activate', activeRegistration }));
@@ -128,7 +128,7 @@ it('a member keeps its vote for a later generation when an earlier one becomes a
   expect(a.counters.get(first.registration.slot)).toMatchObject({ voted: 3, active: 2 });
 });
 
-it('a member commits the activation again if a power cut erased it from the token but not from the record', () => {
+it('a member writes an activation to its HSM token again if the token lost it and the database kept it', () => {
   const [a] = bench.members;
   const { slot } = first.registration;
   const before = a.counters.get(slot) ?? expect.fail('no counters');
@@ -160,7 +160,7 @@ it('a member refuses an activation whose shares a coordinator removed, and keeps
   accepted(a.handle({ op: 'activate', activeRegistration }));
 });
 
-it('a member restores a missing share in its record without changing a counter or losing a vote', () => {
+it('a repeated activation restores a share missing from a member’s record, and keeps its counters and stored votes', () => {
   const [a, b] = bench.members;
   const { slot } = first.registration;
   const votes = bench.guess(first, 1, element(1), [a, b]);

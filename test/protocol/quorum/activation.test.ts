@@ -9,7 +9,7 @@ it.each([
   [true, false, { kind: 'deposited' }],
   [false, true, { kind: 'deposited' }],
 ])(
-  'finishing an activation (compare-and-swap: %s) while another writer has later votes (%s) gives %o',
+  'finishActivation, with compare-and-swap %s and a rival’s votes for a later generation %s, returns %o',
   (isSwap, isOvertaken, result) => {
     const bench = new Bench();
     const phone = phoneOn(bench);

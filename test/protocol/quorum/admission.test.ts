@@ -72,7 +72,7 @@ const thief = () => bench.deal(1, false, { by: 'thief' });
 const nothing = (nodes = [0, 1, 2], at = now) => old.say(nodes, first.registration, [], at);
 const owned = (by: Deal, nodes = [0, 1, 2]) => old.say(nodes, first.registration, [by.owner], now);
 
-describe('a guest who may not create an account', () => {
+describe('a user whose login may not create accounts (a guest)', () => {
   function asGuest(owners: readonly Signed[]): string {
     const request = bench.register(first, approved(first, first));
     assert(request.op === 'register-vote');
@@ -89,7 +89,7 @@ describe('a guest who may not create an account', () => {
   });
 });
 
-describe('an account that is empty in this fleet', () => {
+describe('an account that does not exist in this fleet yet', () => {
   it.each([0, 1, 2])('is not created if statement %i of the other fleet has an invalid signature', (at) => {
     const all = nothing();
     const forged = all.with(at, { ...all[at]!, signature: all[(at + 1) % 3]!.signature });
@@ -100,7 +100,7 @@ describe('an account that is empty in this fleet', () => {
     expect(outcome(first, nothing())).toBe('accepted');
   });
 
-  it('is not created on the statement of an HSM token that is known to be replaced', () => {
+  it('is not created if the other fleet’s confirmation depends on a statement by a replaced HSM token', () => {
     old.fleet.successors.noteInForce(decodeMessage('node/owners', nothing()[0]!.bytes).signer, 1);
     expect(outcome(first, nothing())).toBe('held-elsewhere');
     expect(outcome(first, nothing([0, 1, 2, 3]))).toBe('accepted');
@@ -127,7 +127,7 @@ describe('an account that is empty in this fleet', () => {
     expect(outcome(first, [...nothing(), ...there], approved(first, first))).toBe('accepted');
   });
 
-  it('has nothing to delete, so a thief with the login cannot use up the generation numbers of its first deposit', () => {
+  it('cannot be deleted, so a thief with the login cannot block the owner’s first deposit', () => {
     const gone = bench.deal(1, true, { by: 'thief' });
     expect([[], nothing()].map((owners) => outcome(gone, owners))).toEqual(['not-found', 'not-found']);
     expect(outcome(bench.deal(1, true, { by: 'thief', method: RECOVERY_CODE }), [])).toBe('not-found');
@@ -140,7 +140,7 @@ describe('an account that is empty in this fleet', () => {
   });
 });
 
-describe('a member does not believe', () => {
+describe('a member that checks who owns an account in another fleet does not believe', () => {
   const elsewhere = () => bench.deal(1, false, { method: RECOVERY_CODE });
 
   it.each([
@@ -214,7 +214,7 @@ describe('a member that is asked who owns an account', () => {
 });
 
 describe('a client', () => {
-  it('collects statements from more members than can lie, so one that missed the registration does not mislead it', () => {
+  it('collects matching statements about the account’s owner from enough members, even if one missed the registration', () => {
     bench.elsewhere = [];
     const [, , late] = bench.members;
     bench.activateEverywhere(first);
@@ -229,7 +229,7 @@ describe('a client', () => {
     expect(phone.run(fetchOwners(phone.client))).toEqual([]);
   });
 
-  it("sends the other fleet's statements only for an empty account, and drops a registration that the other fleet's owner did not approve", () => {
+  it("sends the other fleet's ownership statements only for a new account, and discards its deposit if somebody else owns it there", () => {
     const phone = new Phone(bench, (generation) => bench.deal(generation));
     phone.elsewhere = owned(thief());
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'refused' });

@@ -58,7 +58,7 @@ describe('a member that votes on a guess', () => {
     expect(a.counters.get(deal.registration.slot)).toMatchObject({ tried: 1 });
   });
 
-  it('does not vote under an attempt number that it learnt from the votes of others', () => {
+  it('refuses to vote on a guess that it has already answered on the strength of other members’ votes', () => {
     const [a, b, c] = bench.members;
     bench.guess(deal, 1, element(1), [a, b]);
     accepted(
@@ -83,7 +83,7 @@ describe('a member that votes on a guess', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('never answers with the vote of another member, whatever its store holds', () => {
+  it('returns its own vote, even if its database holds another member’s vote in its place', () => {
     const [one, other] = bench.members;
     const { slot } = deal.registration;
     accepted(one.handle(bench.attempt('attempt-vote', deal, 1, element(1))));
@@ -93,7 +93,7 @@ describe('a member that votes on a guess', () => {
     expect(decodeMessage('node/attempt-vote', own.bytes).signer).toBe(one.member.self);
   });
 
-  it('votes for the active registration, not for the one in an outdated store', () => {
+  it('refuses a guess at an inactive registration, and at a stored one that is older than its HSM token’s counters', () => {
     const [one] = bench.members;
     expect(refusalOf(() => one.handle(bench.attempt('attempt-vote', bench.deal(1), 1, element(1))))).toBe(
       'stale-generation',
@@ -105,7 +105,7 @@ describe('a member that votes on a guess', () => {
     expect(one.changed).toBe(false);
   });
 
-  it('after a restart, votes again for the same guess only, once others have vouched for its token', () => {
+  it('after a restart, repeats its vote only for the same guess, and only once it has rejoined the fleet', () => {
     const [one, other, third] = bench.members;
     accepted(one.handle(bench.attempt('attempt-vote', deal, 1, element(1))));
     one.sequence = 2n << 32n;
@@ -197,7 +197,7 @@ describe('a member that answers a guess', () => {
     expect(c.changed).toBe(false);
   });
 
-  it('counts a guess again that its store has but its HSM token has lost', () => {
+  it('counts a guess again if its database has the guess but its HSM token has lost the count', () => {
     const [a, b, c] = bench.members;
     const before = new Map(c.counters);
     const votes = bench.votes(deal, 1, element(1), [a, b]);
@@ -244,7 +244,7 @@ describe('a member that answers a guess', () => {
     }
   });
 
-  it('repeats an answer only for the exact guess that it answered under this attempt number', () => {
+  it('refuses a second, different guess under an attempt number that it has answered', () => {
     const [a, b, c] = bench.members;
     const before = [a, b].map((member) => new Map(member.counters));
     const old = bench.votes(deal, 1, element(2), [a, b]);
@@ -280,7 +280,7 @@ describe('a member that receives the confirmation of a correct guess', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 1, cleared: 1 });
   });
 
-  it('refuses it after signing a lock statement, and asks the other members before it signs one', () => {
+  it('refuses the confirmation once it has signed a lock statement, which it signs only after asking the other members', () => {
     const [a, b] = bench.members;
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const votes = bench.guess(deal, 3, element(3), [a, b]);
@@ -291,7 +291,7 @@ describe('a member that receives the confirmation of a correct guess', () => {
     accepted(b.handle(bench.confirm(deal, 3, votes)));
   });
 
-  it('drops a lock that only it has signed if a quorum acknowledged the correct guess, but not if fewer did', () => {
+  it('undoes a lock that only it has signed if a quorum acknowledged the correct guess, but not if fewer did', () => {
     const [a, b, c] = bench.members;
     for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const votes = bench.guess(deal, 3, element(3), [a, b]);

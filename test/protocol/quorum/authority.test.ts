@@ -151,7 +151,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
   });
 
-  it('can cancel a pending change, and can overrule a cancellation', () => {
+  it('can cancel a pending change, and can still approve a change that was cancelled', () => {
     const announced = bench.deal(2, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -217,7 +217,7 @@ describe('the holder of the backup key', () => {
     expect(at(code.registration.core.place, by)).toThrow(refused('malformed'));
   });
 
-  it("is not recognised while a member's store is behind its HSM token, so that member decides nothing", () => {
+  it('cannot approve a change at a member whose database has lost the active registration', () => {
     a.records.delete(first.registration.slot);
     const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('unknown-generation');
@@ -240,12 +240,12 @@ describe('when the record of the active registration is lost, a member', () => {
     bench.coolingOff = { ...bench.coolingOff, maxSeconds: 90 };
   });
 
-  it('decides nothing before enough others say that they lack the record too', () => {
+  it('refuses a new deposit until enough other members report that they lack the record too', () => {
     expect(requested(next(), 1)).toMatchObject({ refused: 'unknown-generation' });
     expect(a.changed).toBe(false);
   });
 
-  it('lets somebody with the login deposit again, after the longest time that the owner could have chosen', () => {
+  it('lets somebody with the login deposit again after the longest waiting time that the tenant allows', () => {
     const deal = next();
     expect(requested(deal)).toMatchObject({ refused: 'cooling-off', evidence: { secondsLeft: 90 } });
     bench.pass(89_999);
@@ -293,12 +293,12 @@ describe('when the record of the active registration is lost, a member', () => {
     });
   });
 
-  it('refuses an approval by the owner key of the new deposit', () => {
+  it('does not skip the waiting time for a deposit that only its own owner key approves', () => {
     const deal = next();
     expect(requested(deal, 2, bench.replacing(deal, deal))).toMatchObject({ refused: 'cooling-off' });
   });
 
-  it('uses the record as soon as anybody supplies it, and restarts the wait of changes announced meanwhile', () => {
+  it('accepts the lost record when it is supplied again, and restarts the wait of changes announced meanwhile', () => {
     const thief = bench.deal(2, false, { by: 'thief' });
     expect(requested(thief)).toMatchObject({ refused: 'cooling-off' });
     bench.pass(90_000);

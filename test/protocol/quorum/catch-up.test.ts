@@ -30,21 +30,21 @@ const attemptOf = (member: BenchMember) => {
   return vote && decodeMessage('node/attempt-vote', vote.bytes).attempt;
 };
 
-it('a member accepts a catch-up proof but ignores its cancellation if a former owner key signed that', () => {
+it('a member that catches up ignores a cancellation signed by a former owner key, without an error', () => {
   const [heir, thief] = [bench.deal(2, false, { by: 'heir' }), bench.deal(3, false, { by: 'thief' })];
   bench.activateEverywhere(heir, bench.replacing(heir, deal));
   expect(refusalOf(() => c.learn({ cancels: [bench.cancelling(thief, deal)] }))).toBe('accepted');
   expect(c.records.get(slot)?.cancels).toBeUndefined();
 });
 
-describe('a member that learns of a guess with a quorum certificate', () => {
+describe('a member that is shown a quorum’s votes for a guess', () => {
   it('counts the guess even if nobody asked it to vote', () => {
     c.learn({ attempt: { votes: bench.votes(deal, 1, element(1), [a, b]) } });
     expect(c.counters.get(slot)).toMatchObject({ tried: 1 });
     expect(attemptOf(c)).toBe(1);
   });
 
-  it("learns its voters' commit sequences, even if it cannot count the guess itself", () => {
+  it("records each voter's commit sequence number, even if it cannot count the guess itself", () => {
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     c.records.clear();
     c.seen.clear();
@@ -52,7 +52,7 @@ describe('a member that learns of a guess with a quorum certificate', () => {
     for (const member of [a, b]) expect(c.seen.get(member.key.id)).toBe(member.sequence);
   });
 
-  it("counts the guess but never answers it if one of the votes is from before the voter's restart", () => {
+  it("counts the guess but does not store its votes if one of them is from before the voter's restart", () => {
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     c.seen.set(b.key.id, 2n * EPOCH);
     c.learn({ attempt: { votes } });
@@ -72,7 +72,7 @@ describe('a member that learns of a guess with a quorum certificate', () => {
     expect(c.counters.get(slot)).toMatchObject({ tried: 2 });
   });
 
-  it('counts it up to the guess limit, and beyond that only with the correct guess that reset the count', () => {
+  it('counts a guess beyond the limit only if it is also shown the correct guess that reset the count', () => {
     const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b]));
     for (const certified of votes) c.learn({ attempt: { votes: certified } });
     expect(c.counters.get(slot)).toMatchObject({ tried: 3 });
@@ -116,7 +116,7 @@ it('a status reports a vote for a later generation separately from the active ge
   });
 });
 
-it("a member learns the voters' commit sequences from an activation", () => {
+it("a member records each voter's commit sequence number from the votes in an activation", () => {
   const next = bench.deal(2);
   const activeRegistration = bench.certify(next, bench.replacing(next, deal));
   c.seen.clear();
@@ -124,7 +124,7 @@ it("a member learns the voters' commit sequences from an activation", () => {
   for (const member of [a, b]) expect(c.seen.get(member.key.id)).toBeGreaterThan(EPOCH);
 });
 
-describe('a member in quarantine', () => {
+describe('a member in quarantine (its HSM token was rolled back)', () => {
   const votes = (newSince: ReadonlyMap<Id, bigint>): boolean => {
     c.membership = { newSince };
     return !isRefusal(c.handle(bench.attempt('attempt-vote', deal, 1, element(1))));
@@ -138,22 +138,22 @@ describe('a member in quarantine', () => {
       }),
     );
 
-  it('votes on a registration if all its voters voted for it after the quarantine began', () => {
+  it('votes on guesses at a registration if all votes for that registration were cast after the quarantine began', () => {
     expect(votes(new Map([...sequences()].map(([signer, sequence]) => [signer, sequence - 1n])))).toBe(true);
   });
 
-  it('does not vote on a registration that one of its voters voted for before the quarantine', () => {
+  it('does not vote on guesses at a registration that got one of its votes before the quarantine', () => {
     const [first, second] = [...sequences()] as [[Id, bigint], [Id, bigint]];
     expect(votes(new Map([first, [second[0], second[1] - 1n]]))).toBe(false);
     expect(c.changed).toBe(false);
   });
 
-  it('does not vote on a registration while one of its voters has not answered yet', () => {
+  it('does not vote on guesses at a registration until it has heard from every member that voted for it', () => {
     const [[signer, sequence]] = [...sequences()] as [[Id, bigint]];
     expect(votes(new Map([[signer, sequence - 1n]]))).toBe(false);
   });
 
-  it('does not vote before it knows whether its token was rolled back, and says so', () => {
+  it('does not vote while quarantined or still starting, and reports that in its status', () => {
     for (const membership of ['none', { newSince: new Map() }] as const) {
       c.membership = membership;
       expect(c.handle(bench.attempt('attempt-vote', deal, 1, element(1)))).toMatchObject({

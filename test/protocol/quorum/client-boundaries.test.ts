@@ -53,7 +53,7 @@ function lockUp() {
   return votes;
 }
 
-describe('a status', () => {
+describe('the account status that a client computes', () => {
   it('in format version 1 shows a lock only if a quorum reports one for this registration', () => {
     const [locked, ofAnother] = [{ locked: true }, { locked: true, digest: NO_ID }];
     const isLocked = (...changes: Changes) => status(changes, { version1: deal.registration }).locked;
@@ -81,7 +81,7 @@ describe('a deposit that expects a given generation to be active', () => {
   it.each([
     [1, 'deposited', 1],
     [2, 'superseded', 0],
-  ])('when %i nodes report a later one as active, is %s', (nodes, kind, activations) => {
+  ])('when %i nodes report a later generation as active, ends as %s', (nodes, kind, activations) => {
     reporting(Array(nodes).fill({ generation: 2 }), {}, since('register'));
     expect([swap(), phone.sent('activate').length]).toEqual([kind, activations]);
   });
@@ -89,7 +89,7 @@ describe('a deposit that expects a given generation to be active', () => {
   it.each([
     [1, 'deposited'],
     [2, 'superseded'],
-  ])('when %i nodes have voted for a later one meanwhile, is %s', (nodes, kind) => {
+  ])('when %i nodes have voted for a later generation meanwhile, ends as %s', (nodes, kind) => {
     reporting(Array(nodes).fill({ voted: 3 }), {}, since('activate'));
     expect(swap()).toBe(kind);
   });

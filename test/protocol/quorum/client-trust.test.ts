@@ -49,7 +49,7 @@ function lock(): void {
   for (const member of bench.members) member.learn({ lock: votes });
 }
 
-it("credibleMax ignores one member's inflated number, at any position in the list", () => {
+it("credibleMax ignores one member's inflated number, wherever it is in the list", () => {
   expect(
     [
       [1, 9, 2],
@@ -73,26 +73,26 @@ it('ifAnswered treats only a fleet error as no answer, and rethrows bugs', () =>
   expect(() => failing(() => expect.unreachable('a bug'))).toThrow('a bug');
 });
 
-describe('a record counts as lost', () => {
+describe('a client reports a registration as lost (record-lost)', () => {
   const rollBack = (...members: BenchMember[]) => {
     const old = members.map(({ records }) => new Map(records));
     replace();
     for (const [i, member] of members.entries()) member.records = old[i]!;
   };
 
-  it('if all stores show an older registration than the tokens count', () => {
+  it('if every node’s database has an older registration than its HSM token’s counters name', () => {
     rollBack(a, b, c);
     expect(status().lost).toBe(true);
     expect(() => phone.run(recover(phone.client))).toThrow(refused('record-lost'));
     expect(phone.sent('attempt')).toEqual([]);
   });
 
-  it('if all stores are empty, and the slot is then never treated as unused', () => {
+  it('if every node’s database is empty although the HSM tokens count a registration', () => {
     for (const member of bench.members) member.records.clear();
     expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('record-lost'));
   });
 
-  it('never if one member still has it, or if a coordinator merely hides it', () => {
+  it('but not if one member still has the registration, or if a coordinator only withholds it', () => {
     rollBack(b, c);
     expect(status().lost).toBeUndefined();
     b.records = a.records;
@@ -102,7 +102,7 @@ describe('a record counts as lost', () => {
   });
 });
 
-it('a status keeps the latest registration that any coordinator proves', () => {
+it('a client’s status uses the latest registration that any coordinator has sent with a valid certificate', () => {
   const old = a.records.get(deal.registration.slot)!.activeRegistration!;
   const second = bench.deal(2);
   const proven = replace(second);
@@ -169,7 +169,7 @@ describe('a recovery', () => {
     expect(phone.pending.attempt).toMatchObject({ generation: 2, attempt: 1 });
   });
 
-  it('says how long to wait after a wrong guess, and which nodes a lock waits for', () => {
+  it('reports the delay after a wrong guess, and how many nodes are missing for a lock', () => {
     bench.guessDelaysMs = [7000];
     phone.passcode = '000000';
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'wrong', waitMs: 7000 });
@@ -207,7 +207,7 @@ describe('the saved confirmation of a correct guess', () => {
 describe('a deposit', () => {
   const run = () => phone.run(deposit(phone.client, { owner: deal.owner }));
 
-  it('needs no more than a quorum, and sends the activation again for the others', () => {
+  it('succeeds with only a quorum of nodes up, and its activation can be sent to the others later', () => {
     expect([phone.run(pushActivation(phone.client)), phone.calls]).toEqual([true, []]);
     phone.up = [a, b];
     expect(run()).toMatchObject({ kind: 'deposited', generation: 2 });
@@ -215,7 +215,7 @@ describe('a deposit', () => {
     expect(phone.run(pushActivation(phone.client))).toBe(true);
   });
 
-  it('that already has its votes is finished instead of being started again', () => {
+  it('that was interrupted after it got its votes is finished without a new vote', () => {
     silence('activate');
     expect(run().kind).toBe('unfinished');
     phone.instead = () => undefined;
@@ -223,7 +223,7 @@ describe('a deposit', () => {
     expect(phone.sent('register')).toEqual([]);
   });
 
-  it('takes a new generation number if others have used its own', () => {
+  it('uses the next generation number if a rival deposit got the votes for its number', () => {
     silence('register');
     phone.run(deposit(phone.client));
     const rival = bench.deal(2);
@@ -242,7 +242,7 @@ it('fetchOwners returns only the ownership statements on which enough members ag
   expect(signers).toEqual([b.key.id, c.key.id]);
 });
 
-describe('the history', () => {
+describe('the account’s event history, as a client reads it,', () => {
   const event = (changed: object = {}) =>
     ({
       slot: deal.registration.slot,

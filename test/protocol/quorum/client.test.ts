@@ -171,7 +171,7 @@ describe('a client that deposits a key', () => {
     });
   });
 
-  it('keeps its generation number until a member says that it is taken, whatever the coordinator says', () => {
+  it('stays unfinished, and tries no other generation number, if a coordinator claims without proof that the number is taken', () => {
     const stale = { refused: 'stale-generation', message: 'taken' } as const;
     phone.instead = (call) =>
       call.op === 'register'
@@ -181,14 +181,14 @@ describe('a client that deposits a key', () => {
     expect(phone.sent('register')).toHaveLength(1);
   });
 
-  it("replaces at once with the owner key's approval, also at a node that lacks the deposit", () => {
+  it("replaces a deposit at once with the owner key's approval, even if one node missed that deposit", () => {
     phone.receiveOnlyFrom('activate', [a, b]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', generation: 1 });
     phone.instead = () => undefined;
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', generation: 2 });
   });
 
-  it('keeps the deposit until all members have it, and sends it to them', () => {
+  it('keeps the saved deposit and resends its activation until all members have acknowledged it', () => {
     phone.receiveOnlyFrom('activate', [a, b]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', acknowledged: 2 });
     expect(phone.pending.deposit?.told).toBe(true);
@@ -242,7 +242,7 @@ describe('a client that deposits a key', () => {
       expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited' });
     });
 
-    describe('that waits so that the owner can cancel it,', () => {
+    describe('that is in its waiting time,', () => {
       beforeEach(() => {
         bench.activateEverywhere(deal);
         terms = { waits: 60, by: 'anew' };
@@ -250,7 +250,7 @@ describe('a client that deposits a key', () => {
         bench.pass(60_000);
       });
 
-      it('keeps the elapsed waiting time while nodes refuse everything', () => {
+      it('does not restart the waiting time if the nodes refuse a retry as overloaded', () => {
         const busy = { refused: 'overloaded', message: 'busy' } as const;
         phone.instead = (call) =>
           call.op === 'register'
@@ -261,7 +261,7 @@ describe('a client that deposits a key', () => {
         expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited' });
       });
 
-      it('deposits at once with the owner key', () => {
+      it('makes a new deposit without waiting if it now has the owner key', () => {
         terms = { waits: 60 };
         const [announced] = phone.sent('register');
         expect(phone.run(deposit(phone.client, { owner: deal.owner }))).toMatchObject({
@@ -272,7 +272,7 @@ describe('a client that deposits a key', () => {
     });
   });
 
-  it('does not abandon the deposit on reports from so few members that all could be lying', () => {
+  it('abandons the deposit as cancelled if two of three members say so, but not if only one does', () => {
     const cancelled = { refused: 'cancelled', message: 'cancelled' } as const;
     const saying = (members: readonly BenchMember[]) => (call: Call) =>
       call.op === 'register'

@@ -31,7 +31,7 @@ it('a late confirmation does not clear the wrong guesses that followed its attem
   expect(a.handle(bench.attempt('attempt-vote', deal, 5, element(5)))).toMatchObject({ refused: 'locked' });
 });
 
-it('a late confirmation does not clear later wrong guesses at a member whose lock statement it voids', () => {
+it('a late confirmation undoes a member’s lock statement, but does not clear the wrong guesses made after it', () => {
   const votes = guess(1);
   for (const attempt of [2, 3]) guess(attempt);
   accepted(c.handle({ op: 'lock', place: deal.registration.core.place }, 2));
@@ -79,7 +79,7 @@ it('a member refuses to confirm a correct guess at a registration that was repla
   expect(countersOf(a)).toMatchObject({ active: 2, cleared: 0 });
 });
 
-it('a correct guess that lifts a lock keeps the active registration', () => {
+it('a member accepts further guesses after a correct guess that a quorum acknowledged has lifted its lock', () => {
   const votes = guess(1);
   for (const attempt of [2, 3]) guess(attempt);
   const { place } = deal.registration.core;

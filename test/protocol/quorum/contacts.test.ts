@@ -29,7 +29,7 @@ function withContacts(waits = 60) {
 }
 
 describe('a recovery by contacts', () => {
-  it('is announced, and each OPRF element must wait by both the wall clock and the monotonic clock', () => {
+  it('must be announced and wait, separately for each request, and setting the clock forward does not shorten the wait', () => {
     const { bench, vote } = withContacts();
     const [a] = bench.members;
     expect([vote(a), a.events.at(-1)]).toEqual(['cooling-off', 'announced']);
@@ -44,7 +44,7 @@ describe('a recovery by contacts', () => {
     expect([vote(bench.members[0]), vote(bench.members[0])]).toEqual(['cooling-off', 'accepted']);
   });
 
-  it("gets no answer from a member that has not waited or knows a cancellation, even with a quorum's votes", () => {
+  it("gets no answer from a member whose waiting time is not over or that has a cancellation, even with a quorum's votes", () => {
     const { bench, contacts, vote, object } = withContacts();
     const [a, b] = bench.members;
     for (const member of [a, b]) vote(member);
@@ -57,7 +57,7 @@ describe('a recovery by contacts', () => {
     expect(answers.map(codeOf)).toEqual(['accepted', 'cancelled', 'cooling-off']);
   });
 
-  it('can be cancelled although the member has voted for later contacts', () => {
+  it('can still be cancelled after the member has voted to replace the recovery contacts', () => {
     const { bench, passcode, deal, vote, object } = withContacts();
     const [[a], later] = [bench.members, deal(3)];
     accepted(a.handle(bench.register(later, bench.replacing(later, passcode))));
@@ -71,7 +71,7 @@ describe('a recovery by contacts', () => {
 });
 
 describe('the announcement of a recovery by contacts', () => {
-  it('counts only for its own OPRF element', () => {
+  it('covers one request only: another blinded OPRF element must be announced too', () => {
     const { bench, vote } = withContacts(0);
     const [a] = bench.members;
     expect([vote(a), vote(a, OTHER), vote(a, OTHER)]).toEqual(['cooling-off', 'cooling-off', 'accepted']);
@@ -84,7 +84,7 @@ describe('the announcement of a recovery by contacts', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('does not let a cancellation withdraw a vote for a registration', () => {
+  it('does not make a replacement of the contacts cancellable once the member has voted for it', () => {
     const { bench, passcode, deal, vote } = withContacts();
     const [[a], later] = [bench.members, deal(3)];
     accepted(a.handle(bench.register(later, bench.replacing(later, passcode))));

@@ -87,7 +87,7 @@ it('setting the wall clock back and correcting it loses no waiting time that the
   expect(passedMs(waited, { ...START, wallMs: START.wallMs + 6000, steadyMs: 6000 })).toBe(6000);
 });
 
-it("a member saves the elapsed waiting time of a tenant's signed order, as for any other wait", () => {
+it("withProgress saves the elapsed waiting time of a tenant's pending account reset", () => {
   const digest = 'f'.repeat(64) as Id;
   const now = { ...START, wallMs: START.wallMs + SAVE_PROGRESS_MS, steadyMs: SAVE_PROGRESS_MS };
   const record = withProgress(

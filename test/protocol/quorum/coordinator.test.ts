@@ -143,14 +143,14 @@ describe('a coordinator that relays a guess', () => {
     };
     const ids = (...members: BenchMember[]) => members.map(({ key }) => key.id);
 
-    it('asks only the first voters for an answer, although all members have counted the guess', () => {
+    it('asks only the first quorum of voters to evaluate the guess, although all members have counted it', () => {
       expect(evaluators({})).toEqual({ asked: ids(c, a), said: ids(c, a) });
       expect(bench.members.map(({ counters }) => counters.get(deal.registration.slot)?.tried)).toEqual([
         1, 1, 1,
       ]);
     });
 
-    it('does not mistake a late vote for an answer', () => {
+    it('does not mistake a vote that arrives late for an evaluation of the guess', () => {
       const asked = bench.attempt('attempt-vote', deal, 1, element(1)) as Parameters<
         typeof coordinateAttempt
       >[2];
@@ -159,31 +159,31 @@ describe('a coordinator that relays a guess', () => {
       expect(said.map(({ node }) => node)).toEqual(ids(a, b));
     });
 
-    it('asks all members for an answer if the request is a retry instead', () => {
+    it('asks all members to evaluate the guess if the request is a retry instead', () => {
       expect(evaluators({}, false).asked).toEqual(ids(a, b, c));
     });
 
-    it('asks the other members if one is late', () => {
+    it('asks the remaining members to evaluate the guess if one hangs', () => {
       expect(evaluators({ hangs: c }).said).toEqual(ids(a, b));
     });
 
     it.each([
       ['refuses', { refused: 'share-refused', message: 'no' } as const],
       ['sends nonsense', { bytes: new Uint8Array([1]), signature: new Uint8Array(64) }],
-    ])('asks the other members if one %s', (_, reply) => {
+    ])('asks the remaining members to evaluate the guess if one %s', (_, reply) => {
       const { said } = evaluators({ instead: (_, member) => (member === c ? reply : undefined) });
       expect(said).toEqual(expect.arrayContaining(ids(a, b)));
     });
   });
 
-  it('asks nobody for an answer without the votes of a quorum', () => {
+  it('asks no member to evaluate the guess without the votes of a quorum', () => {
     const requested: MemberRequest['op'][] = [];
     const { votes } = attempt(1, { reached: [a], instead: ({ op }) => void requested.push(op) });
     expect(votes).toEqual([]);
     expect(requested).toEqual(['attempt-vote']);
   });
 
-  it('continues with a member that has not counted the previous attempt number', () => {
+  it('also gets the vote of a member that missed the previous guess', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     expect(voters(attempt(2, { reached: [b, c] }).votes)).toEqual([b.key.id, c.key.id]);
   });
@@ -236,7 +236,7 @@ describe('a coordinator that collects a lock certificate', () => {
   const lock = (around: Around = {}) =>
     converse(coordinateLock(bench.fleet, bench.keys.verify, deal.registration.core.place, patience), around);
 
-  it('first asks so many other members for confirmed correct guesses that one must be honest', () => {
+  it('gets no lock until enough members have been asked whether they know of a correct guess', () => {
     for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, element(attempt), [a, b, c]);
     expect(lock({ tell: 1 })).toBeUndefined();
     expect(bench.members.every((member) => !member.counters.get(deal.registration.slot)?.locked)).toBe(true);
@@ -273,7 +273,7 @@ describe('a coordinator that collects a lock certificate', () => {
   });
 });
 
-describe('a coordinator with a member that refuses', () => {
+describe('a coordinator whose request a member refuses', () => {
   const asksOf = (code: Parameters<typeof refuse>[0]) => {
     let asks = 0;
     const instead: Around['instead'] = (_, member) => {
@@ -291,7 +291,7 @@ describe('a coordinator with a member that refuses', () => {
     return asks;
   };
 
-  it('sends its record once if the member lacks it, and then passes the refusal on to the client', () => {
+  it('asks once more if the member lacks the record, but not if the passcode is locked', () => {
     expect((['unknown-generation', 'not-found', 'locked'] as const).map(asksOf)).toEqual([2, 2, 1]);
   });
 });

@@ -59,14 +59,14 @@ function depositors(key = deal.unlock): Signed {
 const merged = (known: readonly Signed[] | undefined, ...received: Signed[]) =>
   mergeCopies(a.member, deal.registration, known, received);
 
-it("a member's share copy is for its next HSM token, and is tried before the depositor's copy", () => {
+it("copiesIn lists a member's copy of its share for its next HSM token before the copy that the client made", () => {
   expect(copiesIn([depositors(), copyBy(c, 1)])).toMatchObject([
     { node: c.key.id, recipient: 2, byMember: true },
     { node: b.key.id, recipient: 1, byMember: false },
   ]);
 });
 
-it("selectCopies keeps the depositor's share copy, and the first from each member's two latest incarnations", () => {
+it("selectCopies keeps the client's share copy, and the first copy from each of a member's two latest HSM tokens", () => {
   const [own, ofC, b0, b1, b2] = [depositors(), copyBy(c), copyBy(b, 0), copyBy(b, 1), copyBy(b, 2)];
   const again = copyBy(b, 2, { wrapped: new Uint8Array(40).fill(1) });
   expect(selectCopies([b0, own, b2, ofC, again, b1, depositors()])).toEqual([own, b2, ofC, b1]);
@@ -91,7 +91,7 @@ it('a member refuses a share copy that is forged or of another registration, at 
     expect(() => merged([], copyBy(b), copyBy(c, 0, changed))).toThrow(refused('malformed'));
 });
 
-it('a share copy is refused unless it names the incarnation that signed it', () => {
+it('a share copy is refused if its `incarnation` field is not the number of the HSM token that signed it', () => {
   for (const lie of [copyBy(b, 0, { incarnation: 1 }), copyBy(b, 1, { incarnation: 0 })])
     expect(() => verifyNodeStatement('node/copy', lie, bench.fleet, bench.keys.verify)).toThrow(
       refused('not-signed', 'incarnation'),
@@ -104,7 +104,7 @@ it("share copies made by the member's own successor tokens do not replace a stor
 });
 
 it.for(['its own', "another's"])(
-  'a share copy from a replaced token does not evict one that %s successor needs',
+  'a share copy from a replaced HSM token does not evict one that %s successor token needs',
   (whose) => {
     const site = whose === 'its own' ? a : b;
     const known = [copyBy(site)];
@@ -135,12 +135,12 @@ it('a member does not replace its stored share copy with one for an earlier spar
   expect([0, 2, 1, 0].map(keep)).toEqual([true, true, false, false]);
 });
 
-it('a member accepts no share copy without the sealed shares', () => {
+it('a member accepts no share copy for a deletion, or for a registration whose encrypted shares were dropped', () => {
   for (const registration of [dropShares(deal.registration, bench.fleet), bench.deal(1, true).registration])
     expect(mergeCopies(a.member, registration, undefined, [copyBy(b)])).toBeUndefined();
 });
 
-it('an activation stores its share copies, and a repeated one adds to them with the same acknowledgement', () => {
+it('an activation stores the share copies sent with it, and repeating it adds new copies and gets the same acknowledgement', () => {
   const activeRegistration = bench.certify(deal);
   const activate = (...copies: Signed[]) =>
     accepted(a.handle({ op: 'activate', activeRegistration, copies }));
@@ -154,7 +154,7 @@ it('an activation stores its share copies, and a repeated one adds to them with 
   expect(a.records.get(deal.registration.slot)).not.toHaveProperty('copies');
 });
 
-it('a member that could not decrypt its share retries with each new copy, and a successor never relies on its vote', () => {
+it('a member that could not decrypt its share retries with a new copy for it, and a successor token always tests decryption', () => {
   const activeRegistration = bench.certify(deal);
   const opened = (member: BenchMember, ...copies: Signed[]) =>
     decodeMessage(
@@ -196,7 +196,7 @@ it("mergeSpares picks a member's latest spare whose statement verifies", () => {
 });
 
 it.for(['another site', 'a later token'])(
-  'a share copy by %s does not block any copy that a successor needs',
+  'a stored share copy by %s does not keep a member from adding another site’s or token’s copy',
   (by) => {
     verifyNodeStatement('node/copy', copyBy(b, 1), a.member.fleet, bench.keys.verify);
     const known = by === 'another site' ? copyBy(c) : copyBy(b, 1);

@@ -62,7 +62,7 @@ describe('between the votes for the owner’s first deposit and its activation',
   });
 });
 
-describe('a thief who registers before the owner does, and leaves again,', () => {
+describe('a thief who registers before the owner does, and then deletes that registration,', () => {
   let thiefs: Deal;
   const leave = () => {
     const gone = bench.deal(2, true, { by: 'thief' });
@@ -74,7 +74,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
     bench.activateEverywhere(thiefs);
   });
 
-  it('must wait again for an announced change once the owner has registered, because the owner could not cancel it before', () => {
+  it('must wait again for changes announced earlier, once the owner has registered', () => {
     const announced = [PASSCODE, RECOVERY_CODE].map((method) => thief(10, { method }));
     const outcomes = () => announced.map((deal) => outcome(deal));
     expect(outcomes()).toEqual(['cooling-off', 'cooling-off']);
@@ -87,7 +87,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
     expect(outcomes()).toEqual(['accepted', 'accepted']);
   });
 
-  it('cannot use withheld votes for a recovery code, because it is deleted before the account starts over', () => {
+  it('cannot activate a recovery code with votes collected earlier, because the owner must delete it before registering', () => {
     const code = thief(1, { method: RECOVERY_CODE });
     const activeRegistration = bench.certify(code, bench.replacing(code, thiefs));
     leave();
@@ -100,7 +100,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
   });
 });
 
-it('a holder of the old backup key cannot use withheld votes for a recovery code after the owner changes the key', () => {
+it('the owner cannot change the backup key until a recovery code that got votes under the old key is deleted', () => {
   const [first, code] = [bench.deal(1), bench.deal(1, false, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
@@ -112,7 +112,7 @@ it('a holder of the old backup key cannot use withheld votes for a recovery code
   expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
 });
 
-it('a thief who registered first cannot use withheld votes for a recovery code once the owner’s announced replacement is active', () => {
+it('the owner cannot replace a thief’s passcode until the thief’s recovery code, which has votes but is not active, is deleted', () => {
   const [first, code] = [thief(1), thief(1, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
@@ -128,7 +128,7 @@ it('a thief who registered first cannot use withheld votes for a recovery code o
   expect(outcome(own)).toBe('accepted');
 });
 
-describe("a holder of the old backup key cannot use withheld votes after that key's last recovery method is gone,", () => {
+describe("votes collected with the old backup key cannot be activated after that key's last recovery method is gone,", () => {
   let [first, second]: Deal[] = [];
   const withNewKey = (generation: number, method: RecoveryMethodId) =>
     bench.deal(generation, false, { by: 'ada with a new key', method });
@@ -158,7 +158,7 @@ describe("a holder of the old backup key cannot use withheld votes after that ke
     },
   );
 
-  it('because deleting that method without a key is refused while those votes are outstanding', () => {
+  it('because deleting that method with a login alone is refused while those votes can still be used', () => {
     const thiefs = bench.deal(3);
     bench.certify(thiefs, bench.replacing(thiefs, first as Deal));
     const last = bench.deal(2, true, { method: RECOVERY_CODE });
@@ -171,7 +171,7 @@ describe("a holder of the old backup key cannot use withheld votes after that ke
   });
 });
 
-it('a holder of the old backup key cannot use withheld votes for a passkey after the owner removes another passkey of that key', () => {
+it('the old backup key’s last passkey cannot be removed while another passkey of that key has votes but is not active', () => {
   const first = bench.deal(1);
   bench.activateEverywhere(first);
   const passkey = (at: number) =>
@@ -197,7 +197,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     activeRegistration = bench.certify(next, bench.replacing(next, first));
   });
 
-  it('gets no votes for a deposit, another recovery method or a deletion, because they would outlast the activation', () => {
+  it('gets no votes for a deposit, another recovery method or a deletion', () => {
     expect(byOld(thief(3))).toBe('cooling-off');
     expect(byOld(bench.deal(3))).toBe('cooling-off');
     expect(byOld(thief(1, { method: RECOVERY_CODE }))).toBe('cooling-off');
@@ -217,7 +217,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(byOld(thief(5))).toBe('cooling-off');
   });
 
-  it('gets no votes after the activation either, when the new key takes control at once', () => {
+  it('gets no votes after the activation either, while the new key can approve changes at once', () => {
     for (const member of bench.members) member.handle({ op: 'activate', activeRegistration });
     expect(byOld(thief(3))).toBe('cooling-off');
     const code = bench.deal(1, false, { by: 'ada with a new key', method: RECOVERY_CODE });
@@ -248,7 +248,7 @@ describe('between the votes for a new backup key and its activation, whoever has
   });
 });
 
-it('the owner can delete everything, whatever votes are outstanding', () => {
+it('the owner can delete the last recovery method even while another one has votes but is not active', () => {
   const [first, code] = [bench.deal(1), bench.deal(1, false, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));

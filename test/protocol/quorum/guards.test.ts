@@ -85,7 +85,7 @@ it('a member verifies no more statuses than the fleet has members', () => {
   expect(verifiedStatuses(a.member, Array(50).fill(status))).toHaveLength(3);
 });
 
-describe('a vote for a registration', () => {
+describe('a member’s vote for a registration', () => {
   it('needs a request that was signed for its slot, generation and digest', () => {
     const next = bench.deal(2);
     const { registration } = next;
@@ -95,7 +95,7 @@ describe('a vote for a registration', () => {
     }
   });
 
-  it("allows the tenant's longest waiting time, and not a second more", () => {
+  it("allows a waiting time up to the tenant's maximum, and not a second more", () => {
     const codes = [86_401, 86_400].map((waits) => {
       const next = bench.deal(2, false, { waits });
       return codeOf(a.handle(bench.register(next, bench.replacing(next, deal))));
@@ -103,14 +103,14 @@ describe('a vote for a registration', () => {
     expect(codes).toEqual(['not-allowed', 'accepted']);
   });
 
-  it('removes its own announced change, and keeps the others', () => {
+  it('removes that registration from the pending announced changes, and keeps the others', () => {
     const [one, other] = [bench.deal(2), bench.deal(2)];
     for (const next of [one, other]) a.handle(bench.register(next));
     accepted(a.handle(bench.register(one, bench.replacing(one, deal))));
     expect(recordOf(a).announcements?.map(({ digest }) => digest)).toEqual([other.registration.digest]);
   });
 
-  it('is announced once, and drops announced changes that can no longer become active', () => {
+  it('is not announced twice when it is requested again, and the request removes outdated announcements', () => {
     const next = bench.deal(2);
     const waiting = { waited: startWaiting(bench.now), objectors: NO_ID };
     const announcements = [
@@ -167,7 +167,7 @@ describe('a cancellation', () => {
     expect(() => by({ method: RECOVERY_CODE })).toThrow(refused('malformed'));
   });
 
-  it('is refused if the HSM token voted in that generation, and the store does not show for which registration', () => {
+  it('is refused if the HSM token has voted in that generation and the database does not show for which registration', () => {
     const next = announce();
     a.counters.set(deal.registration.slot, { ...a.counters.get(deal.registration.slot)!, voted: 2 });
     expect(a.run(cancel(a.member, place(), bench.cancelling(next, deal)))).toMatchObject({
@@ -175,7 +175,7 @@ describe('a cancellation', () => {
     });
   });
 
-  it('reaches other members by catch-up, which ignores it if the wrong owner key signed, and refuses it from another tenant', () => {
+  it('is applied from a peer, but ignored if the wrong owner key signed it, and refused if it is from another tenant', () => {
     const next = announce();
     a.learn({ cancels: [bench.cancelling(next, deal, next.owner)] });
     expect(waiting()).toHaveLength(1);
@@ -191,7 +191,7 @@ describe('a cancellation', () => {
   });
 });
 
-describe('catch-up', () => {
+describe('a member that catches up from its peers', () => {
   it('records no time for events that it learns from other members', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     accepted(a.handle(bench.confirm(deal, 1, votes)));
@@ -199,7 +199,7 @@ describe('catch-up', () => {
     expect([a, c].map((one) => one.lateEvents)).toEqual([[], ['success']]);
   });
 
-  it('keeps the latest certificate of a guess', () => {
+  it('stores a guess’s votes only if they are for the latest guess that it has counted', () => {
     const [first, second, third] = [1, 2, 3].map((attempt) => ({
       votes: bench.guess(deal, attempt, element(attempt), [a, b]),
     }));
@@ -227,8 +227,8 @@ describe('catch-up', () => {
   });
 });
 
-describe('a lock', () => {
-  it('is accepted once, only for the active registration, and raises the guess count of a token that locked at a lower one', () => {
+describe('a passcode’s lock', () => {
+  it('is accepted only once and only for the active registration, and raises a lower guess count in the HSM token', () => {
     expect(c.run(learnLock(c.member, lockOf(bench.deal(1))))).toBe(false);
     const { slot } = deal.registration;
     c.counters.set(slot, { ...c.counters.get(slot)!, tried: 3, locked: true });
@@ -239,7 +239,7 @@ describe('a lock', () => {
     expect(a.counters.get(slot)).toMatchObject({ locked: true });
   });
 
-  it('has a timestamp only at a member that saw the guesses', () => {
+  it('is recorded with a timestamp only by a member that saw the guesses itself', () => {
     const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
     c.learn({ attempt: { votes } });
     const { slot, generation, digest } = deal.registration;
@@ -264,7 +264,7 @@ describe('a lock', () => {
   });
 });
 
-it('a member in quarantine votes on a registration only if all its voters answered the member’s hello before they voted', () => {
+it('a member in quarantine reports that it may vote on a registration only if it heard from all its voters before they voted', () => {
   const votes = (...voters: BenchMember[]) => {
     c.membership = { newSince: new Map(voters.map(({ key }) => [key.id, 0n])) };
     return decodeMessage('node/status', bench.statuses(deal, [c])[0]!.bytes).voting;
@@ -274,7 +274,7 @@ it('a member in quarantine votes on a registration only if all its voters answer
   expect(votes(a, b)).toBe(false);
 });
 
-it('a deletion needs votes in its own slot', () => {
+it('a deletion of an unused recovery method is refused as not-found, even if another method has votes', () => {
   const fresh = new Bench();
   const first = fresh.deal(1);
   fresh.certify(first);
@@ -291,7 +291,7 @@ it('a correct guess is recorded as one event, however often it is confirmed', ()
   expect(a.events.filter((kind) => kind === 'success')).toHaveLength(1);
 });
 
-it('attempt numbers that a readmission skipped cause no guess delay', () => {
+it('attempt numbers that were skipped when a rolled-back node was readmitted do not count towards the guess delay', () => {
   bench.guessDelaysMs = [0, 5000];
   const { slot } = deal.registration;
   const waitMs = () => {
@@ -333,7 +333,7 @@ it('a member keeps the owner keys of its vote for a later registration when an e
   expect(recordOf(a)).not.toHaveProperty('heirs');
 });
 
-describe('authority over an account', () => {
+describe('the rules on who may change an account', () => {
   const account = (changed: Partial<Account>): Account => ({
     current: undefined,
     others: [],
@@ -342,7 +342,7 @@ describe('authority over an account', () => {
     ...changed,
   });
 
-  it('does not depend on the order of its slots, and a new recovery method gets the longest waiting time', () => {
+  it('give the same owner keys for any order of slots, and a new recovery method the longest waiting time', () => {
     const others = [10, 30, 20].map(
       (waits) => bench.deal(1, false, { by: `owner ${waits}`, waits }).registration,
     );
@@ -350,12 +350,12 @@ describe('authority over an account', () => {
     expect(coolingOffSeconds(a.member, account({ others }))).toBe(30);
   });
 
-  it('changes when votes go to another first depositor, so that announced changes must wait again', () => {
+  it('give another objectorsId for each owner key whose first deposit has votes', () => {
     const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ method: place().method, owner }] }));
     expect(new Set([voted(a.key.publicKey), voted(b.key.publicKey), objectorsId(account({}))]).size).toBe(3);
   });
 
-  it('belongs to nobody after the last recovery method is deleted', () => {
+  it('leave no owner key after the last recovery method is deleted', () => {
     const tombstone = bench.deal(2, true);
     const heirs = successorKeys(
       a.member,
@@ -366,7 +366,7 @@ describe('authority over an account', () => {
     expect(heirs).toBeUndefined();
   });
 
-  it('allows deleting a passkey without the owner key only if that same slot has votes for an unfinished change', () => {
+  it('require the owner key to delete a passkey, unless that passkey’s slot has votes for an unfinished change', () => {
     const { registration } = bench.deal(2, true, { method: PASSKEYS[0]! });
     const needs = PASSKEYS.slice(0, 2).map((method) =>
       needsOwnerKey(registration, account({ open: [{ method, owner: undefined }] })),
@@ -383,7 +383,7 @@ describe('waiting times', () => {
     steadyMs: start.steadyMs + ms,
   });
 
-  it('have earliest and latest bounds that setting the wall clock cannot narrow', () => {
+  it('use the monotonic clock as the earliest possible time if the wall clock jumps forward (clockBoundsMs)', () => {
     const now = { ...later(1000), wallMs: 9_000_000 };
     expect(clockBoundsMs({ now, began: start })).toEqual({ earliest: 5_001_000, latest: 9_000_000 });
   });

@@ -74,7 +74,7 @@ describe('a member that is asked to count a guess', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('answers a recovery code under an attempt number that others used, and never runs out of numbers', () => {
+  it('accepts a recovery code under an attempt number that was already used, and caps the stored count', () => {
     const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: 100_000 });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     const { slot } = code.registration;
@@ -109,7 +109,7 @@ describe('a member that is asked to count a guess', () => {
     expect(isRefusal(vote(2))).toBe(false);
   });
 
-  it('answers without a delay a guess that others certified, because they have waited', () => {
+  it('evaluates a guess without a delay if a quorum has already voted for it', () => {
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     a.sinceCountedMs = 0;
     accepted(a.handle(bench.attempt('answer', deal, 1, element(1), votes)));
@@ -144,7 +144,7 @@ describe('a member that is asked to count a guess', () => {
     expect(wait()).toMatchObject({ attempt: 4, waitMs: 6_000 });
   });
 
-  it('never delays the last guess at a recovery code', () => {
+  it('reports no delay after repeated guesses at a recovery code', () => {
     const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     for (const attempt of [1, 2, 3, 4]) bench.guess(code, attempt, element(attempt), [a, b]);

@@ -59,7 +59,7 @@ describe('the event history of a slot', () => {
     expect(historyOf([guess(1), guess(4)])).toMatchObject([{ count: 4 }]);
   });
 
-  it('leaves out the attempt numbers that a readmission skipped, until the next correct guess', () => {
+  it('does not count attempt numbers that a node’s readmission skipped as guesses', () => {
     const record = { raised: { entry: 4, generation: 1, tried: 7, skipped: 6 } };
     const later = (attempt: number, cleared = 0) =>
       guessEvent(1, NO_ID, { ...NEW_COUNTERS, active: 1, cleared }, attempt, record);
@@ -151,7 +151,7 @@ describe('timestamps in an event history', () => {
     expect(historyOf([guess(1), { ...guess(1), isLate: true }])).toEqual(historyOf([guess(1)]));
   });
 
-  it('are not outvoted by nodes that do not know them', async () => {
+  it('have the same median however many nodes report an unknown time', async () => {
     await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1 })), fc.nat(6), (known, others) => {
         expect(medianTimeMs([...known, ...Array<number>(others).fill(0)])).toBe(medianTimeMs(known));

@@ -56,7 +56,7 @@ describe('a member signs a lock statement', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('only when it has the right to vote', () => {
+  it('only when it is not in quarantine', () => {
     useUp();
     a.membership = { newSince: new Map() };
     expect(requested(a)).toBe('quarantined');
@@ -147,7 +147,7 @@ describe('a member that receives a lock certificate', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 4, cleared: 1, locked: true });
   });
 
-  it('does not begin the grace time again when it is shown the lock again', () => {
+  it('does not restart the grace time before erasure when it receives the same lock again', () => {
     useUp();
     const lock = certificate();
     c.learn({ lock });
@@ -170,7 +170,7 @@ describe('a member that receives a lock certificate', () => {
     expect(c.records.get(slot)?.grace).toEqual(grace);
   });
 
-  it('learns the commit sequence of each member that signed it', () => {
+  it('records the commit sequence number of each member that signed the lock', () => {
     useUp();
     const lock = certificate();
     c.seen.clear();

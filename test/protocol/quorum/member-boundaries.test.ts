@@ -92,7 +92,7 @@ it('a tenant at its account limit cannot create an account, but its users can st
   expect(codeOf(a.handle(bench.register(next, bench.replacing(next, deal))))).toBe('accepted');
 });
 
-it('a member acknowledges a replacement and a deletion with `opened` set, and records each as its own kind of event', () => {
+it('a member’s acknowledgement of a replacement or a deletion has `opened` set, and each is recorded as its own kind of event', () => {
   let before = deal;
   for (const next of [bench.deal(2), bench.deal(3, true)]) {
     const ack = accepted(
@@ -122,7 +122,7 @@ it('a member that may not vote reports that even for an empty slot', () => {
   expect(voting()).toBe(false);
 });
 
-it('a member in quarantine votes only on a registration whose votes it knows to be later than the quarantine', () => {
+it('mayVoteOn allows a member in quarantine only a stored registration whose votes are later than the quarantine', () => {
   const membership = { newSince: new Map(bench.members.map(({ key }) => [key.id, 0n])) };
   const may = (record: SlotRecord | undefined, { registration } = deal) =>
     mayVoteOn(
@@ -139,7 +139,7 @@ it('an HSM token error aborts catch-up', () => {
   expect(() => machine.throw(new Error('the token is gone'))).toThrow('the token is gone');
 });
 
-it('a record counts as behind its token only if the next guess depends on a correct guess that the record lacks', () => {
+it('isBehindToken is true only if the next guess depends on a correct guess that the stored record lacks', () => {
   const isBehind = (cleared: number, tried: number) =>
     isBehindToken({ ...NEW_COUNTERS, active: 1, cleared, tried }, {}, deal.registration);
   expect([isBehind(0, 3), isBehind(2, 2), isBehind(2, 3), isBehind(2, 5)]).toEqual([

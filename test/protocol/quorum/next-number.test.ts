@@ -42,35 +42,35 @@ describe('a member that is asked to vote under a new attempt number', () => {
     expect(counts(ask(a, 1))).toBe(true);
   });
 
-  it('continues after a number that a quorum certified, and after a correct guess', () => {
+  it('accepts the next number after a guess that a quorum voted for, and after a correct guess', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     expect(counts(ask(a, 2))).toBe(true);
     accepted(c.handle(bench.confirm(deal, 1, votes)));
     expect(counts(ask(c, 2))).toBe(true);
   });
 
-  it('waits for the others after a number that only it counted', () => {
+  it('refuses the next number if no other member has counted the previous one', () => {
     accepted(ask(a, 1));
     expect(counts(ask(a, 2))).toBe(false);
     expect(counts(ask(a, 2, bench.statuses(deal, [a])))).toBe(false);
     expect(a.changed).toBe(false);
   });
 
-  it('waits for the others after a number that only it counted, even if the one before was certified', () => {
+  it('refuses the next number if no other member has counted the previous one, even after an earlier guess with a quorum', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     accepted(ask(a, 2));
     expect(counts(ask(a, 3))).toBe(false);
     expect(a.changed).toBe(false);
   });
 
-  it('continues after a split vote if enough members report it that one must be honest', () => {
+  it('accepts the next number after votes were split between two guesses, if enough members’ statuses show the previous one', () => {
     accepted(ask(a, 1, [], 1));
     accepted(ask(b, 1, [], 2));
     const shown = bench.statuses(deal, [a, b]);
     for (const member of [a, b, c]) expect(counts(ask(member, 2, shown))).toBe(true);
   });
 
-  it('skips numbers, up to a limit, if enough members report them that one must be honest', () => {
+  it('skips numbers that it missed only as far as the signed statuses of enough members show', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     const early = bench.statuses(deal, [a, b]);
     bench.guess(deal, 2, element(2), [a, b]);
@@ -82,7 +82,7 @@ describe('a member that is asked to vote under a new attempt number', () => {
     expect(counts(ask(c, 3, shown))).toBe(true);
   });
 
-  it("trusts neither one liar's status, however often it is sent, nor statuses of another registration", () => {
+  it("does not skip numbers because of one member's repeated status, a forged status, or statuses of another registration", () => {
     const one = lie(b, 2);
     expect(counts(ask(c, 3, [one, one, one]))).toBe(false);
     const forged = { bytes: lie(a, 2).bytes, signature: b.key.sign(lie(a, 2).bytes) };
@@ -95,7 +95,7 @@ describe('a member that is asked to vote under a new attempt number', () => {
     expect(c.changed).toBe(false);
   });
 
-  it('believes a certificate on its disk only if it is for this registration', () => {
+  it('does not accept forged votes in its database as proof of the previous number', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     accepted(ask(a, 2));
     const record = a.records.get(deal.registration.slot)!;
@@ -110,7 +110,7 @@ describe('a member that is asked to vote under a new attempt number', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('continues once another member shows it a certificate for its last number', () => {
+  it('accepts the next number once it is shown a quorum’s votes for the previous one', () => {
     accepted(ask(c, 1, [], 1));
     const votes = bench.guess(deal, 1, element(2), [a, b]);
     expect(counts(ask(c, 2))).toBe(false);
@@ -119,8 +119,8 @@ describe('a member that is asked to vote under a new attempt number', () => {
   });
 });
 
-describe('a member that learns of a guess with a quorum certificate', () => {
-  it('records the voters’ commit sequences, even if it has already counted a later guess', () => {
+describe('a member that is shown a quorum’s votes for a guess', () => {
+  it('records each voter’s commit sequence number, even if it has already counted a later guess', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     c.learn({ attempt: { votes } });
     bench.guess(deal, 2, element(2), [b, c]);
@@ -129,7 +129,7 @@ describe('a member that learns of a guess with a quorum certificate', () => {
     expect(c.seen.get(a.key.id)).toBe(decodeMessage('node/attempt-vote', votes[0]!.bytes).sequence);
   });
 
-  it('counts the attempt number, but does not keep the guess for answering if a vote is from before a restart', () => {
+  it('counts the guess, but refuses to evaluate it, if one vote is from before the voter’s restart', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     c.seen.set(a.key.id, 9n << 32n);
     c.learn({ attempt: { votes } });
@@ -139,15 +139,15 @@ describe('a member that learns of a guess with a quorum certificate', () => {
   });
 });
 
-describe('a client', () => {
+describe('a client that chooses the next attempt number', () => {
   const fleet = () => bench.fleet;
 
-  it('uses an attempt number that so many members report that one must be honest', () => {
+  it('ignores a high count that only one of three members reports', () => {
     expect(nextNumber([10, 0, 0], fleet())).toBe(1);
     expect(nextNumber([3, 3, 0], fleet())).toBe(4);
   });
 
-  it('uses an attempt number that enough members can accept, whatever one of them says', () => {
+  it('stays within the range that enough members accept, whatever count one of them reports (nextWithin)', () => {
     expect(nextWithin(64, [58, 0], fleet())).toBe(59);
     expect(nextWithin(64, [58, 0, 0], fleet())).toBe(59);
     expect(nextWithin(64, [196, 0, 0], fleet())).toBe(64);

@@ -206,7 +206,7 @@ describe('for a passkey, a member', () => {
     },
   );
 
-  it("consumes its own nonce in the challenge, and counts the passkey's uses and those that suggest a cloned passkey", () => {
+  it('uses up its own nonce from the challenge, and counts uses whose signature counter suggests a cloned passkey', () => {
     const nonces = bench.members
       .toReversed()
       .map(({ key, position }) => ({ node: key.id, nonce: new Uint8Array(32).fill(position) }));
@@ -216,7 +216,7 @@ describe('for a passkey, a member', () => {
     expect(a.records.get(passkey.registration.slot)?.passkey).toMatchObject({ used: 3, copied: 2 });
   });
 
-  it('refuses guesses', () => {
+  it('refuses a passcode-style guess', () => {
     const guess = (op: 'attempt-vote' | 'answer') =>
       codeOf(a.handle(bench.attempt(op as 'attempt-vote', passkey, 1, ELEMENT)));
     expect(guess('attempt-vote')).toBe('not-allowed');

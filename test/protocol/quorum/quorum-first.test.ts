@@ -172,13 +172,13 @@ async function forAllSituations(law: (first: Outcome, all: Outcome) => void): Pr
   );
 }
 
-it("a quorum-first status omits a member's report only if a quorum of voting members signs the same state", async () => {
+it("a status request that asks a quorum first omits other members' reports only if that quorum signs the same state", async () => {
   await forAllSituations((first, all) => {
     if (!hasAgreement(first)) expect(signersOf(first)).toEqual(expect.arrayContaining([...signersOf(all)]));
   });
 });
 
-it('a quorum-first status has the same counters as one from all members, if a quorum agrees', async () => {
+it('a status request that asks a quorum first gives the same counters as asking all members, if the quorum agrees', async () => {
   await fc.assert(
     fc.property(anySituation, ({ members, coordinator }) => {
       const first = readStatus({ members, coordinator }, FROM_QUORUM);
@@ -198,7 +198,7 @@ it('a quorum-first status has the same counters as one from all members, if a qu
   );
 });
 
-it('a quorum-first status asks no member twice, and takes at most twice lingerMs longer than asking all', async () => {
+it('a status request that asks a quorum first asks no member twice, and takes at most twice lingerMs longer than asking all', async () => {
   await forAllSituations((first, all) => {
     expect(new Set(first.asked).size).toBe(first.asked.length);
     expect(first.tookMs).toBeLessThanOrEqual(all.tookMs + 2 * TIMEOUTS.lingerMs);
@@ -206,7 +206,7 @@ it('a quorum-first status asks no member twice, and takes at most twice lingerMs
 });
 
 it.for(SIZES)(
-  'a coordinator asks only a quorum of %i healthy members, and each member equally often',
+  'status requests go to only a quorum of %i healthy members, and to each member equally often',
   (size) => {
     const members = healthy(size);
     const asked = members.flatMap(
@@ -217,12 +217,12 @@ it.for(SIZES)(
   },
 );
 
-it.for(SIZES)('a coordinator asks all %i members unless the client allows fewer', (size) => {
+it.for(SIZES)('a status request goes to all %i members unless the client allows fewer', (size) => {
   expect(readStatus({ members: healthy(size), coordinator: 0 }, 0).reports).toHaveLength(size);
 });
 
 it.for(SIZES)(
-  'a quorum-first status takes no longer than asking all %i members while any one hangs',
+  'a status request that asks a quorum first takes no longer than asking all %i members while any one hangs',
   (size) => {
     for (let hanging = 0; hanging < size; hanging += 1) {
       const situation = {
@@ -242,7 +242,7 @@ it.for(DEVIATIONS)(
   },
 );
 
-it("a coordinator does not count a successor token towards the quorum's agreement", () => {
+it('matching statuses from a quorum are not enough to skip the other members if replacement HSM tokens signed them', () => {
   const fleet = fleets.get(3) ?? expect.unreachable();
   const { members, isConclusive } = quorumFirst(fleet, fleet.nodes[0]?.id as Id, () => true, TIMEOUTS);
   const statements = members.map((id) => [id, statementOf(fleet, id, new Uint8Array(32), {})] as const);

@@ -28,8 +28,8 @@ const counters = (tried: number, cleared = 0, active = 1) => ({
 });
 const FIRST = registration(1);
 
-describe('when a member first touches a slot after a readmission', () => {
-  it('it leaves only a few guesses, and never more than were left before', async () => {
+describe('when a node is readmitted after a rollback, raiseForReadmission', () => {
+  it('leaves a passcode only a few guesses, and never more than it had before', async () => {
     await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10 }),
@@ -47,7 +47,7 @@ describe('when a member first touches a slot after a readmission', () => {
     );
   });
 
-  it('it changes nothing in a slot that takes no guesses or has no active registration', () => {
+  it('changes nothing for a slot with unlimited guesses, a deletion, or a registration that is not active', () => {
     for (const one of [registration(1, 0x7fff_ffff), registration(1, 10, true), registration(2)])
       expect(raiseForReadmission(7, counters(0), BARE, one)).toBeUndefined();
     expect(raiseForReadmission(0, counters(0), BARE, FIRST)).toBeUndefined();
@@ -66,7 +66,7 @@ describe("after a member has raised a slot's guess count for a readmission", () 
     expect(raiseForReadmission(8, counters(8, 8), raised.record, FIRST)?.counters.tried).toBe(15);
   });
 
-  it('it raises the count again if the token was rolled back to an earlier state, whatever the disk says', () => {
+  it('it raises the count again if the HSM token is rolled back, even though the database says that it was raised', () => {
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.counters.tried).toBe(7);
   });
 
@@ -74,7 +74,7 @@ describe("after a member has raised a slot's guess count for a readmission", () 
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.record.raised?.skipped).toBe(5);
   });
 
-  it('it also raises the count of a later registration from before the readmission’s era, which may be a replay', () => {
+  it('it also raises the count of a later registration that is not marked as made after the readmission', () => {
     expect(raiseForReadmission(7, counters(0, 0, 2), raised.record, registration(2))?.counters.tried).toBe(7);
     expect(raiseForReadmission(7, counters(0), BARE, FIRST)?.counters.tried).toBe(7);
   });
@@ -86,12 +86,12 @@ describe("after a member has raised a slot's guess count for a readmission", () 
   });
 });
 
-describe('the era of a passcode', () => {
+describe('the number of the latest readmission that a passcode’s generation encodes (its era)', () => {
   const [entry, serial] = [fc.nat(6), fc.integer({ min: 1, max: 1000 })];
   const member = (recorded: number, announced = recorded) =>
     ({ readmission: { recorded, announced } }) as Member;
 
-  it('exempts the passcode from exactly those readmissions that came before it', async () => {
+  it('exempts the passcode from losing guesses to that readmission and earlier ones, but not to later ones', async () => {
     await fc.assert(
       fc.property(entry, entry, serial, (era, readmitted, number) => {
         const generation = inEra(number, era);
@@ -106,7 +106,7 @@ describe('the era of a passcode', () => {
     );
   });
 
-  it('never decreases, leaves the serial part of the generation number unchanged, and does not apply to other slots', async () => {
+  it('never decreases, leaves the rest of the generation number unchanged, and is raised only for passcodes', async () => {
     await fc.assert(
       fc.property(entry, entry, serial, fc.constantFrom(...ALL_METHODS), (era, recorded, number, method) => {
         const next = inCurrentEra(member(recorded), { ...BARE.place, method }, inEra(number, era));
@@ -122,7 +122,7 @@ describe('the era of a passcode', () => {
     [PASSCODE, [true, true, true, true, false]],
     [RECOVERY_CODE, [true, false, false, false, false]],
   ])(
-    "gets a vote only if it is at most the member's era, so that a later readmission still applies (%#)",
+    "must not exceed the member's own latest readmission, or the registration gets no vote (%#)",
     (method, votes) => {
       const getsVote = (era: number): boolean => {
         const bench = new Bench();
@@ -137,11 +137,11 @@ describe('the era of a passcode', () => {
     },
   );
 
-  it("leaves half of all generation numbers available, whatever the fleet entry's number", () => {
+  it('is 0 for fleet entry numbers above 2047, so that generation numbers stay below 2^31', () => {
     expect([2047, 2048, 2 ** 32 - 1].map((era) => inEra(5, era))).toEqual([2047 * 2 ** 20 + 5, 5, 5]);
   });
 
-  it('is ignored in a resync’s floor on generations: only the floor’s serial part applies in other eras', () => {
+  it('is ignored when the lowest generation set by a resync (`floor`) is applied to a slot of another era', () => {
     const limited = { limits: { floor: inEra(9, 2) } } as Member;
     expect([1, inEra(1, 3)].map((voted) => votedUpTo(limited, counters(0, 0, voted)))).toEqual([
       9,
@@ -149,7 +149,7 @@ describe('the era of a passcode', () => {
     ]);
   });
 
-  it('limits a member to three guesses after a correct one, until it has announced its readmission', () => {
+  it('does not allow more than three guesses after a correct one until the member has announced that readmission', () => {
     const waits = (announced: number, attempt: number, guesses = 10) =>
       awaitsReadmission(member(2, announced), counters(5, 5), registration(inEra(1, 2), guesses), attempt);
     expect([waits(1, 8), waits(1, 9), waits(2, 9), waits(1, 9, 0x7fff_ffff)]).toEqual([

@@ -240,7 +240,7 @@ describe('a client that recovers a key', () => {
     };
   };
 
-  it("spends at most two more attempt numbers because of one member's statements", () => {
+  it('tries at most two more attempt numbers if one member keeps claiming that the number is used', () => {
     refusing((attempt) => ({ tried: attempt, cleared: attempt }));
     expect(phone.run(recover(phone.client)).kind).toBe('unfinished');
     expect(phone.sent('attempt')).toHaveLength(3);
@@ -267,7 +267,7 @@ describe('a client that recovers a key', () => {
     expect(new Set(guesses).size).toBe(1);
   });
 
-  it('shows the members proof of who counted the previous attempt number', () => {
+  it('sends the members’ signed statuses with its guess if the previous attempt number got no quorum', () => {
     bench.votes(deal, 1, new Uint8Array(33).fill(1), [a]);
     bench.votes(deal, 1, new Uint8Array(33).fill(2), [b]);
     expect(phone.run(recover(phone.client)).kind).toBe('opened');

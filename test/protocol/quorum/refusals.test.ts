@@ -34,7 +34,7 @@ const twice = (code: Code, [one, other]: readonly [number, number] = [0, 2]) => 
   [other, code] as const,
 ];
 
-test("the client's error has the code that the nodes agree on, unless that code needs proof or is the client's own", () => {
+test("the client's error has the code that the nodes agree on, or no-quorum for codes that it cannot accept on their word", () => {
   for (const code of Object.keys(codes) as Code[])
     expect(toldAfter(twice(code))).toMatch(
       new RegExp(

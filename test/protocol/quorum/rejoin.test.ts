@@ -102,13 +102,13 @@ function useVote(): bigint {
   return a.sequence;
 }
 
-describe('a member that starts', () => {
-  it('votes again when enough other members know of no vote that its token has forgotten', () => {
+describe('a member that restarts and asks its peers whether its HSM token was rolled back', () => {
+  it('rejoins if enough peers know of no vote that its token has forgotten', () => {
     const sequence = useVote();
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('rejoined');
   });
 
-  it('tells others what it remembers of a third member', () => {
+  it('passes on the latest vote that it has seen from a third member', () => {
     useVote();
     const [a, b, c] = bench.members;
     const sequence = b.seen.get(a.key.id) ?? expect.fail('nothing remembered');
@@ -119,7 +119,7 @@ describe('a member that starts', () => {
     expect(c.seen.get(a.key.id)).toBe(sequence);
   });
 
-  it('refuses an answer to an earlier hello', () => {
+  it('does not count a replayed answer to an earlier start-up message (hello)', () => {
     const sequence = useVote();
     const [a] = bench.members;
     const fields = {
@@ -136,7 +136,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence, started: 2n * EPOCH, altered: replay }).kind).toBe('undecided');
   });
 
-  it('is found to be rolled back if others have a vote of its own that its token has forgotten', () => {
+  it('detects the rollback if a peer shows it one of its own votes that its token has forgotten', () => {
     const sequence = useVote();
     const verdict = start({ found: sequence - 1n, started: 2n * EPOCH });
     expect(verdict).toMatchObject({
@@ -145,7 +145,7 @@ describe('a member that starts', () => {
     });
   });
 
-  it('is still found to be rolled back after a start at which it reached no member that knew the forgotten vote', () => {
+  it('still detects the rollback at a later start, if the first one reached no peer that knew the forgotten vote', () => {
     const sequence = useVote();
     const [, , c] = bench.members;
     c.memory.clear();
@@ -153,7 +153,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence - 1n, started: 3n * EPOCH }).kind).toBe('rolled-back');
   });
 
-  it('stays undecided while too few members answer its hello, and rejoins when it repeats the hello to enough of them', () => {
+  it('stays undecided while too few peers answer, and rejoins once enough do', () => {
     const sequence = useVote();
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [] }).kind).toBe('undecided');
     expect(start({ found: sequence, started: 2n * EPOCH, reached: [bench.members[1]] }).kind).toBe(
@@ -175,7 +175,7 @@ describe('a member that starts', () => {
     expect(sequence).toBeGreaterThan(started);
   });
 
-  it('that lost the record of a start, but no vote, continues with a higher start number without quarantine', () => {
+  it('continues with a higher start number, without quarantine, if its token forgot a start but no vote', () => {
     const sequence = useVote();
     const lost = 2n * EPOCH + 7n;
     expect(start({ found: sequence, started: lost, reached: [bench.members[1]] }).kind).toBe('undecided');
@@ -186,7 +186,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence, started: 3n * EPOCH + 1n }).kind).toBe('rejoined');
   });
 
-  it('is vouched for by members that have just started too, once they received what the others remember', () => {
+  it('can rejoin through peers that have just restarted too, once they have collected the other members’ evidence', () => {
     const sequence = useVote();
     const [, b, c] = bench.members;
     for (const member of [b, c]) [member.membership, member.merged] = ['none', false];
@@ -212,7 +212,7 @@ describe('a member whose token was rolled back by more than one start', () => {
     });
   });
 
-  it('notices it from its own store, if that was not rolled back', () => {
+  it('detects the rollback from a vote in its own database, even if no peer remembers that vote', () => {
     const sequence = useVote();
     const [a, b, c] = bench.members;
     for (const member of [b, c]) member.memory.clear();
@@ -221,10 +221,10 @@ describe('a member whose token was rolled back by more than one start', () => {
   });
 });
 
-describe("a report by other members of a member's earlier votes and starts", () => {
+describe("a peer's evidence of a member's earlier votes and starts", () => {
   const far = 0xffffn * EPOCH;
 
-  it("counts only with the member's own signature, so that a liar quarantines nobody", () => {
+  it('counts only if that member signed it, so that a lying peer cannot cause a quarantine', () => {
     const sequence = useVote();
     const [a, b] = bench.members;
     const claims = (member: BenchMember): readonly Signed[] => {
@@ -251,7 +251,7 @@ describe("a report by other members of a member's earlier votes and starts", () 
     expect(a.seen.get(a.key.id) ?? 0n).toBeLessThan(far);
   });
 
-  it('counts only in the answer to this same hello', () => {
+  it('does not count if the peer’s reply is not an answer to this start-up message (hello)', () => {
     const sequence = useVote();
     const old: HelloReply[] = [];
     const keep = (reply: HelloReply) => {
@@ -266,8 +266,8 @@ describe("a report by other members of a member's earlier votes and starts", () 
   });
 });
 
-describe('what members remember of each other', () => {
-  it('travels with every hello and answer, so that a member with an empty store has it before it vouches', () => {
+describe('the evidence that members keep of each other’s latest votes and starts', () => {
+  it('is sent in answers at start-up, so that a member with an empty database can still reveal another’s rollback', () => {
     const sequence = useVote();
     const [a, b, c] = bench.members;
     b.merged = true;
@@ -284,7 +284,7 @@ describe('what members remember of each other', () => {
     expect(start({ found: sequence - 1n, started: 2n * EPOCH, reached: [c] }).kind).toBe('rolled-back');
   });
 
-  it('keeps the first of two starts with the same epoch, which proves that the token was rolled back in between', () => {
+  it('keeps the first of two starts with the same start number, as proof of a rollback between them', () => {
     const [a, b] = bench.members;
     const sendHello = (started: bigint) =>
       b.handle({ op: 'hello', hello: helloOf(a, 0n, started), memory: [] });
@@ -308,7 +308,7 @@ describe('what members remember of each other', () => {
   });
 });
 
-it('a member whose token forgot earlier starts must start above the latest one, and keeps their latest readmission', () => {
+it('a member whose token forgot earlier starts learns the highest start number and the latest readmission from its peers', () => {
   const [a, b, c] = bench.members;
   for (const [peer, epoch, readmitted] of [
     [b, 5n, 7],

@@ -41,7 +41,7 @@ const set = (changed: object) =>
   c.counters.set(deal.registration.slot, { ...NEW_COUNTERS, voted: 1, active: 1, ...changed });
 const record = () => c.records.get(deal.registration.slot);
 
-it('a resync accepts the guess count that a readmission sets, but only for the active registration', () => {
+it('a resync of counters accepts a guess count that a readmission explains, but only for the active registration', () => {
   set({ tried: 2, cleared: 2 });
   const supported = (wanted: Target, readmitted: number) =>
     c.run(withSupport(c.member, wanted, [], readmitted)).supported.tried;
@@ -68,7 +68,7 @@ it('a resync ignores a recovery code’s guess count that no evidence supports',
   expect([tried({ tried: 4 }), tried({ active: 0, tried: 4 })]).toEqual([4, 0]);
 });
 
-it("a resync accepts a guess count one above the token's own, unless that count was itself unproven", () => {
+it("a resync accepts a guess count one above the HSM token's own, unless the token's count is itself marked UNPROVEN", () => {
   const raises = [0n, UNPROVEN].map((guess) => {
     set({ tried: 4, guess });
     return c.run(raiseSlot(target({ tried: 5 }), 0));
@@ -76,7 +76,7 @@ it("a resync accepts a guess count one above the token's own, unless that count 
   expect(raises).toEqual([true, false]);
 });
 
-it('a raised guess count is saved in the record only for a readmission, and only in its own generation', () => {
+it('raiseSlot records skipped attempt numbers only after a readmission, and only in a stored record of the same generation', () => {
   expect([c.run(raiseSlot(target({}), 0)), c.changed]).toEqual([true, false]);
   set({ voted: 2, active: 2 });
   c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 4));
@@ -94,26 +94,26 @@ it.each([
   [8, 7, 8, 0n],
   [7, 7, 6, UNPROVEN],
 ])(
-  'the token records whether %i attempt numbers were all skipped (%i skipped, %i supported)',
+  'raiseSlot marks a count of %i as skipped, unproven or neither, when %i were skipped and evidence supports %i',
   (tried, skipped, supported, guess) => {
     c.run(raiseSlot(target({ tried, skipped }, { tried: supported }), 4));
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried, guess });
   },
 );
 
-it('no attempt number counts as skipped without a readmission', () => {
+it('raiseSlot marks no attempt number as skipped if there was no readmission', () => {
   c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 0));
   expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 7, guess: 0n });
 });
 
-it('a resync caps the voted generation at one step beyond the active one, and does not mark the guess count as unproven', () => {
+it('a resync limits the voted generation to GENERATION_STEP above the active one, and does not mark the guess count UNPROVEN', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({
     voted: 40 + GENERATION_STEP,
     guess: 0n,
   });
 });
 
-it('a resynchronised guess count stays unproven until a certificate shows that same number', () => {
+it('a guess count marked UNPROVEN by a resync counts as proven once a quorum’s votes for that attempt number are stored', () => {
   c.learn({ attempt: { votes: bench.votes(deal, 1, element, [a, b]) } });
   const doubted = (tried: number, guess: bigint) =>
     isUnproven({ counters: { ...NEW_COUNTERS, active: 1, tried, guess }, record: record() } as Parameters<
@@ -122,7 +122,7 @@ it('a resynchronised guess count stays unproven until a certificate shows that s
   expect([doubted(1, UNPROVEN), doubted(2, UNPROVEN), doubted(2, 0n)]).toEqual([false, true, false]);
 });
 
-it('a resync accepts a cutoff for a member’s old votes (a fence) from that member, but not from one other member alone', () => {
+it('a resync accepts a cutoff that invalidates a member’s old votes from that member itself, but not from one other member alone', () => {
   const heads = (ofA: number[], ofB: number[]) =>
     [ofA, ofB].map((fences, i) => ({
       signer: bench.members[i]!.key.id,
@@ -135,7 +135,7 @@ it('a resync accepts a cutoff for a member’s old votes (a fence) from that mem
   expect(c.run(unsupportedFences(c.member, heads([0, 5, 0], [0, 0, 0])))).toEqual([a.key.id]);
 });
 
-it('a resync blames only reports that claim at least the disputed count, and drops a list over twice as long as the others', () => {
+it('a resync attributes a disputed count only to reports at least that high, and ignores a list over twice as long as the others', () => {
   const wanted = target({ tried: 5 });
   expect([undefined, target({ tried: 4 }), wanted].map((entry) => reaches(entry, wanted))).toEqual([
     false,
@@ -147,7 +147,7 @@ it('a resync blames only reports that claim at least the disputed count, and dro
   expect([9, 10].map((pages) => plausible(bench.fleet, lists(pages)).length)).toEqual([3, 2]);
 });
 
-it('a resync accepts a cutoff for a member’s old votes (a fence) up to the latest start of that member that it has seen', () => {
+it('a resync accepts a cutoff that invalidates a member’s old votes only up to that member’s latest known start', () => {
   const heads = [a, c].map(({ key }, i) => ({
     ...{ signer: key.id, pages: 1, floor: 0, readmitted: 0 },
     fences: [0, i === 0 ? 5 : 0, 0],

@@ -49,8 +49,8 @@ function limit(member: BenchMember, limits: Partial<Limits> = {}): void {
   Object.defineProperty(member, 'member', { value });
 }
 
-describe("merging the members' reports in a resync", () => {
-  it('accepts what two of four other members report, but not what only one reports', () => {
+describe('merging the counters that peers report to a resynchronising HSM token', () => {
+  it('accepts a value that two of four peers report, but not one that only a single peer reports', () => {
     expect(merged({ tried: 4 }, { tried: 3 }, { tried: 4 }, { tried: 0 })).toMatchObject({
       tried: 4,
       supported: { tried: 3 },
@@ -63,7 +63,7 @@ describe("merging the members' reports in a resync", () => {
     });
   });
 
-  it('takes the highest of only three reports, and compares numbers within their generation', () => {
+  it('takes the highest of only three reports, with the guess count of the latest generation', () => {
     expect(merged({ tried: 9 }, { active: 2, voted: 3, tried: 1 }, {})).toMatchObject({
       voted: 3,
       active: 2,
@@ -71,7 +71,7 @@ describe("merging the members' reports in a resync", () => {
     });
   });
 
-  it("uses a member's `floor` as its voted generation for a slot that its list omits", () => {
+  it("uses a peer's default generation (`floor`) for a slot that the peer does not list", () => {
     const listed = { floor: 0, entry: entry({ voted: 5, active: 0 }) };
     const unlisted = (floor: number) => ({ floor, entry: undefined });
     expect(mergeSlot(FIVE, NO_ID, [listed, unlisted(5), unlisted(0), unlisted(0)]).voted).toBe(5);
@@ -111,7 +111,7 @@ describe("merging the members' reports in a resync", () => {
   });
 });
 
-describe('pages', () => {
+describe('the pages of counters that a peer sends for a resync', () => {
   const [a, b, c] = new Bench().members;
   const nonce = resyncNonce(new Uint8Array(32));
   const page = (number: number, slots: readonly number[], other: object = {}, by = a) => {
@@ -136,13 +136,13 @@ describe('pages', () => {
   const asked = { from: a.key.id, nonce };
   const first = verifyPage(c.member, asked, page(0, [1, 2]), undefined);
 
-  it('are read in order', () => {
+  it('are accepted only in order', () => {
     expect(first?.entries).toEqual([1, 2].map((n) => entry({ slot: slot(n) })));
     expect(verifyPage(c.member, asked, page(1, [3]), first)?.entries).toHaveLength(1);
     expect(verifyPage(c.member, asked, page(1, [3]), undefined)).toBeUndefined();
   });
 
-  it('may be empty if there is only one page, and contain only complete entries', () => {
+  it('may be empty if there is only one, and are refused with a truncated entry or with slots that overlap the page before', () => {
     const only = (signed: ReturnType<typeof page>) => verifyPage(c.member, asked, signed, undefined)?.entries;
     expect(only(page(0, [], { pages: 1 }))).toEqual([]);
     const entries = page(0, [1]).entries.subarray(1);
@@ -167,7 +167,7 @@ describe('pages', () => {
     expect(verifyPage(c.member, asked, next, first)).toBeUndefined();
   });
 
-  it('are not made for an ordinary hello, or for the member itself', () => {
+  it('are not sent to a member that is not resynchronising, or to the sender itself', () => {
     const fields = { found: 0n, started: 2n << 32n, readmitted: 0, measurement: NO_ID };
     const hello = (own: Uint8Array) =>
       c.run(signStatement(c.member, 'node/hello', { ...fields, nonce: own }));
@@ -177,8 +177,8 @@ describe('pages', () => {
   });
 });
 
-describe('a token that has been resynchronised', () => {
-  it('votes for no generation at or below the floor that the resync set, and reports that floor in its status', () => {
+describe('a member whose HSM token has been resynchronised', () => {
+  it('refuses generations up to the limit that the resync set (`floor`), and reports that limit in its status', () => {
     const bench = new Bench();
     const [a] = bench.members;
     limit(a, { floor: 2 });
@@ -188,7 +188,7 @@ describe('a token that has been resynchronised', () => {
     accepted(a.handle(bench.register(bench.deal(3))));
   });
 
-  it('refuses a vote from before the cutoff that the resync set for its voter, even if its store remembers no start', () => {
+  it('refuses a vote from before the cutoff that the resync set for that voter', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
@@ -215,7 +215,7 @@ describe('a token that has been resynchronised', () => {
   });
 });
 
-describe('any token', () => {
+describe('any member', () => {
   it('does not reset the guess count for a correct guess at another registration of the same generation', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
@@ -242,7 +242,7 @@ describe('any token', () => {
   });
 });
 
-describe('a false resync report', () => {
+describe('a peer’s false counter report in a resync', () => {
   const U32_MAX = 2 ** 32 - 1;
   const number = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: U32_MAX }));
 
@@ -266,7 +266,7 @@ describe('a false resync report', () => {
     return member.run(raiseSlot(target, 0));
   }
 
-  it('is refused or harmless, whatever it says, also after all nodes were replaced', async () => {
+  it('is refused, or costs at most one guess, even after all nodes were resynchronised', async () => {
     const lies = fc.record({ voted: number, active: number, tried: number }, { requiredKeys: [] });
     await fc.assert(
       fc.property(lies, (lie) => {
@@ -294,7 +294,7 @@ describe('a false resync report', () => {
     );
   });
 
-  it('gains nothing by raising its count by one at each try', () => {
+  it('can raise the guess count by one only once, not again at each retry', () => {
     const bench = new Bench();
     const [a] = bench.members;
     const deal = bench.deal(1);
@@ -304,7 +304,7 @@ describe('a false resync report', () => {
     expect([raise(1), raise(2)]).toEqual([true, false]);
   });
 
-  it('is distinguished from an honest count by the signed statuses behind that count, without any certificate', () => {
+  it('differs from an honest count without a certificate in that no signed statuses support it', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
@@ -324,7 +324,7 @@ describe('a false resync report', () => {
     expect(c.counters.get(own)?.tried).toBe(0);
   });
 
-  it('raises the generation floor by one step at most, and is blamed if it alone cuts off another member’s votes', () => {
+  it('raises the generation limit by at most GENERATION_STEP, and its sender is named if it alone invalidates another member’s votes', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const head = (by: BenchMember, floor: number, fences: number[]) => ({

@@ -57,7 +57,7 @@ function succeed(attempt: number, of = deal): void {
 }
 
 describe('attempt numbers that are valid only after a correct guess', () => {
-  it('are refused unless the record shows a correct guess that covers them', () => {
+  it('are refused unless the stored record has the confirmation of a recent enough correct guess', () => {
     const { slot } = deal.registration;
     const without = recordOf(a);
     succeed(1);
@@ -93,7 +93,7 @@ describe('attempt numbers that are valid only after a correct guess', () => {
   });
 });
 
-it('a request for a registration that is not the active one is refused, and told whether it is early or late', () => {
+it('a request for an inactive registration is refused as unknown-generation if it is early, and as stale-generation if it is late', () => {
   const code = (
     counters: Counters,
     record: SlotRecord | undefined,
@@ -124,7 +124,7 @@ it('a request for a registration that is not the active one is refused, and told
   expect(code(counted({}), undefined, 1)).toMatch(/^unknown-generation: the store has no record/);
 });
 
-it('a record counts as lost if the token has a later registration, or a correct guess that the record needs for the next guess', () => {
+it('isBehindToken is true if the HSM token knows a later registration than the record, or a correct guess that the next guess needs', () => {
   succeed(1);
   const { registration } = deal;
   const lost = (counters: Partial<Counters>, proof = {}, of = registration) =>
@@ -172,7 +172,7 @@ it('a member answers no guess beyond the limit, and counts each attempt number o
   expect(mustCount(counted({ tried: far, cleared: far }), far + 1, UNLIMITED)).toBe(true);
 });
 
-it('a member without its share does not count a guess that it is asked to answer, and reports if none is left', () => {
+it('a member without its share refuses to evaluate a guess without counting it, and says `locked` if no guesses are left', () => {
   const { slot } = deal.registration;
   const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
   for (const member of [a, c]) {
@@ -191,7 +191,7 @@ it('a member without its share does not count a guess that it is asked to answer
   expect(c.changed).toBe(false);
 });
 
-it('for a recovery code, a member answers an older certificate but keeps the latest one', () => {
+it('for a recovery code, a member still evaluates an earlier guess, but keeps the votes of the latest one stored', () => {
   const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const [first, second] = [1, 2].map((attempt) => bench.guess(code, attempt, element(attempt), [a, b]));
@@ -199,7 +199,7 @@ it('for a recovery code, a member answers an older certificate but keeps the lat
   expect(recordOf(a, code).attempt).toEqual({ votes: second });
 });
 
-it('a member that votes on the basis of signed statuses stores them before it counts the guess', () => {
+it('a member that accepts an attempt number because of peers’ signed statuses stores them before it counts the guess', () => {
   bench.votes(deal, 1, element(1), [a, b]);
   const shown = bench.statuses(deal, [a, b]);
   accepted(c.handle(bench.attempt('attempt-vote', deal, 2, element(2), shown)));
@@ -224,7 +224,7 @@ it('a member accepts an activation without shares only if that generation is alr
   expect(opened(b)).toBe(false);
 });
 
-it('a member that resynchronises first asks for proofs that it may lack', () => {
+it('lacksProof is true if a member’s record is missing, or behind its peers’ counters or its own HSM token’s', () => {
   const { slot } = deal.registration;
   const lacks = (changed: object) => {
     const entry = { slot, voted: 1, active: 1, tried: 0, skipped: 0, ...changed };
@@ -316,7 +316,7 @@ it('a member that was interrupted before acknowledging an activation keeps its s
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
-it('a record whose shares were erased accepts no share, even without an acknowledgement', () => {
+it('a record whose shares were erased does not get them back from a peer, even if its activation was never acknowledged', () => {
   const { activationAck: _, ...record } = recordOf(a);
   const { activeRegistration = expect.fail('nothing is active') } = record;
   const registration = dropShares(deal.registration, bench.fleet).bytes;

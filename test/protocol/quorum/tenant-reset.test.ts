@@ -56,7 +56,7 @@ const outcome = (...requested: Parameters<typeof ask>): string => {
   return codeOf(a.handle(ask(...requested)));
 };
 
-describe("a reset order signed by two of the tenant's staff", () => {
+describe("an order to reset an account, signed by two of the tenant's staff,", () => {
   it('needs both to sign for this account and the same key, and expires at the earlier of their expiry times', () => {
     const [ann, bob] = people;
     const next = bench.deal(2);
@@ -68,7 +68,7 @@ describe("a reset order signed by two of the tenant's staff", () => {
     expect(() => outcome(next, [...sign([bob]), ...forOwner])).toThrow(refused('not-allowed'));
   });
 
-  it("has the tenant's waiting time, whatever the thief chose, and then lets the owner register", () => {
+  it("takes effect after the tenant's waiting time, not the one that a thief chose, and then lets the owner register", () => {
     expect(a.handle(ask(bench.deal(2), act))).toMatchObject({
       refused: 'cooling-off',
       evidence: { secondsLeft: 86_400 },
@@ -101,7 +101,7 @@ describe("a reset order signed by two of the tenant's staff", () => {
     expect(tried()).toEqual(['not-allowed', 'not-allowed', 'not-allowed']);
   });
 
-  it('leaves the thief without rights: their owner key neither approves nor adds anything', () => {
+  it('stops the thief’s owner key from approving a new passcode or recovery code once it is announced', () => {
     outcome(bench.deal(2), act);
     const mine = bench.deal(2, false, { by: 'thief' });
     const code = bench.deal(1, false, { by: 'thief', method: RECOVERY_CODE });
@@ -220,7 +220,7 @@ describe("a reset order signed by two of the tenant's staff", () => {
     expect(outcome(bench.deal(2), [other, one, other])).toBe('accepted');
   });
 
-  it('expires if nobody uses it within a second waiting time', () => {
+  it('expires if it is still unused after twice its waiting time', () => {
     outcome(bench.deal(2), act);
     bench.pass(2 * DAY_MS);
     expect(outcome(bench.deal(2), act)).toBe('request-expired');
@@ -253,7 +253,7 @@ describe("a reset order signed by two of the tenant's staff", () => {
   });
 
   it.each([-1, 86_401])(
-    'cannot be announced %i seconds before it expires, because it could then count twice',
+    'is refused if it has expired or is valid for longer than the waiting time (expiry in %i seconds)',
     (seconds) => {
       expect(outcome(bench.deal(2), sign(people, seconds))).toBe('request-expired');
       expect(a.changed).toBe(false);
@@ -261,7 +261,7 @@ describe("a reset order signed by two of the tenant's staff", () => {
   );
 });
 
-it('the client saves a signed order with the change that it announced, and any later command continues with both', () => {
+it('the client saves a reset order with its pending deposit, and a later command finishes the deposit without being given the order', () => {
   const phone = new Phone(bench, (generation) => bench.deal(generation));
   expect(phone.run(deposit(phone.client, { resetOrder: sign(people, -1), owner: device }))).toMatchObject({
     kind: 'refused',
@@ -274,7 +274,7 @@ it('the client saves a signed order with the change that it announced, and any l
   expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', generation: 2 });
 });
 
-describe('an act', () => {
+describe('a tenant’s order to reset an account', () => {
   it.each([
     [0, 'request-expired'],
     [1, 'cooling-off'],

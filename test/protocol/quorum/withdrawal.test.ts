@@ -68,7 +68,7 @@ const spares = files.map(({ incarnations }) => incarnations[1]!);
 const followed = (fleet: Fleet): number[] =>
   spares.flatMap(({ chain }, i) => (tryVerify(() => followChain(fleet, site, chain, verify)) ? i : []));
 
-test('the latest withdrawal certificate wins in any order of arrival, and pinning an earlier spare does not undo it', () =>
+test('the latest certificate that withdraws a spare HSM token wins in any order of arrival, and pinning an earlier spare does not undo it', () =>
   fc.assert(
     fc.property(fc.array(fc.nat(2), { minLength: 1, maxLength: 6 }), (order) => {
       const fleet = withoutSuccessors(made);
@@ -85,7 +85,7 @@ test('the latest withdrawal certificate wins in any order of arrival, and pinnin
   ));
 
 test.for(['signed', 'pinned'])(
-  'a successor token cannot be withdrawn once it is known to be active, as %s',
+  'a spare HSM token cannot be withdrawn once it is known to have taken over (evidence: %s)',
   async (how) => {
     const fleet = withoutSuccessors(made);
     if (how === 'pinned') fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
@@ -102,14 +102,14 @@ test.for(['signed', 'pinned'])(
   },
 );
 
-test("a spare's publicly known chain link does not prevent its withdrawal", () => {
+test("attaching a spare's public certificate chain to a forged statement does not prevent the spare's withdrawal", () => {
   const fleet = withoutSuccessors(made);
   const forged = { ...request, chain: spares[0]!.chain! };
   expect(() => verifyNodeStatement('node/withdrawal', forged, fleet, verify)).toThrow(/does not verify/);
   expect(mergeWithdrawals(fleet, verify, certificates)).toHaveLength(3);
 });
 
-test("a successor token's vote for a withdrawal counts even before the verifier has heard of that successor", async () => {
+test("a replacement HSM token's vote to withdraw a spare counts even if the verifier has not seen that token before", async () => {
   const voter = (await successorsOf(made, nodes[1]!, 1)).tokens[1]!;
   const fields = { ...readWithdrawal([request]), signer: nodes[1]!.id };
   const votes = [request, await voter.says('node/withdrawal', fields)];
@@ -118,7 +118,7 @@ test("a successor token's vote for a withdrawal counts even before the verifier 
   expect(mergeWithdrawals(fleet, verify, [votes])).toEqual([votes]);
 });
 
-test('a withdrawal certificate needs the site and a quorum to sign the same withdrawal, within the limit', async () => {
+test('withdrawing a spare needs matching votes from its own site and a quorum, and is allowed at most three times', async () => {
   const byBoth = (changes: object) => Promise.all([0, 1].map((node) => voteOf(node, request, changes)));
   const invalid = [
     [],
@@ -145,7 +145,7 @@ test('a member votes for only one replacement of a spare, unless that spare is l
   expect(followed(fleet)).toEqual([0]);
 });
 
-test('a device follows withdrawals of spares across restarts, and reports no fork', async () => {
+test('a device switches to each new spare after a withdrawal, remembers it across restarts, and reports no conflict', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => {
     const fleet = withoutSuccessors(made);
@@ -159,7 +159,7 @@ test('a device follows withdrawals of spares across restarts, and reports no for
   }
 });
 
-test('a succession file verifies only with its withdrawals in order', () => {
+test('the file that lists a node’s HSM tokens is refused if withdrawals of spares are missing or out of order', () => {
   const step = files[3]!.steps[0]!;
   const read = (order: number[]) => {
     const steps = [{ ...step, withdrawn: order.map((i) => step.withdrawn![i]!) }];
@@ -198,7 +198,7 @@ test('members keep the share copy for the latest spare, in whatever order copies
   );
 });
 
-test('a withdrawn spare is never trusted, however withdrawal certificates and pins alternate', () =>
+test('a withdrawn spare is never trusted, in any order of withdrawal certificates and pinned keys', () =>
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { maxLength: 4 }), (steps) => {
       const fleet = withoutSuccessors(made);
@@ -212,7 +212,7 @@ test('a withdrawn spare is never trusted, however withdrawal certificates and pi
     { numRuns: 40 },
   ));
 
-test('a device that has restarted still knows which token has taken over', async () => {
+test('a device that has restarted still knows which spare HSM token has taken over', async () => {
   const pendingStore = memoryPendingStore();
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
   await keepSpares({ fleet: withoutSuccessors(made), pendingStore }, verify, [steps[1]!.spare]);
@@ -238,7 +238,7 @@ test.for([
   [{ replacement: spares[1]!.identityKey }, /cannot be the replacement/],
   [{ identityKey: spares[3]!.identityKey }, /another spare/],
 ] as const)(
-  'a member refuses withdrawal request %#, which contradicts the first withdrawal',
+  'a member refuses a second request to withdraw a spare if it contradicts the first (case %#)',
   async ([changes, why]) => {
     const fleet = withoutSuccessors(made);
     const known = mergeWithdrawals(fleet, verify, certificates.slice(0, 1));
@@ -264,7 +264,7 @@ test("a member does not vote to withdraw its own site's spare, or a spare that i
   expect(check({ self: site.id })).toThrow(/only a ceremony/);
 });
 
-test('a running core loads only later succession files, and a withdrawn spare does not start', () => {
+test('a running core reloads its list of HSM tokens only if the file is newer, and a withdrawn spare does not start', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-withdrawal-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const config = { self: 'site', entryFile: join(folder, 'entry.json') };
@@ -311,7 +311,7 @@ test('withdrawals of spares are counted separately for each site', async () => {
   expect(mergeWithdrawals(withoutSuccessors(made), verify, [votes], certificates)).toContain(votes);
 });
 
-test('a client session does not erase a stored statement that shows a takeover', async () => {
+test('a client session does not erase another session’s stored proof that a spare has taken over', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
@@ -338,7 +338,7 @@ test('a client session stores a withdrawal certificate again if another session 
   expect(followed(last.fleet)).toEqual([3]);
 });
 
-test('a stored withdrawal vote survives a restart with an earlier pinned succession', () => {
+test('a member’s stored vote to withdraw a spare survives a restart that pins an earlier spare', () => {
   const file = memoryFile();
   const start = (pinned: number) => {
     const fleet = withoutSuccessors(made);
@@ -352,7 +352,7 @@ test('a stored withdrawal vote survives a restart with an earlier pinned success
   expect(followed(fleet)).not.toContain(1);
 });
 
-test('a stored withdrawal vote is overridden by a pin that names the spare as active', () => {
+test('a member’s stored vote to withdraw a spare is ignored once that spare is pinned as the active token', () => {
   const file = memoryFile();
   new KnownWithdrawals(withoutSuccessors(made), verify, file).accept(request);
   const fleet = withoutSuccessors(made);

@@ -21,7 +21,7 @@ test.for([
   [3, 5],
   [4, 7],
 ] as const)(
-  'the shares of %i of %i nodes give the same OPRF output that the dealer computed alone',
+  'the shares of %i of %i nodes give the same OPRF output that the registering client computed alone',
   ([t, n]) => {
     const { ecdh, sealingKeys } = nodes(n);
     const dealt = deal(t, sealingKeys, systemRandom);
@@ -64,7 +64,7 @@ test('each registration has its own OPRF key', () => {
   );
 });
 
-test('dealt keys and shares cannot be printed', () => {
+test('newly generated OPRF keys and shares cannot be printed', () => {
   const dealt = deal(2, nodes(3).sealingKeys, systemRandom);
   expect(JSON.stringify({ key: dealt.key, shares: dealt.shares })).toBe(
     '{"key":"[secret]","shares":["[secret]","[secret]","[secret]"]}',

@@ -41,15 +41,15 @@ const [byA0, byA2, byB0, byB1] = (await Promise.all([a0, a2, b0, b1].map((one) =
 const read = (signed: Signed) =>
   refusalOf(() => verifyNodeStatement('node/register-vote', signed, fleet, verify));
 
-describe('a statement signed by a successor token', () => {
-  test('counts as its member’s statement, and only once', () => {
+describe('a statement signed by an HSM token that replaced a node’s earlier one (a successor)', () => {
+  test('counts as that node’s statement, and not in addition to the earlier token’s', () => {
     const certify = (...votes: Signed[]) =>
       verifyCertificate('node/register-vote', votes, subject, fleet, verify);
     expect(certify(byA2, byB1).map(({ signer }) => signer)).toEqual([nodes[0]!.id, nodes[1]!.id]);
     expect(() => certify(byA2, byA0)).toThrow(refused('not-certified', 'twice'));
   });
 
-  test('is refused without its chain, or with any byte of the chain changed', () => {
+  test('is refused without its certificate chain, or with any byte of the chain changed', () => {
     const { chain, ...bare } = byA2;
     expect(read(bare)).toBe('not-signed');
     for (let at = 0; at < chain!.length; at += 7) {
@@ -69,7 +69,7 @@ describe('a statement signed by a successor token', () => {
     expect(read({ bytes, signature: await b1.sign(bytes), chain: b1.chain! })).toBe('not-signed');
   });
 
-  test('must have a commit sequence of its own incarnation, so an old token cannot overtake its successor', async () => {
+  test('must have a commit sequence number in its own token’s range, so that an old token cannot appear newer', async () => {
     expect(read(await voteOf(a0, a1.sequence))).toBe('not-signed');
     expect(read(await voteOf(a1, a2.sequence))).toBe('not-signed');
     expect(read(await voteOf(a2, a1.sequence))).toBe('not-signed');
@@ -90,7 +90,7 @@ describe('a statement signed by a successor token', () => {
     expect(packStatement(byA0)).toEqual(concatBytes(byA0.signature, byA0.bytes));
   });
 
-  test('voids the answer to a hello if a server strips its chain', () => {
+  test('invalidates the start-up answer that carries it if a server strips its chain', () => {
     const [nonce, { chain: _, ...bare }] = [helloNonce(new Uint8Array(32)), byA2];
     expect(answerNonce(nonce, [bare])).not.toEqual(answerNonce(nonce, [byA2]));
   });
@@ -103,7 +103,7 @@ test('a statement that any other kind of key signed is refused if it carries a s
   expect(() => check({ ...byA0, chain: a1.chain! })).toThrow(refused('malformed', 'no chain'));
 });
 
-describe('a succession', () => {
+describe('the signed list of a node’s successive HSM tokens (succession)', () => {
   const { succession } = a!;
   const [first, second] = succession.steps;
 
@@ -137,7 +137,7 @@ describe('a succession', () => {
     expect((await certify(a2)).incarnations).toHaveLength(4);
   });
 
-  test('cannot grow beyond the highest incarnation that fits into a chain', async () => {
+  test('cannot grow beyond INCARNATION_MAX tokens', async () => {
     const full = { ...succession, incarnations: [{ ...a2, incarnation: INCARNATION_MAX }] };
     await expect(certifySpare(full, { sign: a2.sign, sealing: 'x963' }, {} as never)).rejects.toEqual(
       refused('not-allowed', 'new fleet'),
@@ -148,7 +148,7 @@ describe('a succession', () => {
 describe('among the signed statements about spares', () => {
   const [ofA0, ofA1, ofB0] = [a0.spare!.signed, a1.spare!.signed, b0.spare!.signed];
 
-  test('the highest incarnation wins, and a token cannot claim a higher one', async () => {
+  test('the one from the node’s latest HSM token wins, and an earlier token cannot claim to be later', async () => {
     const { signed: _, ...fields } = a0.spare!;
     const claim = await a0.says('node/spare', { ...fields, incarnation: 5 });
     const spares = mergeSpares(fleet, verify, [ofA0, claim, ofA1, ofA0, byA2, ofB0]);

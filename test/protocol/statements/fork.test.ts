@@ -95,7 +95,7 @@ test('a false successor chain no longer decides which token is active once pinne
   expect(fleet.successors.inForce(member.id)).toBe(0);
 });
 
-test("a spare's key is trusted from the statement that names it, before the spare has signed anything", () => {
+test("once a statement names a spare's key, statements about conflicting spares are ignored", () => {
   const fleet = withoutSuccessors(made);
   const known = mergeSpares(fleet, verify, [real[0]!.spare!.signed]);
   expect(

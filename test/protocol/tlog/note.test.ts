@@ -58,7 +58,7 @@ describe('vkeys', () => {
     expect(isSignedBy(parseNote(specification.note), vkey)).toBe(true);
   });
 
-  test('for two uses of one key have two ids', () => {
+  test('of one public key have different key ids for log signatures and cosignatures', () => {
     const { key, keyId } = parseVkey(specification.vkey);
     expect(makeVkey('example.com/foo', COSIGNATURE_KEY, key).keyId).not.toBe(keyId);
   });
@@ -113,7 +113,7 @@ describe('notes', () => {
     expect(isSignedBy(read, other.vkey)).toBe(false);
   });
 
-  test('are signed by the named key, or not at all', async () => {
+  test('cannot be signed with a key other than the named one, or with a cosigner’s key', async () => {
     await expect(signNote(text, mine.vkey, other.sign)).rejects.toMatchObject({ code: 'not-signed' });
     await expect(signNote(text, cosignatureKey('example.org/w').vkey, mine.sign)).rejects.toMatchObject({
       code: 'malformed',

@@ -30,7 +30,7 @@ const { entry: first } = await world.publish();
 const seenAt = (sequence: number, digest: Id, rest = {}) =>
   ({ sequence, digest, origin: 'log', size: sequence, root: digest, roots: '', ...rest }) as Seen;
 
-test('bundles are ordered by entry, then by the first differing rank field, and a conflicting entry is never newer', async () => {
+test('isNewer orders bundles by entry number, then by their other rank fields, and never prefers a conflicting entry', async () => {
   const small = fc.nat(2);
   const rank = fc.record({ sequence: small, entry: small.map(id), marks: fc.tuple(small, small, small) });
   const order = ({ sequence, marks }: Rank) => [sequence, ...marks].join('');
@@ -54,7 +54,7 @@ test('findSplit detects two conflicting views of the log, at any positions in th
     expect(new Set(findSplit(views.toSpliced(at, 0, rival)))).toEqual(new Set([rival, views[1]]));
 });
 
-test('a fleet entry must be the one seen before, its direct successor, or a later one', () => {
+test('checkNotOlder refuses a fleet entry that is older than the one seen before, conflicts with it, or does not follow it', () => {
   const entry = { ...first, sequence: 5, digest: id(5), previous: id(4) };
   for (const seen of [undefined, seenAt(5, id(5)), seenAt(4, id(4)), seenAt(3, id(9))])
     expect(checkNotOlder(entry, seen).value).toBe(true);
@@ -63,7 +63,7 @@ test('a fleet entry must be the one seen before, its direct successor, or a late
   expect(() => checkNotOlder(entry, seenAt(4, id(9)))).toThrow(/does not follow/);
 });
 
-test('an entry is valid from its first millisecond until before its last', () => {
+test('a fleet entry is valid from validFrom up to, but not including, validUntil', () => {
   for (const now of [first.validFrom, first.validUntil - 1])
     expect(checkValidNow(first, now).value).toBe(true);
   expect(() => checkValidNow(first, first.validFrom - 1)).toThrow(/not valid yet/);
@@ -77,7 +77,7 @@ test.each(['retiring', 'retired'] as const)('a %s fleet allows recoveries, but n
   expect(() => checkFleet(entry, { kind: 'register', fleet }, undefined, false)).toThrow(/no registrations/);
 });
 
-test('the oldest required cosignature decides freshness, and the latest may be an hour ahead', () => {
+test('checkFreshness refuses a cosignature that is too old or over an hour in the future, and a proof of a superseded entry', () => {
   const check = (offsetsMs: number[], newer = 0) =>
     checkFreshness(
       { checkpoint: { size: 1 }, newer } as Included,
@@ -101,7 +101,7 @@ test('only an active fleet needs a quorum of signing nodes', async () => {
   expect(() => checkNodeSignatures(short, verify)).toThrow(/fewer nodes/);
 });
 
-test('an absent node must be described as before, and must have signed an entry of this log', () => {
+test('an absent node must have the same description as in the entry that it last signed, and that entry must be in the log', () => {
   const absent = (fleet: ReturnType<typeof goodFleet>, signed: Id) =>
     world.entry({ fleets: [without(fleet, signed, 1)] });
   const moved = goodFleet();
@@ -136,7 +136,7 @@ test("a recovery with an older bundle does not roll back the device's trust stat
   expect(verifyBundle(old.line, later.options({ verify, seen })).trusted).toBe(false);
 });
 
-test('a required check that fails or is skipped makes a bundle untrusted, and a bug is thrown instead', () => {
+test('a required check that fails or is skipped makes a bundle untrusted, and an unexpected exception is rethrown', () => {
   for (const isNeeded of [true, false]) {
     const [failing, skipping] = [new Checklist(() => isNeeded), new Checklist(() => isNeeded)];
     failing.check('roots', [], () => failCheck('no', {}));

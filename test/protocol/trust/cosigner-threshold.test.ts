@@ -167,7 +167,7 @@ async function servingMajority(world: World, clock = () => NOW_MS) {
 }
 
 test.each([[[0]], [[0, 13, 13]]])(
-  'a node refuses a bundle whose cosignatures would become too old for registrations sooner than its current ones (ages: %j)',
+  'a node refuses a bundle whose cosignatures would expire for registrations sooner than those it serves (ages: %j)',
   async (ages) => {
     const world = worldOf(3);
     const node = await servingMajority(world);
@@ -198,7 +198,7 @@ test.each([0, 1, 2, 5, '3', 2.5])(
   },
 );
 
-test('the cosigner threshold is outside the JSON member that released clients parse strictly', () => {
+test('the cosigner threshold adds one top-level field to the root, and changes nothing that released clients parse', () => {
   const signedOf = (hasThreshold: boolean) => JSON.parse(worldOf(3, hasThreshold).roots[0]!).signed;
   const { holdfast_cosigner_threshold: threshold, ...rest } = signedOf(true);
   expect([threshold, canonicalize(rest)]).toEqual([2, canonicalize(signedOf(false))]);
@@ -210,7 +210,7 @@ test.each([
   [true, [], 'bad', /Too few cosigners/],
   [false, [0], 'good', /any one of its 3 cosigners.*different logs/],
 ])(
-  'an audit says what the root allows: threshold %s, cosignatures %j',
+  'an audit reports how many cosigners the root requires (threshold set: %s, cosignature ages: %j)',
   async (hasThreshold, ages, outcome, message) => {
     const world = worldOf(3, hasThreshold);
     await world.publish();

@@ -62,7 +62,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
 }
 
 describe('a root that requires TPM custody', () => {
-  test('admits a fleet with no residual access', async () => {
+  test('accepts a fleet in which only TPMs keep the HSM PINs', async () => {
     expect(await judge({ policy: { custody: 'tpm' } })).toEqual({
       ...{ register: [], recover: [] },
       audit: expect.stringMatching(/^good: .*TPMs keep all PINs/),
@@ -89,7 +89,7 @@ describe('a root that requires TPM custody', () => {
     },
   );
 
-  test('admits no fleet that it does not name', async () => {
+  test('refuses a fleet that it does not list', async () => {
     const world = new World();
     world.rotate({ custody: [goodFleet(3, 21).id] });
     await world.publish();
@@ -109,7 +109,7 @@ test('a profile that requires TPM custody blocks registrations even if the root 
   });
 });
 
-test('verify reports a token whose next image would be announced in another log', async () => {
+test('verify reports a node whose next system image would be announced in another transparency log', async () => {
   expect((await judge({ held: [{ witness: NO_ID }] })).audit).toMatch(
     /^noted.*node-1 by an image in another/,
   );

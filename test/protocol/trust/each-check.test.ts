@@ -132,7 +132,7 @@ describe('an entry with two fleets', () => {
       expect(checkReadmitted(second({ readmitted }), previous)?.message).toMatch(/readmission/);
   });
 
-  test('may add tokens to a node that signs, and may drop or change none', () => {
+  test('may append replacement HSM tokens for a node that signs it, but may not drop or change earlier ones', () => {
     const having = (tokens: number[], more = {}) => second({ successions: [{ node, tokens }], ...more });
     const absent = { absent: [{ node, signed: id(1) }] };
     for (const next of [having([1]), having([1, 2]), having([1], absent)])

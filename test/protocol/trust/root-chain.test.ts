@@ -59,7 +59,7 @@ describe('a rotation of the roots', () => {
   const newRelease = { threshold: 1, keys: [noteKey('release-4.example.org').vkey.text] };
   const second = signedBy({ version: 2, release: newRelease }, [...operatorRoots, ...witnessRoots]);
 
-  test('by both sides is followed', () => {
+  test('that both the operator and the witness signed is accepted', () => {
     expect(openRoots({ pinned, chain: [second] })).toMatchObject({ version: 2, release: { threshold: 1 } });
   });
 

@@ -172,7 +172,7 @@ describe('a client that saw the log before', () => {
     expectRefused(check(world, second, { seen, consistency: [] }), 'log-forward');
   });
 
-  test('starts afresh if the roots name another log', async () => {
+  test('discards its saved view of the log if a rotation of the roots names another log', async () => {
     const world = await published();
     const { seenAfter: seen } = requireTrusted(check(world, (await world.bundle()).line));
     const moved = noteKey('log.witness.example/second');

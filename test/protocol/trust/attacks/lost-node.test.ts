@@ -13,7 +13,7 @@ import { requireTrusted } from '../../../../src/protocol/trust/verdict.ts';
 import { goodFleet, honestNode, NAMESPACE, NOW_MS, signAsNode, World, without } from '../world.ts';
 import { check, expectRefused, namesOf, published, recover } from './verdicts.ts';
 
-describe('a lost node', () => {
+describe('a node that is lost and cannot sign a new fleet entry', () => {
   /** What takes the place of the third node's signature. */
   const third = (sign: (fleet: EntryFleet, node: EntryNode) => Uint8Array | undefined) => ({
     nodes: (...[node, fleet, entry]: Parameters<typeof honestNode>) =>
@@ -82,7 +82,7 @@ describe('a lost node', () => {
     }
   });
 
-  test('that the entry does not state as absent is reported missing, whatever it signed before', async () => {
+  test('makes the entry invalid unless the entry lists it as absent, even with its earlier signature', async () => {
     const world = await published();
     await world.publish({}, kept(world.leaves[0]!.entry));
     expectRefused(check(world, (await world.bundle()).line), 'nodes');
