@@ -48,7 +48,7 @@ function asking(served: Record<Id, string>, weigh: (text: string) => Code | unde
   };
 }
 
-it('a node takes the bundle of one peer when another cannot be reached', async () => {
+it('a node fetches the signed fleet entry (bundle) from one peer when another cannot be reached', async () => {
   const { weighed, traces, turns } = asking({ [b]: 'new' }, () => undefined);
   await turns(2);
   expect(weighed[0]).toBe('new');

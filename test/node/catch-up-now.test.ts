@@ -4,7 +4,7 @@ import type { Loop } from '../../src/node/core/tasks/loop.ts';
 import type { Turn } from '../../src/node/core/tasks/tasks.ts';
 import { PeerCatchUp } from '../../src/node/server/replication/catch-up-now.ts';
 
-test('a catch-up request made during a running round waits for the next round', async () => {
+test('a caller that asks to catch up during a running round waits until the next round has ended', async () => {
   const { signal } = new AbortController();
   let runTurn!: Turn;
   const start = (turn: Turn) => {

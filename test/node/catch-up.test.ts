@@ -109,7 +109,7 @@ function reading(
 const changesFrom = (after: number, count: number) =>
   Array.from({ length: count }, (_, i) => ({ cursor: after + i + 1, slot: slotOf(after + i + 1), proof }));
 
-describe('the feed of a lying node', () => {
+describe('a lying peer’s change feed', () => {
   const endless = (after: number) => ({
     changes: changesFrom(after, 100),
     next: after + 100,
@@ -121,7 +121,7 @@ describe('the feed of a lying node', () => {
     return pauses;
   };
 
-  test('is read more and more slowly if it brings nothing valid, with one log line a minute for each cause', async () => {
+  test('is polled with growing delays if it has nothing valid, with one log line a minute for each cause', async () => {
     const { turn, traces, later } = reading(endless, () => 'not-certified');
     expect(await pausesOf(turn)).toEqual([2, 4, 8, 16, 32, 64, 64, 64].map((times) => times * INTERVAL_MS));
     expect(traces).toHaveLength(1);
@@ -131,20 +131,20 @@ describe('the feed of a lying node', () => {
     expect(traces[1]).toMatchObject({ more: 799 });
   });
 
-  test('is not read faster just because every page has a known record', async () => {
+  test('is still polled with growing delays if every page has one known record among invalid ones', async () => {
     const { turn } = reading(endless, (slot) =>
       Number.parseInt(slot.slice(-8), 16) % 100 === 1 ? 'known' : 'not-certified',
     );
     expect(await pausesOf(turn)).toEqual([2, 4, 8, 16, 32, 64, 64, 64].map((times) => times * INTERVAL_MS));
   });
 
-  test('is read at a bounded pace if it brings only what is known', async () => {
+  test('is read with a pause between pages if it has only known records', async () => {
     const { turn, traces } = reading(endless, () => 'known');
     expect(Math.min(...(await pausesOf(turn)))).toBeGreaterThanOrEqual(250);
     expect(traces).toEqual([]);
   });
 
-  test('is not read without a pause when it claims each time that its disk was rolled back', async () => {
+  test('is read with growing pauses if the peer claims each time that its disk was rolled back', async () => {
     await store.keepCursor(peer, 50);
     const { turn } = reading(
       () => ({ changes: [], next: 0, head: 0 }),
@@ -156,7 +156,7 @@ describe('the feed of a lying node', () => {
   });
 });
 
-test('a feed page counts as read only after the node has applied it, because healing relies on that', async () => {
+test('a page of a peer’s change feed counts as read only after the node has applied it', async () => {
   const seen: (number | undefined)[] = [];
   const feed = (after: number) => ({ changes: changesFrom(after, after === 0 ? 3 : 0), next: 3, head: 3 });
   const { turn, behind } = reading(feed, () => void seen.push(behind()));
@@ -165,7 +165,7 @@ test('a feed page counts as read only after the node has applied it, because hea
   expect(behind()).toBe(0);
 });
 
-test('a node reads a long, valid feed page by page up to its head', async () => {
+test('a node reads a peer’s long, valid change feed page by page to its end', async () => {
   const total = 250;
   const feed = (after: number) => {
     const changes = changesFrom(after, Math.min(100, total - after));
@@ -179,7 +179,7 @@ test('a node reads a long, valid feed page by page up to its head', async () => 
   expect([await store.cursor(peer), behind()]).toEqual([total, 0]);
 });
 
-describe('a node that meets a busy slot in a feed', () => {
+describe('a node that finds a change for a busy slot in a peer’s feed', () => {
   test('defers that slot, continues reading, keeps its cursor before the slot, and applies it when it is free', async () => {
     let busy = true;
     const feed = (after: number) => {
@@ -202,7 +202,7 @@ describe('a node that meets a busy slot in a feed', () => {
     expect(behind()).toBe(0);
   });
 
-  test('keeps its cursor before the first change of that slot that it has not learnt', async () => {
+  test('keeps its cursor before the first change to that slot that it has not applied', async () => {
     const feed = (after: number) => ({
       changes: [{ cursor: after + 5, slot: slotOf(7), proof }],
       next: after + 5,
@@ -232,19 +232,19 @@ test('a node polls an idle feed less often, and at the usual rate again after a 
   }
 });
 
-describe('a node that heals', () => {
+describe('a node that rebuilds its database from its peers (healing)', () => {
   const long = (after: number): ChangePage => ({
     changes: changesFrom(after, 100),
     next: after + 100,
     head: 1000,
   });
 
-  test('hardly pauses at known records, or at a page that rows without a proof have shortened', async () => {
+  test('pauses under 50 ms after a page of known records, even if the page is not full', async () => {
     const short = (after: number) => ({ ...long(after), changes: changesFrom(after, 99) });
     expect(await reading(short, () => 'known', { isUrgent: () => true }).turn()).toBeLessThan(50);
   });
 
-  test('starts the feed of its empty store above the cursors that its peers have saved', async () => {
+  test('numbers its own change feed from above the cursors that its peers have saved', async () => {
     for (const first of [5000, 9000]) {
       const { slot, record } = anyRecord();
       store.beginFeedAt(first);
@@ -281,7 +281,7 @@ describe('a node that heals', () => {
   });
 });
 
-test("a page that another peer's feed has delivered is not fetched again, however long the token takes to apply it", async () => {
+test("a page that another peer's feed has delivered is not fetched again while it is still being applied", async () => {
   const [backlog, token] = [{} as CatchUpOptions['backlog'], Promise.withResolvers<undefined>()];
   const summary = { attempt: 0, confirmed: 0, acks: false, rest: new Uint8Array(16) };
   const page = { changes: changesFrom(0, 100), next: 100, head: 1000 };
@@ -337,7 +337,7 @@ test.each([
 );
 
 test.each(['token-full', 'timeout'] as const)(
-  'a record for which there was no space is read again at the next start, after %s',
+  'a record that did not fit into the HSM token is read again at the next start (first error: %s)',
   async (first) => {
     const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
     const answers: Code[] = [first];
@@ -367,7 +367,7 @@ test('a node defers only a limited number of busy slots, and then reads the page
   expect(await store.cursor(peer)).toBe(0);
 });
 
-test("healing does not finish without a record that was refused earlier because the token's counters were damaged", async () => {
+test('rebuilding the database does not finish while a record is still refused with token-unsuitable', async () => {
   const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
   const teach = (slot: Id) => (slot === slotOf(2) ? 'token-unsuitable' : undefined);
   await reading(feed, teach).turn();

@@ -76,7 +76,7 @@ describe('a client that asks for the status of an account', () => {
 describe('somebody with a login', () => {
   const stranger = () => ({ ...deal.registration.core.place, account: accountId('bench', 'issuer', 'eve') });
 
-  it('cannot make the nodes verify what belongs to another account', async () => {
+  it('cannot send an activation or a confirmation for another account', async () => {
     const votes = node.bench.guess(deal, 1, node.element(), node.others);
     const ask = node.bench.confirm(deal, 1, votes);
     if (ask.op !== 'confirm') expect.fail('not a confirmation');

@@ -115,14 +115,14 @@ async function opensWithout(node: number, ...names: string[]): Promise<void> {
   at.join(node);
 }
 
-test('a fleet without spares stores no share copies, and counts shares as before', async () => {
+test('a fleet without spare HSM tokens stores no share copies, and its share count lists no spares', async () => {
   const early = await deposit('early');
   await counted({ slots: [0, 0, 0, 1] });
   expect(await copiesAt(2, early)).toBeUndefined();
   expect(await at.service(2).shares()).not.toHaveProperty('spares');
 });
 
-test('a core copies its existing shares for a new spare, which is up to date once a peer has the copies', async () => {
+test('a node copies its existing shares for a new spare HSM token, which counts as up to date once a peer has the copies', async () => {
   at.cut(0);
   await makeSpare(0);
   await vi.waitFor(async () => expect(await copiesAt(0, people['early']!)).toHaveLength(1), WAIT);
@@ -132,7 +132,7 @@ test('a core copies its existing shares for a new spare, which is up to date onc
   await counted({ spares: [{ incarnation: 0, hasSpare: true, lacking: 0 }, none, none] });
 });
 
-test('a drill with the records of another node passes at the spare only', async () => {
+test('share copies exported from a peer decrypt with the site’s own spare HSM token, and not with another site’s', async () => {
   const names = new Map([[at.idOf(0), 'node-0']]);
   const page = {
     type: 'application/json',
@@ -177,7 +177,7 @@ test('a drill with the records of another node passes at the spare only', async 
   await expect(drill(spare, header, share)).rejects.toMatchObject({ code: 'malformed' });
 });
 
-test('a successor gets the shares of its predecessor, and those deposited while the site was down', async () => {
+test('a spare that takes over gets the old HSM token’s shares, and those deposited while the site was down', async () => {
   await destroy(0);
   await deposit('meanwhile');
   await counted({ slots: [0, 0, 2, 0], spares: [{ lacking: 0 }, {}, {}] });
@@ -186,14 +186,14 @@ test('a successor gets the shares of its predecessor, and those deposited while 
   await opensWithout(1, 'early', 'meanwhile');
 });
 
-test("a successor without a spare uses the depositor's share copy to vote for a deposit", async () => {
+test('a spare that has taken over can vote for a new deposit by using the share copy that the client made', async () => {
   at.cut(1);
   await deposit('late');
   at.join(1);
   await counted({ slots: [0, 0, 0, 3] });
 });
 
-test('shares pass on to the next successor, and two successors alone can recover all keys', {
+test('shares survive a second replacement of an HSM token, and two replacement tokens alone can recover all keys', {
   tags: 'long',
 }, async () => {
   for (const node of [0, 1]) await makeSpare(node);
@@ -210,7 +210,7 @@ test('shares pass on to the next successor, and two successors alone can recover
   expect(recipients.sort()).toEqual([1, 1, 2]);
 });
 
-test('a successor that learnt a registration without its share copy decrypts the share when the copy arrives', {
+test('a replacement HSM token that got a registration without its share copy decrypts the share when the copy arrives', {
   tags: 'long',
 }, async () => {
   const { slot } = people['early']!;
@@ -248,7 +248,7 @@ test('share copies are removed when their generation is replaced, and when the s
   expect([await copiesAt(2, early), await copiesAt(2, locked)]).toEqual([undefined, undefined]);
 });
 
-test('a successor that takes over without share copies reports its predecessor’s shares as lost', async () => {
+test('a spare that takes over without share copies reports the old HSM token’s shares as lost', async () => {
   const lost = async (node: number) => (await at.service(node).health()).lostShares;
   // Without node 1, the certificate has the vote of node 2.
   at.cut(1);
@@ -291,7 +291,7 @@ async function reportsAfter(last: number | undefined, restored?: Restored): Prom
   return reported;
 }
 
-test('a record that the token has counters for but the server hides counts as a missing share', async () => {
+test('a slot that has counters in the HSM token but no record in the database is reported as a missing share', async () => {
   expect(await reportsAfter(undefined)).toEqual([Object.keys(people).length]);
 });
 
@@ -300,7 +300,7 @@ test('a resynchronisation after a readmission or a restore leaves the number of 
   expect(await reportsAfter(undefined, { entry: 2, snapshot: NO_ID, tokens: [] })).toEqual([LACKING_UNKNOWN]);
 });
 
-test('a successor that is readmitted with an empty store does not report that no share is missing', async () => {
+test('a replacement HSM token that is readmitted with an empty database reports its missing shares as unknown, not as zero', async () => {
   for (const node of [0, 1, 2]) await destroy(node);
   lacking.clear();
   at.readmit(2, [1, 2], [0]);

@@ -14,7 +14,7 @@ it.each([
   [59, 'note'],
   [60, undefined],
 ])(
-  "a node saves a signed order's elapsed waiting time until it expires, so that a restart does not reset it: day %i",
+  "the elapsed waiting time of a tenant's reset order is saved after a restart, unless the order has expired: day %i",
   (days, what) => {
     const waited = { passedMs: days * DAY_MS, noted: { ...now, run: 'before' } };
     const record = { ...anyRecord().record, pendingReset: { digest: anyId(), waited } };
@@ -29,7 +29,7 @@ it.each([
   [59, 1, false],
   [60, 1, true],
 ])(
-  'a deleted slot keeps its history for the longest wait, and until its announcements expire: day %i, %i announced',
+  'a deleted slot keeps its event history for the longest waiting time, and until its announced changes expire: day %i, %i announced',
   (days, announced, isForgotten) => {
     const { registration } = new Bench().deal(1, true);
     const waited = { passedMs: days * DAY_MS, noted: now };
@@ -44,7 +44,7 @@ it.each([
   },
 );
 
-it('a deleted slot keeps its history while the node has voted for a request that it lists', () => {
+it('a deleted slot keeps its event history if the node has voted for a change that the history lists', () => {
   const bench = new Bench();
   const { registration } = bench.deal(1, true);
   const [registerVote] = bench.certify(bench.deal(1)).votes;

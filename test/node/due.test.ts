@@ -41,7 +41,7 @@ it('the background task locks a slot without guesses left, tells the others, and
   expect(await turn()).toBe(how.intervalMs);
 });
 
-it('a node that has a lock certificate signs the lock again after a restart, for members that missed it', async () => {
+it('a node that has a lock certificate signs a new lock statement after a restart', async () => {
   await turn();
   const lock = { op: 'lock', place: deal.registration.core.place } as const;
   const before = await node.member.ask(lock);
@@ -51,7 +51,7 @@ it('a node that has a lock certificate signs the lock again after a restart, for
   expect(after).not.toEqual(before);
 });
 
-it('the background task postpones a lock whose certificate it cannot get now, and retries in time', async () => {
+it('the background task postpones a lock while its peers are overloaded, and retries after RETRY_MS', async () => {
   for (const other of node.others) other.handle = () => refuse('overloaded', 'not now');
   expect(await turn()).toBe(RETRY_MS);
   expect(node.traces).toEqual(['lock-postponed']);

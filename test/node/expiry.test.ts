@@ -98,7 +98,7 @@ it('a restart with a clock that was set back does not revive an expired announce
   expect(await send()).toBe('cooling-off');
 });
 
-it('a vote never expires, and the feed does not say that it has', async () => {
+it('an announced change that has got its vote never expires, and the event feed does not mark it as expired', async () => {
   const { bench, send, line } = await account();
   await send();
   bench.pass(WAIT_MS);
@@ -154,7 +154,7 @@ async function announcedInDeletedSlot() {
   return { ...made, code };
 }
 
-it('a deleted slot shows an announcement for as long as it can take effect', async () => {
+it('a deleted slot lists an announced change in its events for as long as the change can take effect', async () => {
   const { code, send, line, run } = await announcedInDeletedSlot();
   await run(9);
   expect(await line(code)).toMatchObject({ change: 'replacement' });
@@ -162,7 +162,7 @@ it('a deleted slot shows an announcement for as long as it can take effect', asy
   expect([await line(code), await send(code)]).toEqual([undefined, 'cooling-off']);
 });
 
-it('a deleted slot shows a request for as long as its vote can be used', async () => {
+it('a deleted slot keeps listing an announced change once the node has voted for it', async () => {
   const { code, send, line, run } = await announcedInDeletedSlot();
   await run(4);
   expect(await send(code)).toBe('accepted');
@@ -170,7 +170,7 @@ it('a deleted slot shows a request for as long as its vote can be used', async (
   expect(await line(code)).toMatchObject({ change: 'replacement' });
 });
 
-it('an announcement whose history an earlier release has forgotten gets no vote, and is announced again', async () => {
+it('an announced change whose event history was dropped by an earlier release gets no vote, and is announced again', async () => {
   const { node, bench, code, send, line } = await announcedInDeletedSlot();
   bench.pass(WAIT_MS);
   const { slot } = code.registration;

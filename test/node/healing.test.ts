@@ -19,7 +19,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('a node with a new token needs no healing, and one with a used token but an empty store is refused', async () => {
+test('a node starts with an empty database if its HSM token is new, but refuses to if the token has been used', async () => {
   expect(await healing({ slots: 0, quarantined: false }, tables, true)).toBeUndefined();
   await expect(healing(counts, tables, false)).rejects.toMatchObject({
     code: 'configuration',
@@ -27,7 +27,7 @@ test('a node with a new token needs no healing, and one with a used token but an
   });
 });
 
-test('a node that is told to heal, by the option or the file, keeps healing across restarts until it is done', async () => {
+test('a node told to rebuild its database, by the heal option or the `healing` file, continues across restarts until it is done', async () => {
   const mark = join(folder, 'healing');
   const first = await healing(counts, tables, true);
   const again = await healing(counts, tables, false);

@@ -24,7 +24,7 @@ describe('a node', () => {
     });
   });
 
-  test('uses the newest fleet entry that it knows to decide what it may run, even one that came over the air', () => {
+  test('takes the permitted code from the newest fleet entry, whether that is configured or was received later', () => {
     const entry = (sequence: number, ...digests: Id[]) =>
       ({ sequence, ...permitted(...digests) }) as unknown as FleetEntry;
     const configured = entry(2, old);
@@ -39,7 +39,7 @@ describe('a node', () => {
     expect(code.permitted).toEqual([old, next]);
   });
 
-  test('runs any code if the entry names none, and reports zeros if no launcher measured it', () => {
+  test('runs any code if the entry names none, and reports an all-zero code digest if it was started without the launcher', () => {
     expect(started({ HOLDFAST_MEASUREMENT: next }, permitted())).toEqual({
       measurement: next,
       permitted: [],

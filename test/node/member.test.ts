@@ -39,7 +39,7 @@ it('a node counts only one of two simultaneous guesses with the same attempt num
   expect(await countersOf()).toMatchObject({ tried: 1 });
 });
 
-it('a node whose token is far behind counts no new guess, and still finishes an activation', async () => {
+it('a node whose HSM token has a long queue refuses a new guess as overloaded, but still finishes an activation', async () => {
   Object.assign(node.body.token, { waitMs: 3000 });
   expect(codeOf(await vote(1))).toBe('overloaded');
   expect(await countersOf()).toMatchObject({ tried: 0 });
@@ -97,7 +97,7 @@ it("a token with only reserved space left refuses new accounts, but accepts new 
   expect(await node.member.learn({ activeRegistration: node.bench.activateEverywhere(stranger) })).toBe(true);
 });
 
-it('a node locks all slots of the account while it decides about one of them or about a cancellation', async () => {
+it('a node holds the locks of all of an account’s slots while it handles a registration or a cancellation', async () => {
   const code = { ...deal.registration.core.place, method: RECOVERY_CODE };
   const next = node.bench.deal(2);
   const waits = async (work: () => Promise<unknown>) => {
@@ -116,7 +116,7 @@ it('a node locks all slots of the account while it decides about one of them or 
 describe('before it signs a lock statement, a node', () => {
   const lock = () => node.member.ask({ op: 'lock', place: deal.registration.core.place });
 
-  it('asks the others for what they know, unless guesses are left', async () => {
+  it('fetches the slot’s state from its peers, unless guesses are left', async () => {
     expect(codeOf(await lock())).toBe('attempt-out-of-range');
     expect(node.proofsAsked).toBe(0);
     for (const attempt of [1, 2, 3]) await guess(attempt);
@@ -134,8 +134,8 @@ describe('before it signs a lock statement, a node', () => {
   });
 });
 
-describe('a node that receives a proof', () => {
-  it('reports it as new once, and never when it ignores it', async () => {
+describe('a node that receives a slot’s signed state from a peer', () => {
+  it('returns true from learn the first time, and false for a repeated or outdated state', async () => {
     const votes = node.bench.guess(deal, 1, node.element(), node.others);
     expect(await node.member.learn({ attempt: { votes } })).toBe(true);
     expect(await node.member.learn({ attempt: { votes } })).toBe(false);
@@ -146,10 +146,10 @@ describe('a node that receives a proof', () => {
   });
 });
 
-describe('a node whose token lost its counters', () => {
+describe('a node whose HSM token lost its counters', () => {
   const thiefs = () => node.member.ask(node.bench.register(node.bench.deal(2, false, { by: 'thief' })));
 
-  it('answers again for the accounts of its store, and makes a thief wait', async () => {
+  it('still answers guesses for the accounts in its database, and makes an unapproved change wait', async () => {
     node.loseCounters();
     expect(codeOf(await thiefs())).toBe('cooling-off');
     const element = node.element();
@@ -159,7 +159,7 @@ describe('a node whose token lost its counters', () => {
     );
   });
 
-  it('restores the wrong and correct guesses that its store proves, and no forged ones', async () => {
+  it('restores the counts of wrong and correct guesses from the signed votes in its database, but not from forged ones', async () => {
     const certified = [1, 2, 3].map((attempt) =>
       node.bench.guess(deal, attempt, node.element(), node.others),
     );
@@ -187,7 +187,7 @@ describe('a node whose token lost its counters', () => {
 });
 
 describe('a node', () => {
-  it('does not believe a registration on its disk without proof, and tells nobody of it', async () => {
+  it('neither uses nor passes on a stored registration that lacks a quorum’s votes', async () => {
     const { slot } = deal.registration;
     const record = (await node.store.load(slot)) ?? expect.fail('no record');
     await node.store.save(slot, {

@@ -130,7 +130,7 @@ test('a fast invalid answer does not cut off a slow, honest one', async () => {
   }
 });
 
-test('a node that learns of a guess records the commit sequences of its voters', async () => {
+test('a node that learns of a guess from a peer records each voter’s commit sequence number', async () => {
   const eli = await Person.of(fleet, 'eli');
   await eli.deposit('135790', secret);
   fleet.cut(2);
@@ -150,7 +150,7 @@ test('a node that learns of a guess records the commit sequences of its voters',
   fleet.join(2);
 });
 
-test('a cancellation does not count at a node that has voted already', async () => {
+test('a node that has already voted for a change is not among those that confirm its cancellation', async () => {
   const [flo, thief] = [await Person.of(fleet, 'flo'), await Person.of(fleet, 'flo')];
   await flo.deposit('135790', secret);
   expect(await thief.deposit('000000', another)).toMatchObject({ kind: 'waiting' });
@@ -202,7 +202,7 @@ test('a coordinator that leaves out a sealed share does not make the client give
 const announcedAt = async (node: number, person: Person) =>
   ((await fleet.store(node).load(person.slot))?.announcements ?? []).map(({ digest }) => digest);
 
-test('a coordinator that calls every generation stale does not make the client announce again and again', async () => {
+test('a coordinator that falsely reports stale-generation does not make the client announce a change more than once', async () => {
   const hex = await Person.of(fleet, 'hex');
   await hex.deposit('135790', secret);
   const { clients } = fleet.service(0);
@@ -258,7 +258,7 @@ test('a client asks another node when a coordinator drops the confirmation of a 
   drop.mockRestore();
 });
 
-test("a finished deposit that a lost node has not received does not block the person's other operations", async () => {
+test("a deposit that an unreachable node has missed does not block the person's next deposit or recovery", async () => {
   const person = await Person.of(fleet, 'lost-node');
   fleet.cut(2);
   try {

@@ -282,7 +282,7 @@ describe('a node whose PIN custodians hold', () => {
     expect(node.output).not.toContain('waiting for custodians');
   });
 
-  test('says at /ready what it waits for, and keeps the PIN through mistakes that show only later', async () => {
+  test('says at /ready what it waits for, and does not ask the custodians again after later configuration errors', async () => {
     const page = (path: string) => fetch(new URL(path, member.metrics));
     const says = (text: RegExp) => async () => text.test(await (await page('/ready')).text());
     const tokens = join(member.folder, 'tokens');

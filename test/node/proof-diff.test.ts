@@ -33,7 +33,7 @@ const confirmed = (attempt: number): Confirmed => {
   return ask.op === 'confirm' ? ask.confirmed : expect.fail('not a confirmation');
 };
 
-it('a node skips a proof by its summary only if the proof has nothing new, as with the proof of an earlier guess', () => {
+it('summaryCovers lets a node skip a peer’s copy of a slot only if that copy has nothing new', () => {
   const [a, b] = bench.members;
   const [first, { activeRegistration = expect.fail('nothing is active') }] = [confirmed(1), known];
   const second = { ...known, attempt: { votes: bench.guess(deal, 2, element(2), [a, b]) } };
@@ -59,15 +59,15 @@ it('a node skips a proof by its summary only if the proof has nothing new, as wi
   expect(summaryCovers(summaryOf({ ...second, confirmation: confirmed(2) }), summaryOf(known))).toBe(true);
 });
 
-describe('a node treats as new information', () => {
-  it('nothing that it knows', () => {
+describe('given a peer’s copy of a slot, newParts returns', () => {
+  it('nothing if the node already has all of it', () => {
     expect(
       newParts({ ...known, confirmation: confirmed(1) }, { ...known, confirmation: confirmed(1) }),
     ).toBeUndefined();
     expect(newParts({}, {})).toBeUndefined();
   });
 
-  it('a registration, and shares that its own copy lacks, but not a copy without them', () => {
+  it('a registration or shares that the node lacks, but not the same registration without its shares', () => {
     const { activeRegistration } = known;
     if (activeRegistration === undefined) expect.fail('nothing stands');
     const bare = { ...activeRegistration, registration: dropShares(deal.registration, bench.fleet).bytes };
@@ -76,7 +76,7 @@ describe('a node treats as new information', () => {
     expect(newParts({ activeRegistration }, { activeRegistration: bare })).toBeUndefined();
   });
 
-  it('a share that it lacks, also from a sender that has no more shares than it', () => {
+  it('a share that the node lacks, even if the peer has no more shares than the node', () => {
     const { activeRegistration = expect.fail('nothing stands') } = known;
     const only = (position: number) => ({
       activeRegistration: {
@@ -87,7 +87,7 @@ describe('a node treats as new information', () => {
     expect(newParts(only(1), only(0))).toEqual(only(0));
   });
 
-  it('the lock of a later registration, if it knows the lock of an earlier one', () => {
+  it('the lock of a later registration, if the node has the lock of an earlier one', () => {
     const [a, b] = bench.members;
     const lockOf = (of: Deal, attempts: readonly number[]) => {
       for (const attempt of attempts) bench.guess(of, attempt, element(attempt), [a, b]);
@@ -99,7 +99,7 @@ describe('a node treats as new information', () => {
     expect(newParts(earlier, { activeRegistration, lock: lockOf(next, [1, 2, 3]) })).toHaveProperty('lock');
   });
 
-  it('a lock after a later correct guess, if it knows a lock of the same registration', () => {
+  it('a lock that follows a later correct guess, if the node has an earlier lock of the same registration', () => {
     const [a, b] = bench.members;
     for (const attempt of [2, 3]) bench.guess(deal, attempt, element(attempt), [a, b]);
     const lock = [a, b].map((one) =>
@@ -125,7 +125,7 @@ describe('a node treats as new information', () => {
     expect(newParts({ attempt: first }, { attempt: second })).toBeUndefined();
   });
 
-  it("a quorum's acknowledgement of a correct guess, if it only knows the guess", () => {
+  it("a quorum's acknowledgement of a correct guess, if the node has only the guess", () => {
     const [a, b] = bench.members;
     const confirmation = confirmed(1);
     const acks = [a, b].map((member) => accepted(member.handle({ op: 'confirm', confirmed: confirmation })));
@@ -134,13 +134,13 @@ describe('a node treats as new information', () => {
     expect(newParts(acknowledged, { confirmation })).toBeUndefined();
   });
 
-  it('cancellations that it does not know yet', () => {
+  it('only the cancellations that the node lacks', () => {
     const [one, two] = [bench.cancelling(bench.deal(2), deal), bench.cancelling(bench.deal(3), deal)];
     expect(newParts({ cancels: [one] }, { cancels: [one, two] })).toEqual({ cancels: [two] });
   });
 });
 
-it("a node locks every slot that a proof mentions while it applies the proof, including the cancelling method's", () => {
+it("slotsOf lists every slot that a peer's update mentions, including that of the recovery method that signed a cancellation", () => {
   const { slot } = deal.registration;
   const code = bench.deal(2, false, { method: RECOVERY_CODE });
   const slotOf = (activeRegistration: NonNullable<Proof['activeRegistration']>) =>
@@ -152,7 +152,7 @@ it("a node locks every slot that a proof mentions while it applies the proof, in
   ]);
 });
 
-it("a proof's summary depends on which share copies it has, and not on their order", async () => {
+it("the summary of a slot's state depends on which share copies it has, and not on their order", async () => {
   const copies = [anySigned(), anySigned(), anySigned()];
   const property = fc.property(fc.shuffledSubarray(copies), fc.shuffledSubarray(copies), (own, theirs) => {
     const areSame = own.length === theirs.length && own.every((one) => theirs.includes(one));

@@ -104,7 +104,7 @@ afterEach(async () => {
   await store.close();
 });
 
-describe('a bundle', () => {
+describe('a signed fleet entry with its log proof (bundle)', () => {
   test('is served unchanged once the node accepted it, even after a restart', async () => {
     expect((await ask('GET', '/v1/bundle')).json.error.code).toBe('not-found');
     const { line, digest } = await world.bundle();
@@ -224,13 +224,13 @@ describe('a bundle', () => {
     expect((await open()).served?.text).toBe(line);
   });
 
-  test('is accepted under later roots, with the chain that leads to them', async () => {
+  test('is accepted after a rotation of the trust root, if it includes the chain of roots', async () => {
     world.rotate({ expires: '2029-01-01T00:00:00Z' });
     const { line } = await world.bundle();
     expect(await offer(line)).toBe(true);
   });
 
-  test('is refused under roots that a rotation replaced, even after a restart, and so are entries', async () => {
+  test('is refused under a trust root that a rotation replaced, as is an entry to sign, even after a restart', async () => {
     const [stolen] = world.release.slice(0, 1);
     const second = cosignatureKey('witness.example', 'second');
     world.rotate({
@@ -382,7 +382,7 @@ describe('a node that is asked to sign an entry', () => {
     expect(await refusal(await make())).toMatchObject({ code, message: expect.stringMatching(words) });
   });
 
-  test('signs one without a lost node if it repeats what the entry before said of that node', async () => {
+  test('signs an entry that lists another node as absent only if that node’s description is unchanged', async () => {
     const { digest } = first.entry;
     const lost = (at: number, change: object = {}) =>
       changed((fleet) => {
@@ -412,14 +412,14 @@ describe('a node that is asked to sign an entry', () => {
     expect(await refusal(await lost(2))).toMatchObject({ code: 'untrue-entry' });
   });
 
-  test('does not sign one from before the entry that it serves', async () => {
+  test('does not sign an entry older than the one that it serves', async () => {
     const older = first.text;
     await world.publish();
     await offer((await world.bundle()).line);
     expect(await refusal(older)).toMatchObject({ code: 'superseded' });
   });
 
-  test('refuses a body that is not as documented', async () => {
+  test('refuses a malformed or oversized request body', async () => {
     for (const body of ['{}', '[]', '{"entry":1,"roots":[]}', '{"entry":"x","roots":[],"more":1}'])
       expect((await ask('POST', '/v1/entry', body)).json.error.code).toBe('malformed');
     expect(
@@ -452,7 +452,7 @@ describe('a node that reports which code it runs', () => {
     expect((await read()).entry).toBe(next.entry.digest);
   });
 
-  test('takes a nonce, and nothing else', async () => {
+  test('refuses a query with a missing or malformed nonce, or with other parameters', async () => {
     for (const query of ['', '?nonce=', '?nonce=5a', `?nonce=${NONCE.toUpperCase()}`, `?nonce=${NONCE}&x=1`])
       expect([query, (await live(query)).status]).toEqual([query, 400]);
   });

@@ -79,7 +79,7 @@ test('a surviving node that restarts does not vote until it is readmitted, and t
   expect(await bob.recover('000002')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
 
-test('after a readmission, a new account has all its guesses, also at a node that never stopped voting', async () => {
+test('after nodes are readmitted, a new account has all ten guesses, even at a node that never stopped voting', async () => {
   await loseThirdRestartFirst();
   fleet.readmit(5, [0, 1], [2]);
   await becomes(0, 'voting');
@@ -92,7 +92,7 @@ test('after a readmission, a new account has all its guesses, also at a node tha
   expect(await eve.recover('000001')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
 
-test('no node votes again until every node that is not listed as absent has reported what it remembers', async () => {
+test('a readmitted node does not vote until it has heard from every node that is not listed as absent', async () => {
   await stop(2);
   await stop(0);
   fleet.readmit(6, [0, 1], [2]);
@@ -111,7 +111,7 @@ test('a readmission does not affect a node that the fleet entry does not name', 
   expect(await membership(0)).toBe('starting');
 });
 
-test('each entry lifts a quarantine once, and a token that is rolled back again is detected again', async () => {
+test('each readmission entry ends a quarantine only once, so a second rollback of the HSM token is detected again', async () => {
   const ida = await Person.of(fleet, 'ida');
   await ida.deposit('135790', secret);
   await stop(0);
@@ -143,7 +143,7 @@ test('each entry lifts a quarantine once, and a token that is rolled back again 
   await becomes(0, 'voting');
 });
 
-test('a node whose host withholds the readmission entry allows only three guesses at a new passcode, until it has announced the readmission', async () => {
+test('a node that is not shown the readmission entry allows only three guesses at a new passcode, until it has told its peers of that entry', async () => {
   let isWithheld = true;
   const readmission = () => (isWithheld ? undefined : { entry: 10, self: true, othersAbsent: 0 });
   await stop(0);

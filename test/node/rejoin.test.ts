@@ -85,7 +85,7 @@ const voted = () => {
   remembered('node/attempt-vote', { ...about, sequence: EARLIER });
 };
 
-it('a node that starts votes when enough others vouch for it, and does not vouch for others before that', async () => {
+it('a starting node votes, and vouches for other nodes, only after enough peers have answered its rollback check', async () => {
   const join = cutSecond();
   expect(await turn()).toBe(INTERVAL_MS);
   expect([node.driver.membership, node.driver.merged]).toEqual(['none', false]);
@@ -94,7 +94,7 @@ it('a node that starts votes when enough others vouch for it, and does not vouch
   expect([node.driver.membership, node.driver.merged]).toEqual(['full', true]);
 });
 
-it('a node that starts stores its start durably before it tells anybody, once for each start', async () => {
+it('a starting node syncs its start to disk once, before it contacts any peer', async () => {
   const [first] = node.others;
   const ask = first.handle.bind(first);
   const seen: number[] = [];
@@ -109,13 +109,13 @@ it('a node that starts stores its start durably before it tells anybody, once fo
   expect(seen).toEqual([1, 1]);
 });
 
-it('a node that starts stores durably that the others vouched for it, before it votes', async () => {
+it('a starting node syncs the result of its rollback check to disk before it votes', async () => {
   await turn();
   expect({ synced, membershipThen }).toEqual({ synced: 2, membershipThen: 'none' });
   expect(node.driver.membership).toBe('full');
 });
 
-it('a node that starts is quarantined permanently when the others show a vote that its token does not know', async () => {
+it('a starting node stays quarantined once peers show a vote that its HSM token has forgotten', async () => {
   voted();
   await turn();
   expect(node.body.token.counters.quarantined).toBe(true);
@@ -126,7 +126,7 @@ it('a node that starts is quarantined permanently when the others show a vote th
 });
 
 describe('a readmission by the operator', () => {
-  it('lets the node vote again without the absent nodes, but not without others', async () => {
+  it('lets the node vote again without hearing from nodes listed as absent, but not without the others', async () => {
     cutSecond();
     act = { entry: 4, self: true, othersAbsent: 0 };
     await turn();
@@ -145,7 +145,7 @@ describe('a readmission by the operator', () => {
     expect(node.driver.membership).toBe('none');
   });
 
-  it('lets the node move to a higher start number than the others have seen, even in a later process', async () => {
+  it('lets the node move to a start number above the highest that its peers have seen', async () => {
     cutSecond();
     act = { entry: 4, self: true, othersAbsent: 1 };
     expect(await turn()).toBe(0);
@@ -181,7 +181,7 @@ describe('a readmission by the operator', () => {
   });
 });
 
-describe('a hostile server', () => {
+describe('a compromised server process', () => {
   const answering = (
     change: (answers: Awaited<ReturnType<ServerPort['greet']>>, hello: Signed) => unknown,
   ) => {
@@ -228,7 +228,7 @@ describe('a hostile server', () => {
   });
 });
 
-it('a node ignores answers to its hello whose signature does not cover the peer’s list of remembered statements', async () => {
+it('a starting node ignores a peer’s answer whose signature does not cover the evidence sent with it', async () => {
   node.server.greet = async (hello) =>
     node.others.map(({ key }) => {
       const { fleet, signer: subject, nonce } = decodeMessage('node/hello', hello.bytes);

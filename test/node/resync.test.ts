@@ -30,7 +30,7 @@ async function resync(node: number): Promise<void> {
   await fleet.start(node, { resync: true });
 }
 
-test('a resynchronising token adopts the voted generations from a list of several pages, and a lower bound for slots without a record', async () => {
+test('a resynchronising HSM token takes each slot’s voted generation from a list of several pages, and a lower bound for unlisted slots', async () => {
   const slots = Array.from({ length: PAGE_ENTRIES + 5 }, newSlot).sort();
   const place = { tenant: 'tenant', account: accountId('test', 'issuer', 'many'), method: PASSCODE };
   const vote = (slot: Id, voted: number) => fleet.token(0).counters.commit(slot, { ...NEW_COUNTERS, voted });
@@ -53,7 +53,7 @@ test('a resynchronising token adopts the voted generations from a list of severa
   await votes(2);
 });
 
-test('after a resync, every node stores the same cutoff (fence) for the resynchronised token’s earlier votes', async () => {
+test('after a resync, every node stores the same cutoff that invalidates that HSM token’s earlier votes', async () => {
   await resync(2);
   await votes(2);
   const epoch = epochOf(fleet.token(2).counters.sequence);

@@ -24,7 +24,7 @@ const membership = (node: number, expected: string) =>
   vi.waitFor(async () => expect((await fleet.service(node).health()).membership).toBe(expected), soon);
 const opened = { kind: 'opened', opened: { secret } };
 
-test('a store that was lost or rolled back is healed by the others, and gives no extra guess', async () => {
+test('a lost or rolled-back database is rebuilt from the other nodes, and gives no extra guess', async () => {
   const ada = await Person.of(fleet, expect.getState().currentTestName ?? '');
   await ada.deposit('135790', secret);
   for (const _ of [1, 2, 3]) await ada.recover('000000');
@@ -66,7 +66,7 @@ test('a node that starts alone does not vote until it has heard from the others'
   expect(await ada.recover('135790')).toMatchObject(opened);
 });
 
-test('a node is not quarantined for repeating its hello after the answers were lost', async () => {
+test('a starting node is not quarantined for repeating its rollback check after the answers were lost', async () => {
   await fleet.stop(2);
   fleet.loseAnswersTo(2);
   await fleet.start(2);
@@ -79,7 +79,7 @@ test('a node is not quarantined for repeating its hello after the answers were l
   await membership(2, 'voting');
 });
 
-test('a whole fleet may start at once', async () => {
+test('all nodes vote again, and a key is recovered, after the whole fleet restarts at once', async () => {
   const ada = await Person.of(fleet, expect.getState().currentTestName ?? '');
   await ada.deposit('135790', secret);
   await Promise.all([0, 1, 2].map((node) => fleet.stop(node)));
@@ -107,7 +107,7 @@ test("after all nodes lost their stores, the owner's new deposit is announced, a
 
 // Nothing can notice this loss (docs/spec/protocol.md, "What is proven, and what is not"). The start is the only
 // trace.
-test('two of three tokens that are rolled back together restart their counts, and their nodes say that a start was lost', async () => {
+test('rolling back two of three HSM tokens together resets the guess count, and both nodes report a lost start', async () => {
   const eve = await Person.of(fleet, expect.getState().currentTestName ?? '');
   await eve.deposit('135790', secret);
   const nodes = [0, 1, 2];

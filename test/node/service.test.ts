@@ -130,7 +130,7 @@ test('the last guess, if it is right, is confirmed before a lock', async () => {
   expect(await fay.recover('135790')).toMatchObject(opened);
 });
 
-test('a node that was unavailable catches up with what it missed, and heals its share without the client', async () => {
+test('a node that was unavailable catches up with what it missed, and gets its share back without the client', async () => {
   const gil = await Person.of(fleet, 'gil');
   fleet.cut(2);
   expect(await gil.deposit('135790', secret)).toMatchObject({ kind: 'deposited', acknowledged: 2 });
@@ -245,7 +245,7 @@ test('invariant 1: a node counts only one of many simultaneous guesses with the 
   expect(await fleet.token(1).counters.read(max.slot)).toMatchObject({ tried: 1 });
 });
 
-test('a guess with the element -G counts nothing if it is refused, and is answered correctly if it counts', async () => {
+test('a guess with the negated generator (-G) is not counted if its proof is invalid, and is answered correctly if it is valid', async () => {
   const neg = await Person.of(fleet, 'negative');
   await neg.deposit('135790', secret);
   const nodes = [0, 1, 2];

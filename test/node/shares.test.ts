@@ -67,7 +67,7 @@ function expected(inventories: readonly (readonly Holding[])[]) {
   return { slots, ...gone };
 }
 
-describe('share inventories', () => {
+describe('the nodes’ lists of the shares that they hold (inventories)', () => {
   test('contain every slot once, with its latest generation, whatever the size of the pages', async () => {
     await fc.assert(
       fc.property(
@@ -146,7 +146,7 @@ test('a spare counts as complete only if another node has a share copy of the ac
     }
 });
 
-test('the metrics report no spare as up to date unless the last share count confirmed it', async () => {
+test('the metrics report a spare as up to date only if the latest share count confirmed it', async () => {
   const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
   const copied: Holding[] = [{ slot: idOf(9), generation: 1, share: 'held', copies: [1, 1, 1] }];
   let answering = [0, 1, 2];
@@ -163,7 +163,7 @@ test('the metrics report no spare as up to date unless the last share count conf
   expect(await registry.metrics()).not.toContain('holdfast_spare{node="0"}');
 });
 
-test('a spare needs no copy of a share that its site cannot get back', async () => {
+test('a spare is not reported as lacking a share that its own site cannot recover either', async () => {
   const sites = [{ node: idOf(0), incarnation: 0, hasSpare: true }];
   const held: Holding = { slot: idOf(9), generation: 1, share: 'held' };
   const unopened: Holding = { ...held, share: 'missing' };
@@ -177,7 +177,7 @@ test('a spare needs no copy of a share that its site cannot get back', async () 
   expect(await lackingWith(behind, behind, held)).toBe(1);
 });
 
-test('a spare needs no copy of a deletion that only one node has learnt', async () => {
+test('a spare is not reported as lacking a share because one node has a later deletion', async () => {
   const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
   const copied: Holding = { slot: idOf(9), generation: 1, share: 'held', copies: [1, 1, 1] };
   const deleted: Holding = { slot: idOf(9), generation: 2, share: 'deleted' };
@@ -198,7 +198,7 @@ describe('the inventories of three nodes', () => {
   });
   afterAll(() => fleet.close());
 
-  test('show what was lost with a node, and that it healed', async () => {
+  test('count the shares of an unreachable node as missing, and as present again once it has caught up', async () => {
     const secret = new Uint8Array(randomBytes(32));
     const ada = await Person.of(fleet, 'ada');
     await ada.deposit('135790', secret);
@@ -218,7 +218,7 @@ describe('the inventories of three nodes', () => {
     expect(await fleet.service(1).shares()).toMatchObject({ slots: [0, 0, 0, 1], deleted: 1 });
   });
 
-  test('show that a spare lacks a share without a copy, also if the record of its site is behind', async () => {
+  test('show that a spare lacks a share that was never copied, even if its site’s record is outdated', async () => {
     const secret = new Uint8Array(32).fill(2);
     const ida = await Person.of(fleet, 'ida');
     const nodes = [0, 1, 2];

@@ -31,7 +31,7 @@ describe('the TLS key', () => {
     concatBytes(utf8(`${' '.repeat(64)}TLS 1.3, ${side} CertificateVerify\0`), new Uint8Array(hashBytes));
   const keyExchange = concatBytes(new Uint8Array(64), Uint8Array.of(3, 0, 29, 32), new Uint8Array(32));
 
-  it('signs handshakes of TLS 1.3, and those of TLS 1.2 only if clients see it', () => {
+  it('signs TLS 1.3 handshakes, and TLS 1.2 ones only if it is the key that clients see', () => {
     for (const bytes of [verifyOf('server', 32), verifyOf('client', 48)]) requireHandshake(bytes, false);
     requireHandshake(keyExchange, true);
     expect(() => requireHandshake(keyExchange, false)).toThrow('only handshakes');

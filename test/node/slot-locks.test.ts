@@ -21,7 +21,7 @@ function held() {
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe("a slot's lock", () => {
-  test('makes a second state machine wait for the first, and does not delay another slot', async () => {
+  test('makes a second operation on that slot wait for the first, and does not delay another slot', async () => {
     const locks = new SlotLocks();
     const [first, second, other] = [held(), held(), held()];
     const all = [locks.hold([a], first.work), locks.hold([a], second.work), locks.hold([b], other.work)];
@@ -42,7 +42,7 @@ describe("a slot's lock", () => {
     expect(await locks.hold([a], async () => 'free')).toBe('free');
   });
 
-  test('does not deadlock when two state machines want the same two slots in opposite order', async () => {
+  test('does not deadlock when two operations want the same two slots in opposite order', async () => {
     const locks = new SlotLocks();
     const turns: number[] = [];
     void locks.hold([a, b], async () => turns.push(1));
@@ -53,7 +53,7 @@ describe("a slot's lock", () => {
     await locks.free();
   });
 
-  test('refuses a flood of state machines, and leaves nothing locked', async () => {
+  test('refuses operations as overloaded when too many wait, and leaves nothing locked', async () => {
     const locks = new SlotLocks();
     const first = held();
     const outcomes = [

@@ -100,16 +100,16 @@ test('a node opens one HSM session for each of its tokenSessions, and one each f
   expect(refused.output).toContain('refused to open more sessions (a node needs `tokenSessions` plus two)');
 });
 
-describe('a core in TPM custody never runs with unguarded counters', () => {
+describe('a core whose PIN a TPM keeps refuses to start without rollback protection for its counters', () => {
   const environment = { HOLDFAST_ANCHOR: join(folder, 'no-agent') };
 
-  test('if its agent does not answer', async () => {
+  test('if the appliance’s agent does not answer', async () => {
     const node = changed(() => ({}), { environment });
     expect(await node.end()).toBeGreaterThan(0);
     expect(node.output).toContain('no-agent');
   });
 
-  test('if its caller has not loaded the appliance', async () => {
+  test('if HOLDFAST_ANCHOR names an agent, but startCore is called without the appliance’s code', async () => {
     vi.stubEnv('HOLDFAST_ANCHOR', environment.HOLDFAST_ANCHOR);
     onTestFinished(() => void vi.unstubAllEnvs());
     const starting = startCore(readConfig(first.config), AbortSignal.abort(), { heal: false });

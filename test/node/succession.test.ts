@@ -51,7 +51,7 @@ describe('a core', () => {
     writeFileSync(join(folder, successionFileName(name)), text);
   };
 
-  test('loads its first spare while it runs, but never the spare of a later token', () => {
+  test('loads the statement of its own spare HSM token while it runs, but not that of a later token’s spare', () => {
     const own = start('running', two.identityKey);
     expect([own.self, own.successor, own.refresh()]).toEqual([two.id, undefined, undefined]);
     install('running', 2);
@@ -59,7 +59,7 @@ describe('a core', () => {
     expect(own.spare()?.spareSealingKey).toEqual(second.sealingKey);
   });
 
-  test('on a successor token is the same member, and has no spare until its own token certifies one', () => {
+  test('keeps its node id on a replacement HSM token, and has no spare until that token certifies one', () => {
     install('replaced', 1);
     const own = start('replaced', second.identityKey);
     expect([own.self, own.successor?.chain, own.spare()]).toEqual([two.id, second.chain, undefined]);
@@ -69,7 +69,7 @@ describe('a core', () => {
     expect(own.spare()).toEqual(second.spare);
   });
 
-  test('refuses a succession file that is damaged, or does not name its token', () => {
+  test('refuses a file of its successive HSM tokens that is damaged, or does not name the current token', () => {
     install('other', 1);
     expect(() => start('other', third.identityKey)).toThrow(refused('configuration', 'names no token'));
     writeFileSync(join(folder, successionFileName('other')), '{');
@@ -120,12 +120,12 @@ describe('peers', () => {
     return { peers, identified };
   }
 
-  test('accept successors at both ends, and know which member calls', async () => {
+  test('connect if both use replacement HSM tokens, and identify the calling node', async () => {
     const { identified } = await link(await credentialsFor(ofOne.tokens[2]!), await credentialsFor(third));
     expect(await identified()).toMatchObject({ peer: two.id });
   });
 
-  test('refuse a successor with an incomplete chain, and the successor of another member', async () => {
+  test('refuse a replacement HSM token whose certificate chain is incomplete, or that belongs to another node', async () => {
     const short = await credentialsFor({ ...third, certificates: third.certificates.slice(0, 1) });
     await expect((await link(await credentialsOf(one), short)).identified()).rejects.toThrow();
     await expect(
@@ -133,7 +133,7 @@ describe('peers', () => {
     ).rejects.toThrow();
   });
 
-  test('never mistake a node for another member whose chain it sends along', async () => {
+  test('refuse a caller that also sends another node’s certificate chain', async () => {
     const certificates = [...ofOne.tokens[1]!.certificates, ...second.certificates];
     const { identified } = await link(
       await credentialsOf(one),

@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(() => at?.close());
 
-test('a core votes on a withdrawal only once it has heard from the other nodes since its start', async () => {
+test('a core votes to withdraw a spare HSM token only after it has heard from the other nodes since its start', async () => {
   const file = withdrawalsFile(join(at.state.folder, 'withdrawals'), expect.unreachable);
   const withdrawals = new KnownWithdrawals(at.fleet, fastVerify(), file);
   at.partsOf = async () => ({ withdrawals, tokenClass: 'device' });
@@ -45,7 +45,7 @@ test('a core votes on a withdrawal only once it has heard from the other nodes s
 });
 
 // The cores of one process share what they know of withdrawals.
-test('a core with an earlier succession file copies nothing for its withdrawn spare', async () => {
+test('a core makes no share copies for its withdrawn spare, even if its succession file still names that spare', async () => {
   spared.copying.add(0).add(1);
   const copiersOf = async ({ slot }: Person) =>
     copiesIn((await at.store(0).load(slot))?.copies).map(({ node }) => node);
@@ -57,7 +57,7 @@ test('a core with an earlier succession file copies nothing for its withdrawn sp
   expect(await copiersOf(people[0]!)).toEqual([at.idOf(1)]);
 });
 
-test('a withdrawal stops the copying of shares to the spare, even in the middle of a page', async () => {
+test('withdrawing a spare stops the copying of shares to it, even in the middle of a page', async () => {
   const [self, keys] = [at.idOf(2), spared.tokens[2]![1]!];
   const spare = { signer: self, incarnation: 0, spareSealingKey: keys.sealingKey, withdrawals: 0 };
   const parts = { fleet: at.fleet, self, store: at.store(0), spare: () => spare, logEvent: () => undefined };

@@ -106,7 +106,7 @@ const event = fc.oneof(
   },
 );
 
-test('a host with a stored PIN restarts unattended exactly when the model predicts it', async () => {
+test('a host with a stored PIN asks for custodians only if the PIN was lost or changed, or two logins were left unfinished', async () => {
   const steps = fc.array(fc.tuple(event, fc.boolean(), faults), { minLength: 25, maxLength: 30 });
   await fc.assert(
     fc.property(steps, async (life) => {
@@ -165,7 +165,7 @@ test.each(['pin', 'core/stored-pin.key'])('custodians repair a damaged %s', asyn
   expect(await host.start(false)).toMatchObject({ asked: false });
 });
 
-test("a stopped core resets the PIN store's status to pending, so the next core's custodians see no stale success", async () => {
+test("stopping the core resets the PIN store's status to pending", async () => {
   const host = new Host();
   await host.start(true);
   host.stop();
@@ -180,7 +180,7 @@ function saveTo(store: PinStore): Promise<void> {
 }
 
 test.each([true, false])(
-  'an unreadable PIN store is overwritten unless it may be shared: %s',
+  'an unreadable PIN store is overwritten only if it cannot be shared (mayBeShared: %s)',
   async (mayBeShared) => {
     const write = vi.fn();
     const read = () => Promise.reject(new Error('unreadable'));

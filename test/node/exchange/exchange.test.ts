@@ -67,7 +67,7 @@ async function signIn(name: string) {
   return { key, login: await finishSignIn(provider, key, pending, await visit(to, name)) };
 }
 
-test('through the exchange, nodes accept logins from a provider that cannot bind them to a device, even after the exchange restarts', async () => {
+test('the token exchange lets nodes accept logins from a provider that cannot bind them to a device, even after it restarts', async () => {
   const { key, login } = await signIn('alice');
   await exchange.close();
   exchange = await startExchange(readConfig(file));
@@ -88,7 +88,7 @@ test('a stolen refresh token gives no access token for another key', async () =>
   expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
 });
 
-test("a refresh token never goes to another provider, also one that an earlier release sealed without the provider's name", async () => {
+test('the token exchange never relays a refresh token to another login provider, even one that an earlier release issued', async () => {
   const { key, login } = await signIn('dave');
   const sealing = await keysIn(join(folder, 'data'));
   const { refresh, jkt } = await sealing.open(login.refresh ?? '');

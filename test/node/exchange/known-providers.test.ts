@@ -54,7 +54,7 @@ test('the exchange refuses to start if signAs.subjectFrom is removed after it wa
   );
 });
 
-test("a provider that signs under its own issuer name needs no confirmation, and the other name's provider is remembered", async () => {
+test('the exchange accepts a new provider under its own issuer name without confirmation, and remembers who used the old name', async () => {
   const { start } = newExchange();
   await start(A, { issuer: NAME });
   await start(B);
@@ -75,7 +75,7 @@ test("the exchange starts on an earlier release's folder, even an unwritable one
   await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
 });
 
-test('new keys do not make the exchange forget its provider, and a damaged record stops it', async () => {
+test('the exchange remembers its login provider after its keys are deleted, and refuses to start with a damaged providers.json', async () => {
   const { start, dataDir } = newExchange();
   await start(A, { issuer: NAME });
   rmSync(join(dataDir, 'keys.json'));

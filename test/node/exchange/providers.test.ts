@@ -61,7 +61,7 @@ const bothWays = (names: string[]) =>
   names.flatMap((name) => [false, true].map((byFile) => ({ name, byFile })));
 
 test.each(bothWays(IN_APPS))(
-  "$name, by the deployment file $byFile: the app's ID token leads to an access token, for this device and this app only",
+  "$name (set up by the deployment file: $byFile): the app's ID token gets an access token, for this device and this app only",
   async ({ name, byFile }) => {
     const { exchange, accountOf, idOf } = await deploy(name, { byFile });
     const [clientKey, other] = [await generateClientKey(), await generateClientKey()];
@@ -80,7 +80,7 @@ test.each(bothWays(IN_APPS))(
 );
 
 test.each(bothWays(IN_COMMAND))(
-  '$name, by the deployment file $byFile: the CLI signs in and renews its login, for one account',
+  '$name (set up by the deployment file: $byFile): the CLI signs in and renews its login, for one account',
   async ({ name, byFile }) => {
     const deployed = await deploy(name, { byFile });
     const shown: string[] = [];
@@ -225,7 +225,7 @@ test('Entra: the error for an ID token without the account claim names the cause
 });
 
 test.each(['sub', 'oid'])(
-  'after a change of provider, only the claim with the old subject leads to an account, with %s at the nodes',
+  'after a change of login provider, the account id comes only from the signAs.subjectFrom claim (subjectClaim: %s)',
   async (subjectClaim) => {
     const signAs = { issuer: 'https://old-login.example.org', subjectFrom: 'old' };
     const node = { issuer: signAs.issuer, subjectClaim };

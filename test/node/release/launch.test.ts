@@ -217,7 +217,7 @@ describe.runIf(isRoot)('the launcher refuses, before it runs anything,', () => {
     );
   });
 
-  test('to run from inside the release', () => {
+  test('to run if the launcher itself is inside the release', () => {
     cpSync(join(folder, 'launcher'), join(root, 'launcher'), { recursive: true });
     expect(launch({ program: join(root, 'launcher/release/launch.ts') })).toMatchObject(
       refused(/this launcher lies inside the release/),

@@ -129,7 +129,7 @@ test('a queued request whose caller has disconnected is never started', async ()
   expect(admission.refused.get('recovering')).toBe(1);
 });
 
-test('further requests of an account that is already admitted need no additional admission', async () => {
+test('further requests of an account that is already admitted run even when the node is at capacity', async () => {
   expect(
     await filled().run(
       work(0),

@@ -97,7 +97,7 @@ test.each([
   ['token-full', ['votes'], { ready: false, troubles: ['records-dropped'] }],
   ['not-certified', ['done', 'votes'], { ready: true, troubles: [] }],
 ] as const)(
-  'after a record is refused with %s, healing goes through the steps %j',
+  'when a record is refused with %s, rebuilding the database goes through the steps %j',
   async (code, expected, shown) => {
     const { service, steps } = await startHealing(oneRecord, code);
     await vi.advanceTimersByTimeAsync(60_000);
@@ -107,7 +107,7 @@ test.each([
   },
 );
 
-test('a node that has rebuilt its store stays healed if its token fills up later', async () => {
+test('a node that has rebuilt its database stays ready if its HSM token fills up later', async () => {
   let feed: typeof oneRecord = atHead;
   const { service } = await startHealing((after) => feed(after), 'token-full');
   await vi.advanceTimersByTimeAsync(60_000);

@@ -39,21 +39,21 @@ function reading(lacking: () => readonly Id[], fails?: 'proof', head = 30, claim
   return { calls, proven };
 }
 
-it('the feed reader fetches only the proofs that the member lacks', async () => {
+it('the feed reader fetches only the changes that the node lacks', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(3, 5));
   expect(await proven()).toEqual(SLOTS.slice(3, 5));
   await proven();
   expect(calls).toEqual(['brief', 'later', 'proof', 'proof', 'brief', 'later', 'proof', 'proof']);
 });
 
-it('the feed reader does not fetch a proof that the member has received otherwise during the pause', async () => {
+it('the feed reader does not fetch a change that reached the node by another route during the pause', async () => {
   const answers = [SLOTS.slice(5), []];
   const { calls, proven } = reading(() => answers.shift()!);
   expect(await proven()).toEqual([]);
   expect(calls).toEqual(['brief', 'later']);
 });
 
-it('the feed reader does not pause before the end of the feed, which a healing node must reach under load', async () => {
+it('the feed reader fetches missing changes without a pause until it reaches the end of the feed', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(3, 4), undefined, 31);
   expect(await proven()).toEqual(SLOTS.slice(3, 4));
   expect(calls).toEqual(['brief', 'proof']);
@@ -68,13 +68,13 @@ it.each([
   expect(calls).toEqual(['brief', 'whole']);
 });
 
-it('the feed reader fetches the full page if the member still lacks many proofs after the pause', async () => {
+it('the feed reader fetches the full page if the node still lacks many changes after the pause', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(5));
   expect(await proven()).toEqual(SLOTS);
   expect(calls).toEqual(['brief', 'later', 'whole']);
 });
 
-it('the feed reader skips nothing if a proof does not arrive', async () => {
+it('the feed reader fetches the whole page again after fetching one change has failed', async () => {
   const { proven } = reading(() => SLOTS.slice(0, 1), 'proof');
   await expect(proven()).rejects.toThrow('too late');
   expect(await proven()).toEqual(SLOTS);

@@ -6,7 +6,7 @@ import type { Caller } from '../../../src/protocol/quorum/requests.ts';
 const [phone, laptop] = ['1', '2'].map((digit) => ({ clientKeyId: digit.repeat(64) })) as [Caller, Caller];
 const element = Uint8Array.of(1);
 
-it('a guess counts as a first try only after a status request from the same device, and only once', () => {
+it('FirstTries counts a guess as a first try, not a retry, only once and only after a status request from the same device', () => {
   const tries = new FirstTries();
   tries.expect(phone);
   expect(tries.take(laptop, 1, Uint8Array.of(2))).toBe(false);
@@ -14,7 +14,7 @@ it('a guess counts as a first try only after a status request from the same devi
   expect(tries.take(phone, 2, element)).toBe(false);
 });
 
-it('a status request does not turn a repeated guess into a first try', () => {
+it('FirstTries treats a repeated guess as a retry, even after a new status request', () => {
   const tries = new FirstTries();
   const afterStatus = (attempt: number) => {
     tries.expect(phone);

@@ -106,7 +106,7 @@ test('each node counts its lost records, and a snapshot is still taken and state
   expect(parts.map(({ unnamed }) => unnamed)).toEqual([0, 0, 0]);
 });
 
-test('a spare takes over with all counters, also those of a row that the servers hide', async () => {
+test('a spare that takes over gets all counters, even those of a record that the other nodes’ databases hide', async () => {
   await intact.recover('wrong');
   onTestFinished(() => void vi.restoreAllMocks());
   for (const site of [1, 2]) {
@@ -122,14 +122,14 @@ test('a spare takes over with all counters, also those of a row that the servers
   expect(await nodes().token(0).counters.read(intact.slot)).toMatchObject({ active: 1, tried: 1 });
 });
 
-test('a successor still knows the lost slots after a restart, and gets the other records', async () => {
+test('a replacement HSM token still knows which records are lost after a restart, and gets the other records', async () => {
   await whileStopped(() => undefined);
   await expectLossesReported();
   const { parts } = await disaster.fleet.take();
   expect(parts).toMatchObject(SITES.map(() => ({ lost: lost.length, unnamed: 0 })));
 });
 
-test("after a restore, no account with a lost record looks empty, and the intact account's key is recovered", async () => {
+test("after a restore, accounts with a lost record report record-lost, and an intact account's key is recovered", async () => {
   await disaster.restoreAtOnce();
   await expectCounters([1, 2]);
   await expectLossesReported();

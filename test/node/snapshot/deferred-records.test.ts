@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { DeferredRecords } from '../../../src/node/core/fleet-snapshots/deferred-records.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 
-test('a feed cursor is not saved past a deferred record until all peers were asked for that record again', async () => {
+test('a feed cursor is not saved past a deferred record until all peers that are present were asked for it again', async () => {
   let saved = 0;
   const store = {
     cursor: async () => saved,

@@ -82,7 +82,7 @@ beforeAll(async () => {
 });
 afterAll(() => disaster?.fleet.first.close());
 
-test('an invalid share copy does not make a record from after the snapshot count as recoverable', async () => {
+test('a registration from after the snapshot is refused if one of the share copies that it needs is invalid', async () => {
   for (const site of [0, 2]) {
     const altered = { ...copyBy(site, laterPasscode)!, chain: new Uint8Array(194) };
     const copies = [altered, copyBy(1, laterPasscode)!];
@@ -101,7 +101,7 @@ test('a device that was shown false share copies restores the passcode with the 
   expect(await (await changed.device('tablet')).vault.recover(passcode)).toMatchObject({ key });
 });
 
-test('after a restore, a rotation whose passcode was locked is a conflict, and does not affect the active key', async () => {
+test('after a restore, a key rotation whose passcode was locked is reported as a conflict, and the snapshot’s key still works', async () => {
   expect(await rotated.call('phone', 'status')).toMatchObject({
     conflicts: expect.arrayContaining([expect.objectContaining({ kind: 'key-history' })]),
   });

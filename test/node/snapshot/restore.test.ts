@@ -134,7 +134,7 @@ afterAll(async () => {
   await fleet?.first.close();
 });
 
-test("a restore plan does not name a token that runs in place of one of the snapshot's withdrawn spares", async () => {
+test('a restore plan leaves out a node whose HSM token is not the spare that the snapshot was encrypted for', async () => {
   const snapshot = await scanSnapshot(fleet.file);
   const otherKey = fleet.tokens[0]![1]!.identityKey;
   const recipients = snapshot.recipients.map((one) =>
@@ -195,7 +195,7 @@ test('no token votes, or reports an account as empty, while any page of the impo
   await expect((await Person.of(next, 'cyd')).status()).rejects.toMatchObject({ code: 'no-quorum' });
 });
 
-test('an import does not end while the store hides a record', async () => {
+test('a snapshot import does not finish while the database lacks a record that the HSM token has counters for', async () => {
   const hiding = vi.spyOn(next.store(0), 'changesAfter').mockResolvedValue({ changes: [], next: 0, head: 0 });
   const { importer } = next.core(0);
   await importer.begin((await scanSnapshot(fleet.file)).parts);
@@ -204,7 +204,7 @@ test('an import does not end while the store hides a record', async () => {
   hiding.mockRestore();
 });
 
-test('an import does not use the approval of another snapshot that came meanwhile', async () => {
+test('a snapshot import does not finish if the approval has meanwhile changed to another snapshot', async () => {
   const approved = restored!;
   restored = { ...approved, snapshot: NO_ID };
   await expect(next.core(0).importer.end()).rejects.toThrow('approves no restore');
@@ -234,7 +234,7 @@ test('a restore approval can be used only once', async () => {
 });
 
 test.each(['ada', 'cyd'])(
-  'the record of %s from after the snapshot wins, but only with its share copies',
+  'a registration that %s made after the snapshot is accepted, but only with its share copies',
   async (name) => {
     const [{ activeRegistration, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
     expect((await next.service(0).clients.activate(activeRegistration!, place)).said).toEqual([]);
@@ -243,7 +243,7 @@ test.each(['ada', 'cyd'])(
   },
 );
 
-test('after a restore, changes by a restored owner key must wait, even across a restart without the fleet entry, but those by a new key need not', async () => {
+test('after a restore, a restored key’s changes must wait even across a restart, but those of a newly deposited key need not', async () => {
   for (const passcode of ['one', 'two'])
     expect(await deposit(next, 'dan', passcode)).toMatchObject({ kind: 'deposited' });
   next.laterMs += 500 * POLICY.coolingOffSeconds;
@@ -267,7 +267,7 @@ test('after a restore, changes by a restored owner key must wait, even across a 
 });
 
 test.each([true, false])(
-  'a higher generation of the old fleet does not undo a change since the restore (entry withheld: %s)',
+  'a higher generation from before the restore does not undo a change made after it (fleet entry withheld: %s)',
   async (isWithheld) => {
     isEntryWithheld = isWithheld;
     const [proof, { place }] = [later.get('bob')!, await Person.of(next, 'bob')];
@@ -277,7 +277,7 @@ test.each([true, false])(
   },
 );
 
-test('a surviving token that missed a later record accepts it only with share copies for the restored tokens', async () => {
+test('a node that survived the disaster accepts a registration that it missed only with share copies for the restored spares', async () => {
   const { first } = fleet;
   first.partsOf = async () => ({ restored: () => restored });
   first.readmit(2, SITES);

@@ -35,7 +35,7 @@ test.each([undefined, '', 'Bearer ', 'Bearer short'])(
   },
 );
 
-test('a snapshot that is dated next year silences no alert', async () => {
+test('a saved snapshot time that is a year in the future is treated as no snapshot', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'holdfast-ages-'));
   const spareSealingKey = new Uint8Array(65).fill(4);
   const times = (atMs: number) => ({ [keyId(spareSealingKey)]: atMs });

@@ -36,7 +36,7 @@ test('no snapshot file is written without spares, or with too few nodes', async 
 });
 
 test.each(SITES)(
-  'the snapshot and the drill say which spares lack a share: site %i copies it',
+  'a snapshot and its test decryption (drill) report a spare as lacking a share until site %i has copied it',
   async (site) => {
     await fleet.take();
     const before = await fleet.drill(`spare-${site}`);
@@ -133,7 +133,7 @@ test('of two concurrent snapshots, the earlier one fails', async () => {
   expect(await later).toHaveProperty('page');
 });
 
-test("a drill has the age of its snapshot, and counts only with the spare's own signature", async () => {
+test("a spare's drill is dated by the snapshot that it decrypted, and counts only with the spare's own signature", async () => {
   const { first } = fleet;
   const old = await fleet.take();
   const receipt = decodeText(signedStatement, (await fleet.drill('spare-0')).receipt!, 'the receipt');

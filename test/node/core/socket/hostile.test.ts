@@ -101,8 +101,8 @@ async function loginAs(user: string) {
   return { place, login, sign, statuses, counters, guess, generation, digest: digest as Id };
 }
 
-describe('hostile servers', () => {
-  test('get one answer per attempt number and ten in all, whatever they do with rows and connections', async () => {
+describe('compromised server processes that talk to their nodes’ cores', () => {
+  test('get one evaluation per attempt number and ten in all, even if they roll back or withhold rows and reconnect', async () => {
     const thief = await loginAs('ada');
     const answered: number[] = [];
     for (let attempt = 1; attempt <= GUESSES + 2; attempt += 1) {

@@ -198,7 +198,7 @@ const get = async (path: string, headers = {}, at = base) => {
   return { status: response.statusCode, headers: response.headers, text: await response.body.text() };
 };
 
-test('beyond its limit the listener refuses a guess before the vault is asked, but never a confirmation', async () => {
+test('an overloaded listener refuses a guess before it reaches the vault, but still passes on a confirmation', async () => {
   const admission = new Admission(2);
   const done = Promise.withResolvers<void>();
   const busy = Array.from({ length: 2 * admission.limit }, (_, i) =>
@@ -252,8 +252,8 @@ test('the listener sheds a status request before checking its access token, and 
   calls.length = limited.length = 0;
 });
 
-describe('the public listener passes on', () => {
-  test('a status request, and returns the active registration', async () => {
+describe('the public listener', () => {
+  test('passes on a status request, and returns the active registration', async () => {
     const { status, body } = await post('/v1/status', spell('status'));
     expect([status, decodeJson(envelope, body, 'the answer')]).toEqual([
       200,
@@ -262,13 +262,13 @@ describe('the public listener passes on', () => {
     expect(calls.at(-1)).toMatchObject({ operation: 'status', asked: { request: statement, caller } });
   });
 
-  test('an attempt request, and returns its votes', async () => {
+  test('passes on a guess, and returns its votes', async () => {
     const { body } = await post('/v1/attempt', spell('attempt'));
     expect(decodeJson(envelope, body, 'the answer')).toEqual({ ...reply, votes: [statement] });
     expect(calls.at(-1)).toMatchObject({ operation: 'attempt', asked: { element, caller } });
   });
 
-  test('the bundle, to a client that has another or none', async () => {
+  test('adds the bundle to a status only if the client’s holdfast-bundle header names another one or none', async () => {
     const bundleFor = async (headers: Record<string, string>) => {
       const { status, body } = await post('/v1/status', spell('status'), headers);
       return status === 200 ? decodeJson(envelope, body, 'the answer').bundle : body.error?.code;
@@ -283,7 +283,7 @@ describe('the public listener passes on', () => {
     expect(calls).toHaveLength(before);
   });
 
-  test('activate and cancel requests', async () => {
+  test('passes on activate and cancel requests', async () => {
     expect(decodeJson(envelope, (await post('/v1/activate', spell('activate'))).body, 'the answer')).toEqual(
       reply,
     );
@@ -296,12 +296,12 @@ describe('the public listener passes on', () => {
     expect(calls.at(-1)).toMatchObject({ operation: 'cancel', asked: caller.place });
   });
 
-  test('no invalid registration, which it refuses itself', async () => {
+  test('refuses a malformed registration with status 400', async () => {
     const { status, body } = await post('/v1/register', spell('register'));
     expect([status, body.error?.code]).toEqual([400, 'malformed']);
   });
 
-  test('the code of an error, and says what to do next', async () => {
+  test('returns an error’s code, message and evidence, with advice on what to do next', async () => {
     const { status, body } = await post('/v1/confirm', spell('confirm'));
     expect(status).toBe(401);
     expect(body.error).toEqual({
@@ -312,7 +312,7 @@ describe('the public listener passes on', () => {
     });
   });
 
-  test('nothing about a bug, except that there was one', async () => {
+  test('answers an unexpected exception with status 500, without leaking the access token', async () => {
     const { status, body } = await post('/v1/events', spell('events'));
     expect([status, body.error?.code, JSON.stringify(body).includes(accessToken)]).toEqual([
       500,
@@ -353,7 +353,7 @@ describe('the listener refuses, before the vault is asked,', () => {
     });
   });
 
-  test('a body that is not JSON as documented', async () => {
+  test('a body that is not JSON in the documented format', async () => {
     await refused([400, 'malformed'], '/v1/status', '{');
     await refused([400, 'malformed'], '/v1/status', '{}');
     await refused([400, 'malformed'], '/v1/status', spell('status'), { 'content-type': 'text/plain' });
@@ -536,7 +536,7 @@ describe('anybody may read', () => {
   });
 });
 
-test('once a token was replaced, a client that does not verify chains is told to update', async () => {
+test('once an HSM token was replaced, a client too old to verify replacement tokens is told to update', async () => {
   const fleet = { ...vault.fleet, successors: new SuccessorKeys() };
   const listener = await startPublicListener(
     { ...parts, vault: { ...vault, fleet } },

@@ -5,7 +5,7 @@ import type { Id } from '../../../../src/protocol/base/bytes.ts';
 
 const [one, two] = ['1', '2'].map((digit) => digit.repeat(64) as Id) as [Id, Id];
 
-test('a node may send a few hellos at once, then two a second, without delaying others', () => {
+test('a node may send a few start-up messages (hellos) at once, then two a second, without delaying other nodes', () => {
   let now = 0;
   const mayGreet = limitHellos(() => now);
   const taken = (node: Id, tries: number) =>

@@ -138,7 +138,7 @@ describe('two nodes of a fleet', () => {
     });
   });
 
-  test('tell each other which bundle they serve if it is not the same', async () => {
+  test('send each other their bundle only if its digest differs from the caller’s', async () => {
     const digest = 'ab'.repeat(32) as Id;
     const serving = { ...unpublished, served: { text: '{}', digest, freshUntilMs: 4e12 } };
     const peers = await connect(

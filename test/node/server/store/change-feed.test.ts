@@ -90,7 +90,7 @@ test('after any saves, including failed ones, the feed and its summaries equal t
   await store.close();
 });
 
-test('a summary page of new changes reads no database row, until another server has written the rows', async () => {
+test('summaries of new changes are served from memory, until the store rereads its database', async () => {
   const rows = await openSite(await kind.site());
   let read = 0;
   const store = await open({

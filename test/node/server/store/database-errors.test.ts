@@ -28,7 +28,7 @@ const failWrites = (name: string, sqlstate: string) => server.query(name, faultO
 const PASSING =
   'XX000 08P01 0A000 22000 25006 28P01 3D000 40001 42501 53300 54000 55P03 57P03 58030 F0000 P0001 ZZ999';
 
-test('a database write is retried through all other errors, reports each cause, and is applied once', async () => {
+test('a database write is retried after each transient SQLSTATE, reports each as an outage, and is applied once', async () => {
   const tables = await open(await server.database('passing'));
   const batches = async () =>
     Number((await server.query('passing', 'SELECT batch FROM store'))[0]?.['batch']);
@@ -55,7 +55,7 @@ test('a full disk refuses the write, and the next one succeeds', async () => {
   await tables.write([]);
 });
 
-test('a full disk does not fail a batch whose earlier try may have been written, because its reply was lost', async () => {
+test('a write is retried despite a full disk if an earlier try lost its reply and may have been applied', async () => {
   const tables = await open(await server.database('lost_reply'));
   await failWrites('lost_reply', '08006');
   const written = tables.write([]);

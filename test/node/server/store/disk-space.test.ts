@@ -26,7 +26,7 @@ test('a store retries a full disk until a write succeeds, and then stops retryin
   }
 });
 
-test('a write that changes nothing does not make a full disk look free', async ({ skip }) => {
+test('a write that changes nothing is also refused while the disk is full', async ({ skip }) => {
   const disk = mkdtempSync(join(tmpdir(), 'holdfast-disk-'));
   onTestFinished(() => rmSync(disk, { recursive: true }));
   skip(

@@ -114,7 +114,7 @@ test('a database that was rolled back is noticed at the next write, and the node
   await next.store.close();
 });
 
-test('a store that was moved away is empty at once, even while a backup reads the database', async () => {
+test('a retired store reopens empty at once, even while a backup holds read locks on its tables', async () => {
   const place = await server.database('moved');
   const { tables, store } = await open(place);
   await store.save(anyRecord().slot, anyRecord().record);

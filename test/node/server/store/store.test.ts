@@ -181,7 +181,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         await store.save(slot, record);
       });
 
-      test('keeps the same registration in its row, and serves the new proof', async () => {
+      test('leaves the registration’s columns unchanged, and serves the guess in its change feed', async () => {
         const [{ proof, own }, { next }] = [await columns(), await store.changesAfter(0, 1)];
         await store.save(slot, guessed);
         await reopen();
@@ -199,7 +199,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         ]);
       });
 
-      test('keeps nothing of a part that is removed', async () => {
+      test('does not return the guess once the record is saved without it', async () => {
         const { attempt: _, ...without } = record;
         await store.save(slot, guessed);
         await store.save(slot, without);
@@ -207,7 +207,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         expect(await store.load(slot)).toEqual(without);
       });
 
-      test('does not apply that guess to a later row, which an earlier release may have written', async () => {
+      test('ignores a leftover `guesses` column once the rest of the row has been overwritten', async () => {
         await store.save(slot, guessed);
         const { guesses } = await columns();
         const later = { ...record, ...anyProof() };
@@ -265,7 +265,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
   });
 
   describe("a store's feed of changes", () => {
-    test('lists each slot once, at its latest proof, with pages that join without gap or repetition', async () => {
+    test('lists each slot once, at its latest change, in pages without gaps or repetition', async () => {
       const all = Array.from({ length: 7 }, () => anyRecord());
       for (const { slot, record } of all) await store.save(slot, record);
       const [first] = all as [(typeof all)[0]];
@@ -302,7 +302,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       expect(page.next, 'the reader goes past what is not told').toBe(page.head);
     });
 
-    test('keeps rising after a restart', async () => {
+    test('continues with higher cursors after a restart', async () => {
       const [a, b] = [anyRecord(), anyRecord()];
       await store.save(a.slot, a.record);
       const { next } = await store.changesAfter(0, 1);
@@ -312,8 +312,8 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
     });
   });
 
-  describe('what a store keeps of other members', () => {
-    test('includes the highest commit sequence of each, over the whole u64 range', async () => {
+  describe('a store’s data about other members', () => {
+    test('includes each member’s highest commit sequence number, over the whole u64 range', async () => {
       const node = anyId();
       expect(await store.seen(node)).toBe(0n);
       const high = 2n ** 63n + 5n;
@@ -330,7 +330,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       expect(await remembered()).toEqual([2n ** 64n - 1n]);
     });
 
-    test('is not lowered by rows that were rolled back, nor raised by a forged sequence', async () => {
+    test('keeps its sequence numbers when rows are rolled back or forged', async () => {
       const [node, other] = [anyId(), anyId()];
       const tables = await openSite(await kind.site());
       const old: MemberRow[] = [];
@@ -344,7 +344,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       await records.close();
     });
 
-    test('includes a cursor for each, which may go back', async () => {
+    test('includes a feed cursor for each member, which may be moved back', async () => {
       const node = anyId();
       await store.keepCursor(node, 41);
       await store.saw([seenVote(node, 3n)]);
@@ -353,8 +353,8 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
     });
   });
 
-  describe("a store's list of due slots", () => {
-    test('begins with the longest waiting one, when its time has come, and leaves out slots without a time', async () => {
+  describe("a store's list of slots with scheduled work", () => {
+    test('has only the slots whose time has come, earliest first', async () => {
       const [late, soon, never] = [anyRecord(), anyRecord(), anyRecord()];
       await store.save(late.slot, late.record, 200);
       await store.save(soon.slot, soon.record, 100);

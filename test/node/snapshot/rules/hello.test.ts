@@ -32,7 +32,7 @@ test.each<[TokenName, number, boolean]>([
   ['c0', 2, true],
   ['c1', 0, true],
 ])(
-  'after readmission 2 of c0, a later start of %s with readmission %i is kept and vouched for: %s',
+  'after a node has announced readmission 2, its token %s starts with readmission %i, and a peer accepts that: %s',
   async (name, readmitted, isKept) => {
     const peer = await memberOf('a0');
     peer.driver.merged = true;
@@ -50,7 +50,7 @@ test.each([
   [1, 0n, 0],
   [2, 9n, 0],
 ])(
-  'with %i answers from peers that know %i later epochs, a node announces readmission %i',
+  'with %i answers from peers that have seen it %i starts ahead, a node announces readmission %i',
   async (answers, epochs, announced) => {
     const { parts, driver, counters } = await memberOf('c0');
     const peers = [await memberOf('a0'), await memberOf('b0')].slice(0, answers);
@@ -62,7 +62,7 @@ test.each([
 );
 
 test.each([false, true])(
-  'a token tries an unverified start only if it has not missed a fleet restore (missed one: %s)',
+  'a quarantined node asks to start unverified (allowUnverified) only if it has not missed a restore (missed one: %s)',
   async (isReturning) => {
     const { parts, driver, counters } = await memberOf('c0', {
       restored: isReturning ? restoreBy(['a1', 'b1']) : undefined,

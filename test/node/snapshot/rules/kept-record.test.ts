@@ -26,7 +26,7 @@ test.each([
   [3, OLD, inEra(3, 2), NEW, false],
   [2, NEW, 3, OLD, false],
 ])(
-  "a device's saved record of generation %i by %s is replaced by generation %i by %s: %s",
+  'a device that saved generation %i (voters %s) replaces it with generation %i (voters %s): %s',
   async (generation, voters, next, nextVoters, isReplaceable) => {
     const [kept, shown] = [await record(generation, voters), await record(next, nextVoters)];
     const { place } = registrationOf(kept.activeRegistration, FLEET).core;

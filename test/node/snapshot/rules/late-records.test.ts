@@ -31,7 +31,7 @@ async function send(member: LoneMember, proof: Certified, from: string): Promise
   return reply && 'refused' in reply ? reply.refused : member.holds(proof);
 }
 
-describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
+describe.each(['client', 'peer'])('after a restore, when a record that is newer than the snapshot arrives from a %s', (from) => {
   test.each<[string, Certified[], Certified, TokenName[], true | string]>([
     ['with its copies', [first, oldCode], late, [], true],
     ['without copies', [first], bare, [], 'share-refused'],
@@ -44,31 +44,31 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
     ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
     ['one that is active already', [late, newCode], bare, [], true],
     ['a further change', [first, newCode], { activeRegistration: change.activeRegistration }, [], true],
-  ])('%s', async (_, held, proof, absent, outcome) => {
+  ])('it is accepted or refused as expected in this case: %s', async (_, held, proof, absent, outcome) => {
     const member = await restored(absent);
     await member.hold(...held);
     expect(await send(member, proof, from)).toBe(from === 'client' ? outcome : outcome === true);
     expect(member.driver.deferred.isEmpty).toBe(true);
   });
 
-  test('an empty slot accepts an unrecoverable record only if the sender is a peer', async () => {
+  test('an empty slot accepts it without share copies only if the sender is a peer', async () => {
     expect(await send(await restored(), bare, from)).toBe(from === 'peer' || 'share-refused');
   });
 
-  test('a record whose share this token cannot decrypt is refused only if the sender is a client', async () => {
+  test('and this HSM token cannot decrypt its share, it is refused only if the sender is a client', async () => {
     const member = await restored();
     await member.hold(first);
     vi.spyOn(member.parts.token, 'open').mockResolvedValue(false);
     expect(await send(member, late, from)).toBe(from === 'peer' || 'share-refused');
   });
 
-  test('a change made between two restores is kept', async () => {
+  test('it does not overwrite a change that was made between two restores', async () => {
     const member = await restoredMember('a2', { restored: restoreBy(['a2', 'b2'], 3) });
     await member.hold(change);
     expect(await send(member, deletion, from)).toBe(from === 'client' && 'stale-generation');
   });
 
-  test('a record that only surviving tokens voted for is accepted after an account change, if it is recoverable', async () => {
+  test('and only surviving HSM tokens voted for it, it is accepted with share copies even if the account has changed', async () => {
     const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
     const { activeRegistration, copies } = await record(3, ['b0', 'c0']);
     await member.hold(first, await record(1, ['a1', 'b0'], { method: RECOVERY_CODE }));
@@ -77,13 +77,13 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
   });
 });
 
-test('a locked record is accepted without a share', async () => {
+test('after a restore, a locked record from a peer is accepted without a share', async () => {
   const member = await restored();
   await member.hold(first);
   expect(await send(member, locked(late), 'peer')).toBe(true);
 });
 
-test('a forged record does not reveal whether an account has changed', async () => {
+test('a forged record is refused as not-certified, which does not reveal whether the account changed after the restore', async () => {
   const member = await restored();
   await member.hold(newCode);
   const forged = {
@@ -99,7 +99,7 @@ test('after a restore, a member in quarantine accepts the records that its peers
   expect(await send(member, bare, 'peer')).toBe(true);
 });
 
-test('a token that votes but has not imported the snapshot yet keeps an empty slot free for it', async () => {
+test('a spare that has not imported the snapshot yet refuses a peer’s record without share copies for an empty slot', async () => {
   const member = await memberOf('a1', { restored: restoreBy(NEW) });
   await member.counters.endQuarantine();
   expect(await send(member, bare, 'peer')).toBe(false);
@@ -109,7 +109,7 @@ test.each([
   ['client', 'share-refused'],
   ['peer', true],
 ])(
-  'without a restore, a successor is sent a record without share copies by a %s: %s',
+  'without a restore, a replacement HSM token answers a %s that sends a record without share copies with: %s',
   async (from, outcome) => {
     const member = await memberOf('a1', { absent: ['c0'] });
     await member.counters.endQuarantine();
@@ -123,7 +123,7 @@ test.each([
   [true, [oldCode], true],
   [false, [], true],
 ])(
-  'only a healing member waits for the lost records of an account (%#)',
+  'a member defers a peer’s record only while it is rebuilding its database and still lacks the account’s other records (%#)',
   async (isHealing, back, isTaken) => {
     const member = await restored();
     await member.hold(oldCode);
@@ -137,12 +137,12 @@ test.each([
   },
 );
 
-describe('a new successor', () => {
+describe('a spare HSM token that has just taken over', () => {
   test.each([
     [late, true],
     [bare, false],
     [onlyForB, false],
-  ])('defers a record whose share it cannot decrypt itself (%#)', async (proof, isTaken) => {
+  ])('defers a peer’s record only if it cannot decrypt the share (%#)', async (proof, isTaken) => {
     const member = await memberOf('a1');
     expect([await send(member, proof, 'peer'), member.driver.deferred.has(slotOf())]).toEqual([
       isTaken,
@@ -152,12 +152,12 @@ describe('a new successor', () => {
     expect(await send(member, proof, 'peer')).toBe(true);
   });
 
-  test('accepts the records of a changed account in any order', async () => {
+  test('accepts an account’s record from before the restore even if a later change to the account arrived first', async () => {
     const member = await memberOf('c1', { restored: restoreBy(NEW) });
     for (const proof of [newCode, first]) expect(await send(member, proof, 'peer')).toBe(true);
   });
 
-  test('fetches the highest generation that it has deferred, until it is stopped or no peer answers', async () => {
+  test('fetches deferred records from its peers until it has their highest generation, is stopped, or gets no answer', async () => {
     const {
       driver: { deferred },
       parts: { server },
@@ -200,7 +200,7 @@ test('attempt numbers that a restore skipped do not count as wrong guesses after
   expect([now.tried - now.cleared, skippedIn((await driver.load(slotOf()))!, now)]).toEqual([7, 7]);
 });
 
-describe('the deletion of an account', () => {
+describe('after a restore, an account deletion that the old HSM tokens voted for', () => {
   async function afterHold(): Promise<LoneMember> {
     const member = await restored();
     await member.hold(first, oldCode);
@@ -210,7 +210,7 @@ describe('the deletion of an account', () => {
     return member;
   }
 
-  test('is refused from a client once the post-restore hold is over, but accepted from a peer', async () => {
+  test('is refused from a client once the waiting period after the restore is over, but accepted from a peer', async () => {
     const member = await afterHold();
     expect(await send(member, deletion, 'client')).toBe('stale-generation');
     expect(await send(member, deletion, 'peer')).toBe(true);
@@ -226,7 +226,7 @@ describe('the deletion of an account', () => {
     });
   });
 
-  test('is refused from a client by a token that does not know when the hold began', async () => {
+  test('is refused from a client by a node that does not know when that waiting period began', async () => {
     const member = await memberOf('c0', { restored: restoreBy(NEW) });
     await member.counters.readmit(2, true);
     await member.hold(first);
@@ -241,7 +241,7 @@ describe('the deletion of an account', () => {
     expect(await send(member, await record(3, ['b0', 'c0'], { isDeletion: true }), 'client')).toBe(true);
   });
 
-  test('is the only kind of record that can be refused as too late', async () => {
+  test('is the only kind refused as too late: a new passcode or the removal of a recovery code is still accepted', async () => {
     const member = await afterHold();
     const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
     for (const proof of [late, removal]) expect(await send(member, proof, 'client')).toBe(true);

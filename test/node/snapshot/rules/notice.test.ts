@@ -36,7 +36,7 @@ test.each([
   [[0, 10, 1], true],
   [[8, 9, 0], undefined],
 ])(
-  'after a snapshot with the commit sequences 7, 9 and none, a certificate with %o counts as later: %s',
+  'isAfterSnapshot, for a snapshot at the commit sequence numbers 7, 9 and 0 and votes at %o, returns %s',
   (sequences, isLater) => {
     const latest = withVotes(FLEET, withVotes(FLEET, [], certificate(5, 9, 0)), certificate(7, 3, 0));
     expect(latest).toEqual([7n, 9n, 0n]);
@@ -44,7 +44,7 @@ test.each([
   },
 );
 
-test('a token keeps the commit sequences of its last import, and reports them only for that restore', async () => {
+test('an HSM token keeps the commit sequence numbers of the snapshot that it imported, and reports them only for that restore', async () => {
   const { parts, driver, entry, counters } = await memberOf('a1', { restored });
   const sign = importSigner(driver);
   expect(await sign()).toBeUndefined();
@@ -94,7 +94,7 @@ test.each<[string, Partial<CallResult>[], bigint[] | undefined]>([
     ],
     undefined,
   ],
-])('confirmRestore returns only the credible commit sequences if %s', (_, [first, ...others], votes) => {
+])('confirmRestore returns the snapshot’s commit sequence numbers only if signed and undisputed: %s', (_, [first, ...others], votes) => {
   const machine = confirmRestore(client, readRestored(client, first!)!);
   let step = machine.next();
   while (!step.done) step = machine.next(step.value.kind === 'call' ? others.shift() : {});

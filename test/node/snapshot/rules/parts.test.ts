@@ -79,7 +79,7 @@ async function spareFor(...given: Part[]) {
   return { ...member, given, importer, send, run: () => send().then(() => importer.end()) };
 }
 
-describe('a writer', () => {
+describe('a node that writes its part of a snapshot', () => {
   test.each([
     [first, 0, 0],
     [forTwo, 1, 0],
@@ -101,7 +101,7 @@ describe('a writer', () => {
     });
   });
 
-  test('counts a slot that changes meanwhile by its later record', async () => {
+  test('counts a slot by its newer record if the slot changes during the snapshot', async () => {
     const member = await memberOf('a0');
     await member.hold(forOne);
     vi.spyOn(member.counters, 'unlisted').mockImplementationOnce(() =>
@@ -110,7 +110,7 @@ describe('a writer', () => {
     expect(statementOf(await partOf(member))).toMatchObject({ pages: 2, incomplete: 0 });
   });
 
-  test('needs the spares of a quorum, and must be voting from beginning to end', async () => {
+  test('refuses without the spares of a quorum, or if it stops voting before the end', async () => {
     const { parts, driver } = await memberOf('a0');
     const writer = new SnapshotWriter(parts, driver);
     await expect(writer.next(NO_ID)).rejects.toMatchObject({ code: 'superseded' });
@@ -124,7 +124,7 @@ describe('a writer', () => {
     await expect(writer.begin(STATEMENTS)).rejects.toMatchObject({ code: 'no-quorum' });
   });
 
-  test('counts a record that it has lost, names its slot once somebody has asked for it, and fetches it from a peer', async () => {
+  test('counts a lost record, identifies its slot once somebody has requested it, and fetches it from a peer if it can', async () => {
     const member = await memberOf('a0');
     await member.hold(second);
     await member.loseStore();
@@ -142,7 +142,7 @@ describe('a writer', () => {
     expect([statementOf(spare.given[0]!)?.lost, await spare.holds(second)]).toEqual([0, true]);
   });
 
-  test('does not mistake another slot for the one that its server hides', async () => {
+  test('identifies the slot of a lost record correctly, even if its database briefly hides another record', async () => {
     const member = await memberOf('a0');
     const other = await record(1, OLD, { user: 'bob' });
     await member.hold(first);
@@ -198,7 +198,7 @@ describe('a token that imports a snapshot', () => {
     await expect(importer.begin(whole)).rejects.toThrow('used the approval');
   });
 
-  test('needs every page in its order, and the approval from beginning to end', async () => {
+  test('refuses pages that are out of order, and does not finish once the restore is no longer approved', async () => {
     const { importer, send, entry } = await spareFor(...whole);
     const secondPage = { first: firstPartDigest(whole[0]!.key), index: 1, page: whole[0]!.pages[1]! };
     for (const some of [undefined, whole.slice(1)]) {
@@ -214,7 +214,7 @@ describe('a token that imports a snapshot', () => {
   });
 
   test.each([true, false])(
-    'does not finish if its own store has lost a record (named: %s)',
+    'does not finish if its own database has lost a record (slot id known: %s)',
     async (isNamed) => {
       const { importer, send, loseStore, driver } = await spareFor(...whole);
       await send();
@@ -238,7 +238,7 @@ describe('a token that imports a snapshot', () => {
     expect(driver.restore.snapshotVotes).toEqual([sequence, sequence, 0n]);
   });
 
-  test('skips a forged proof, but does not ignore a failure of its own', async () => {
+  test('skips a forged record, but fails if its own database cannot save one', async () => {
     const forged = {
       activeRegistration: { ...second.activeRegistration, votes: first.activeRegistration.votes },
     };
@@ -256,7 +256,7 @@ describe('a token that imports a snapshot', () => {
   test.each([
     [[locked(first)], 10],
     [[second, locked(first)], 0],
-  ])('counts the guesses of a lock in its own generation (%#)', async (proofs, tried) => {
+  ])('applies a lock’s guess count only if the lock is of the active generation (%#)', async (proofs, tried) => {
     const { run, counters } = await spareFor(partWith('a0', ...proofs.map((one) => [one])), partWith('b0'));
     await run();
     expect(await counters.read(slotOf())).toMatchObject({ tried });
@@ -272,7 +272,7 @@ describe('a token that imports a snapshot', () => {
     ['only the first generation from one node', [lost(900, 9), lost(900, 9)], [], 1, 0],
     ['the count where a part has the record', [lost(2, 9), second], [lost(2, 9)], 2, 9],
     ['nothing where a part has a later record', [lost(1, 9), second], [lost(1, 9)], 2, 0],
-  ])('takes, for a lost slot, %s', async (_, ofA, ofB, active, tried) => {
+  ])('sets the counters of a slot whose record was lost to %s', async (_, ofA, ofB, active, tried) => {
     const { run, counters } = await spareFor(partWith('a0', ofA), partWith('b0', ofB));
     await run();
     expect(await counters.read(slotOf())).toMatchObject({ active, tried });

@@ -34,7 +34,7 @@ async function heal(member: LoneMember, proof: Certified): Promise<void> {
 }
 
 test.each([passcode, openedAt(1)])(
-  'healing the store changes no guess count, but the next readmission does (%#)',
+  'rebuilding the database changes no guess count, but the next readmission does (%#)',
   async (proof) => {
     const member = await readmitted(proof);
     expect(await apply(member)).toBe(2);
@@ -54,7 +54,7 @@ test.each([
   [0, 7],
   [6, 0],
   [7, 0],
-])('after %i wrong guesses and healing, %i attempt numbers cause no delay', async (tried, skipped) => {
+])('after %i wrong guesses, a readmission and a database rebuild, %i attempt numbers are marked as skipped', async (tried, skipped) => {
   const member = await readmitted(passcode);
   const { counters, driver } = member;
   await counters.commit(slotOf(), { ...(await counters.read(slotOf())), tried });
@@ -65,7 +65,7 @@ test.each([
 });
 
 test.each(['unnamed', 'named'])(
-  'a server gains no guess by hiding a record while a readmission is applied (%s)',
+  'hiding a record while a readmission is applied gains a compromised server no guess (%s slot)',
   async (kind) => {
     const member = await readmitted(openedAt(1));
     await member.loseStore();
@@ -86,7 +86,7 @@ test.each([
   ['its success', 0, false],
   ['only the raised count', 1, true],
 ])(
-  'a token that has lost %s raises the guess count for the readmission again',
+  'a readmission again leaves only three guesses after the HSM token has lost %s',
   async (_, cleared, isMarked) => {
     const member = await readmitted(openedAt(1));
     const { counters, parts } = member;
@@ -110,7 +110,7 @@ test('a correct guess from before a restore leaves three guesses, even if the st
   expect(await guessesLeft(member)).toBe(3);
 });
 
-test('a correct guess in the token does not exempt another generation from a readmission', async () => {
+test('a correct guess at one generation does not exempt a later generation from a readmission’s guess limit', async () => {
   const member = await readmitted(openedAt(1));
   await apply(member);
   const next = await record(2, OLD);

@@ -25,7 +25,7 @@ test.each<[TokenName, boolean]>([
   ['a0', false],
   ['a2', false],
   ['c1', false],
-])('%s must import: %s', async (name, isPending) => {
+])('after a restore is approved, HSM token %s must import the snapshot: %s', async (name, isPending) => {
   const { restore } = (await memberOf(name, { restored })).driver;
   expect(restore.isLoaded).toBe(name === 'a0');
   await restore.load();
@@ -40,7 +40,7 @@ test.each<[TokenName, boolean]>([
   );
 });
 
-test('a snapshot import survives a restart and the loss of the fleet entry, and is complete with its readmission', async () => {
+test('a snapshot import is remembered across a restart without the fleet entry, and is complete once the token is readmitted', async () => {
   const member = await memberOf('a1', { restored: { ...restored, snapshot: slotOf() } });
   await member.driver.restore.load();
   await member.driver.restore.markImported(restored, 5000, []);
@@ -69,7 +69,7 @@ test('a spare that has imported nothing knows of no restore', async () => {
   ]);
 });
 
-test("the owner keys' wait after a restore starts at the first vote, is saved until over, and restarts at the next restore", async () => {
+test('the waiting period after a restore starts when the node first votes, survives restarts, and starts again at the next restore', async () => {
   const member = await restoredMember('a1', { restored });
   const {
     clock,
@@ -96,7 +96,7 @@ test("the owner keys' wait after a restore starts at the first vote, is saved un
   expect([await savedAfter(0), restore.forMember?.passedMs]).toEqual([0, 0]);
 });
 
-test('all nodes list the restored tokens in the same order, and sign again only after a change', async () => {
+test('the signed restore statement lists the restored HSM tokens in sorted order, and is signed again only after a change', async () => {
   const member = await restoredMember('a1', { restored });
   const sign = restoreSigner(member.driver);
   const signed = await sign();

@@ -38,7 +38,7 @@ test.each<[TokenName, number, boolean, boolean]>([
   ['c0', 3, true, true],
   ['c1', 2, false, false],
 ])(
-  'whether token %s, with readmission %i (which names it: %s), counts as having missed a restore: %s',
+  'HSM token %s, with readmission %i (which names it: %s), counts as having missed a restore: %s',
   async (name, entry, self, isReturning) => {
     const { driver, counters } = await memberOf(name, {
       restored,
@@ -51,7 +51,7 @@ test.each<[TokenName, number, boolean, boolean]>([
   },
 );
 
-test('a token that a restore names has not missed it, and one that has begun to catch up continues without the fleet entry', async () => {
+test('an HSM token that took part in a restore has not missed it, and one that missed it remembers that without the fleet entry', async () => {
   const [named, absent] = [await memberOf('a1', { restored }), await memberOf('c0', { restored })];
   await named.counters.endQuarantine();
   absent.driver.absence.beginReturn();
@@ -59,7 +59,7 @@ test('a token that a restore names has not missed it, and one that has begun to 
   expect([named, absent].map(({ driver }) => driver.absence.missedEntry)).toEqual([0, 2]);
 });
 
-describe('without the entry', () => {
+describe('without the fleet entry that announces a restore,', () => {
   type Hellos = Partial<Record<TokenName, number>>;
 
   function hear({ driver: { absence } }: LoneMember, stated: Hellos, answered = NEW): number {
@@ -78,13 +78,13 @@ describe('without the entry', () => {
     [{ a1: 2, b1: 0 }, 0],
     [{ a0: 2, a1: 2 }, 0],
   ])(
-    'a node infers from the readmissions %o in its peers’ hellos that it missed restore %i',
+    'a node whose peers state the readmissions %o at their start concludes that it missed restore %i (0 is none)',
     async (stated, missed) => {
       expect(hear(await memberOf('c0'), stated)).toBe(missed);
     },
   );
 
-  test('hellos reveal no restore to a new successor, to a node that knows that readmission, or if a sender does not answer', async () => {
+  test('a node infers no missed restore if its HSM token is new, if it knows that readmission, or if a peer does not answer', async () => {
     const stated = { a1: 2, b1: 2 };
     expect(hear(await memberOf('c1'), stated)).toBe(0);
     expect(
@@ -122,7 +122,7 @@ test.each<[string, Certified[], Certified[], Certified[], number, number]>([
   ['the same after a lock', [lockedThird, oldCode], [locked(first)], [lockedThird, oldCode], 0, 0],
   ['the removal of the only method', [removal], [oldCode], [oldCode], 1, 1],
   ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
-])('%s', async (_, own, peers, left, dropped, toRaise) => {
+])('a node that missed a restore keeps or drops its own record correctly: %s', async (_, own, peers, left, dropped, toRaise) => {
   const { stale, lists, holds, parts, driver } = await returning(own, peers);
   for (const merged of lists) await stale.dropIfOverwritten(merged);
   expect(await stale.dropInChangedAccounts(running)).toEqual(lists.slice(0, toRaise));
@@ -137,7 +137,7 @@ test.each([
   [[], true],
   [[newCode], false],
 ])(
-  'a record voted for before the latest restore is kept as a change only if the other nodes have it (%#)',
+  'a change made between two restores makes a returning node drop the account’s older record only if its peers have that change (%#)',
   async (peers, stays) => {
     const { stale, lists, holds } = await returning([third, newCode], peers, restoreBy(['a2', 'b2'], 3));
     for (const merged of lists) await stale.dropIfOverwritten(merged);
@@ -150,7 +150,7 @@ test.each<[string, number, TokenName[], number]>([
   ['a success in the restored fleet voids its later guesses', 8, NEW, 8],
   ['one from before the restore does not', 8, ['a0', 'b0'], 9],
   ['one with a higher number needs no drop', 12, NEW, 12],
-])('%s', async (_, attempt, voters, tried) => {
+])('a node that missed a restore updates its guess count: %s', async (_, attempt, voters, tried) => {
   const { votes } = success(first, 9, OLD).confirmation!;
   const peer = { ...first, ...success(first, attempt, voters) };
   const { stale, lists, counters, holds, parts } = await returning(
@@ -178,7 +178,7 @@ test('a node that missed a restore ignores a correct guess that is forged, of an
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('a node that missed a restore does not spread its deletion if its fleet entry has only an earlier restore', async () => {
+test('a node that missed a restore drops its own deletion for its peers’ record, even if its fleet entry names only an earlier restore', async () => {
   const { stale, lists, driver, entry, holds } = await returning([deletion], [first], restoreBy(NEW, 3));
   driver.absence.beginReturn();
   entry.restored = restoreBy(['a0', 'c0'], 2);
@@ -187,7 +187,7 @@ test('a node that missed a restore does not spread its deletion if its fleet ent
   expect(await holds(first)).toBe(true);
 });
 
-test('a node that missed a restore does not spread its deletion just because one peer shows a deletion older than the active record', async () => {
+test('a node that missed a restore drops its own deletion for its peers’ record, even if one peer shows an older deletion', async () => {
   const lateDeletion = await record(4, OLD, { isDeletion: true });
   const { stale, lists, service, holds } = await returning([lateDeletion], [third]);
   await service.teach(deletion);
@@ -196,7 +196,7 @@ test('a node that missed a restore does not spread its deletion just because one
   expect(await holds(third)).toBe(true);
 });
 
-test('a lagging peer does not hide from a node that missed a restore that the active record is closed', async () => {
+test('a node that missed a restore keeps its later records if its peers show a deletion, even if a lagging one shows an older deletion', async () => {
   const [lateDeletion, lockedFifth] = [
     await record(4, OLD, { isDeletion: true }),
     locked(await record(5, OLD)),
@@ -215,7 +215,7 @@ test('a forged change does not make a node that missed a restore drop a record',
   expect(driver.absence.overwritten.size).toBe(0);
 });
 
-test('a node that missed a restore does not treat another certificate for its own record as a change', async () => {
+test('a node that missed a restore does not treat different votes for the same registration as a change', async () => {
   const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));
   const { service, hold, driver } = await returning([], []);
   await hold({ activeRegistration: first.activeRegistration });
