@@ -23,7 +23,7 @@ async function damageTokenPartition(disk: string): Promise<void> {
 }
 
 test(
-  "a token survives the loss of its partition and of its operator's key",
+  "an appliance keeps its HSM keys after its token partition is damaged and the operator's key is replaced",
   async ({ onTestFinished }) => {
     const newKey = async (name: string) => (await command('ceremony', 'key', '--out', at(name))).out.trim();
     const image = await build('image-1', '--operator', await newKey('old.key'));

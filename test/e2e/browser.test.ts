@@ -266,7 +266,7 @@ describe('a page of an origin that is not configured', () => {
     }
   });
 
-  it('gets no pass', async () => {
+  it('cannot fetch an access token', async () => {
     const page = await open(elsewhere);
     await expect(act(page, { user: 'alice', passcode: '83120465' })).rejects.toThrow('Failed to fetch');
   });

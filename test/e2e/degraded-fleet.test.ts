@@ -139,7 +139,7 @@ describe('with the right passcode, a person', () => {
   );
 
   it(
-    'gets no wrong-passcode error when one of just enough nodes lies, and repeats the same guess later',
+    'gets no-quorum, not wrong-passcode, if a lying node leaves too few honest answers, and retries without losing a guess',
     async () => {
       await fleet.kill(2);
       const ran = await restore();

@@ -82,8 +82,8 @@ async function storeQuickly({ client }: Vault, guesses = DEFAULT_POLICY.guesses)
   return key;
 }
 
-describe('the vault of an app', () => {
-  it('keeps its key, unless the app rotates it', async () => {
+describe('an app’s `Vault`', () => {
+  it('refuses another key in store and addRecoveryCode, and changes the key with rotate', async () => {
     const vault = await deviceOf('alice');
     const [key, next] = [await storeQuickly(vault), generateKey()];
     await expect(vault.store(OTHER_PIN, next)).rejects.toEqual(refused('not-allowed', 'another key'));
@@ -136,7 +136,7 @@ describe('the vault of an app', () => {
 });
 
 describe('between typing the passcode and getting the key', () => {
-  it('there is one request instead of three, and the confirmation follows', async () => {
+  it('`prepare` and `confirmLater` cut a recovery from three requests to one, and `flush` sends the confirmation', async () => {
     const { fetch, taken } = network();
     const vault = await deviceOf('dave', { fetch });
     const key = await storeQuickly(vault);
@@ -152,7 +152,7 @@ describe('between typing the passcode and getting the key', () => {
     expect(await vault.status()).toEqual({ kind: 'stored', guessesLeft: 10, waitMs: 0 });
   });
 
-  it('an app asks for the status while the person types, and goes on before the confirmation', async () => {
+  it('`prepare` fetches the status in advance, and `confirmLater` returns before the confirmation is sent', async () => {
     const { fetch, taken } = network();
     const vault = await deviceOf('judy', { fetch });
     await storeQuickly(vault);
@@ -163,7 +163,7 @@ describe('between typing the passcode and getting the key', () => {
     expect([await vault.flush(), taken()]).toEqual([true, ['attempt', 'confirm']]);
   });
 
-  it('a confirmation that was not sent is sent at the next start', async () => {
+  it('a correct guess whose confirmation was not sent is confirmed at the next start', async () => {
     const [{ fetch, lost }, storage] = [network(), newStorage()];
     const vault = await deviceOf('erin', { fetch, storage });
     const key = await storeQuickly(vault);
@@ -189,7 +189,7 @@ describe('a passkey', () => {
   const user = { name: 'alice', displayName: 'Alice' };
   const passkey = { name: 'a key', relyingParty: { id: 'vault.example', name: 'Vault' }, user };
 
-  it('that a page made opens in the app that the profile names', async () => {
+  it('that was added on the web also recovers the key in an Android app that `passkeyOrigins` lists', async () => {
     const vault = await deviceOf('grace', { profile: { ...fleet.profile, passkeyOrigins: [ANDROID] } });
     const [key, authenticators] = [await storeQuickly(vault), new SoftwareAuthenticator()];
     await vault.addPasskey(key, { ...passkey, authenticators });
@@ -200,7 +200,7 @@ describe('a passkey', () => {
     await expect(asText).rejects.toEqual(refused('passkey-unsuitable', '32 bytes'));
   });
 
-  it('is refused without a prompt on an empty account, and with another key', async () => {
+  it('is not added, and the person is not prompted, if the account is empty or the key is wrong', async () => {
     const [vault, authenticators] = [await deviceOf('heidi'), new SoftwareAuthenticator()];
     const add = () => vault.addPasskey(generateKey(), { ...passkey, authenticators, evenAsOnlyMethod: true });
     await expect(add()).rejects.toEqual(refused('not-allowed', 'under a passcode first'));
@@ -210,8 +210,8 @@ describe('a passkey', () => {
   });
 });
 
-describe('secrets and contacts on real nodes, from a device whose clock is ten minutes slow', () => {
-  it('work, and the nodes enforce the waiting time', async () => {
+describe('on real nodes, with a device whose clock is ten minutes slow,', () => {
+  it('app secrets and recovery contacts work, and the nodes enforce the waiting time', async () => {
     const clock = () => Date.now() - 600_000;
     const [vault, other] = [await deviceOf('kim', { clock }), await deviceOf('kim')];
     const key = await storeQuickly(vault);
@@ -236,7 +236,7 @@ describe('secrets and contacts on real nodes, from a device whose clock is ten m
 });
 
 it.runIf(HAS_HERMES)(
-  "the calls run on Hermes, with React Native's globals",
+  "the SDK stores and recovers a key on the Hermes engine, with React Native's globals",
   { timeout: 900_000, tags: 'long' },
   async () => {
     const root = readFileSync(join(fleet.folder, 'root.json'), 'utf8');

@@ -97,7 +97,7 @@ describe('the limit of ten guesses', () => {
     await locks(await fleet.device('rollback'));
   });
 
-  it('holds over the smallest sufficient subsets of nodes, each asked alone', async () => {
+  it('holds when an attacker guesses at different sets of three of the five nodes', async () => {
     await protect('subsets');
     const all = [1, 2, 3, 4, 5];
     const subsets = all.flatMap((a) =>

@@ -23,7 +23,7 @@ const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
 afterAll(() => rmSync(top, { recursive: true }));
 
-describe.runIf(storeInstalled)('with the URLs that the sample of the manual signs', () => {
+describe.runIf(storeInstalled)('with URLs signed by the manual’s sample server', () => {
   const signFor = new Function(
     `return ${codeBlocks('docs/reference/history-options.md', 'js')[0]?.trim()}`,
   )();

@@ -41,7 +41,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('after an HSM update, a node and a spare start, sign the next entry, and open the key', async () => {
+test('after an HSM update changes the model name, a node restarts, a spare takes over, and the key is recovered', async () => {
   expect(fleet.entry.fleets[0]!.nodes[0]!.token.model).toBe('LunaSA 7.7.0');
   await fleet.stop(1);
   installModule('SafeNet', 'LunaSA 7.8.4');
@@ -51,13 +51,13 @@ test('after an HSM update, a node and a spare start, sign the next entry, and op
   expect(await (await fleet.device('ada')).recover(PASSCODE, PIN)).toMatchObject({ opened: { secret: key } });
 });
 
-test('a successor does not start if an HSM update keeps it from opening the copies of shares', async () => {
+test('a replacement HSM token does not start if an HSM update keeps it from decrypting share copies', async () => {
   await fleet.stop(2);
   installModule('SafeNet', 'LunaSA 7.8.5', { UNWRAP_SECRET: 'CKR_TEMPLATE_INCONSISTENT' });
   await expect(fleet.start(2)).rejects.toThrow(/does not open shares through copies.*C_UnwrapKey answers/);
 });
 
-test('the same keys in software are not accepted as the hardware that the entry names', async () => {
+test('a node does not start on a software HSM if the fleet entry says that its token is hardware', async () => {
   // A development fleet calls all its tokens simulated.
   const entry = join(fleet.folder, 'fleet-entry.json');
   writeFileSync(entry, readFileSync(entry, 'utf8').replaceAll('"simulated":true', '"simulated":false'));
@@ -65,7 +65,7 @@ test('the same keys in software are not accepted as the hardware that the entry 
   await expect(fleet.start(3)).rejects.toThrow('whether the token of this node is simulated');
 });
 
-test('a partition of class device does not start in an HA group, but starts under any other model name', async () => {
+test('a node with a token of class `device` does not start on a Luna HA group, but starts under another model name', async () => {
   const entry = join(fleet.folder, 'fleet-entry.json');
   writeFileSync(entry, readFileSync(entry, 'utf8').replaceAll('"class":"host"', '"class":"device"'));
   installModule('SafeNet', 'LunaVirtual');

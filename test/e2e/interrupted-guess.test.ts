@@ -102,7 +102,7 @@ describe.each(OUTAGES)('when a node %s after it counted a guess', (_, outage) =>
 });
 
 describe.each(sample(OUTAGES.slice(0, 1), OUTAGES.slice(1)))(
-  'when one node more than the fleet can lose %s',
+  'when a majority of the nodes %s',
   (_, outage) => {
     it(
       'the right passcode is not reported as wrong, and recovers the key when the nodes are back',
@@ -122,7 +122,7 @@ describe.each(sample(OUTAGES.slice(0, 1), OUTAGES.slice(1)))(
     );
 
     it(
-      'a wrong passcode is finished later, and not tried twice',
+      'an interrupted wrong guess is finished when the nodes are back, and is not counted twice',
       async () => {
         const { code, err } = await interruptGuess(WRONG_PIN, () => outage(1, 3));
         expect([3, 5], err).toContain(code);

@@ -86,7 +86,7 @@ async function app(checkout: string, profile: string, ...args: string[]): Promis
   return out.trim();
 }
 
-it('the new passcode opens all backups, other devices stop, and no backup of the thief is preferred', async () => {
+it('after a rotation the new passcode opens all backups, devices with the old key cannot back up, and a restore skips the thief’s backup', async () => {
   const [laptop, desktop, spare] = [await device('ada'), await device('ada'), await device('ada')];
   const { version } = await laptop.json<{ version: string }>(backUp('ada', 'first'), { passcode: PIN });
   const code = await makeCode(laptop);
@@ -203,7 +203,7 @@ async function withStillEarlierKey(laptop: Device, user: string): Promise<string
   return code;
 }
 
-it('an even earlier key is never adopted, and is carried over with its recovery code, or dropped only with consent', async () => {
+it('a recovery code of an even older key is not adopted, and a rotation keeps that key or drops it only with consent', async () => {
   const [laptop, other] = [await device('carol'), await device('carl')];
   const code = await withStillEarlierKey(laptop, 'carol');
   expect(await restore(laptop, 'carol', { 'recovery-code': code })).toMatchObject({ isEarlier: true });

@@ -91,7 +91,7 @@ const soon = { timeout: 60_000, interval: 250 };
 const isWell = (node = 1) =>
   vi.waitFor(async () => expect(await said(node)).toMatchObject({ status: 200, troubles: '' }), soon);
 
-test('a request has one id in the logs of all nodes, which the client chose', async () => {
+test('the request id that the client chose appears in the logs of all nodes', async () => {
   const headers: string[] = [];
   const heard: typeof fleet.fetch = (url, init) => {
     headers.push(new Headers(init.headers).get('traceparent') ?? '');

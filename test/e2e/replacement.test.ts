@@ -141,7 +141,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
     WAIT_MS,
   );
 
-  test('a drill opens all shares of a site in its spare, and none in another', async () => {
+  test('`token drill` decrypts all of a site’s shares with its own spare, and none with another site’s', async () => {
     const file = at('copies.jsonl');
     const config = at('node-2', 'node.json');
     const exported = await holdfast(
@@ -286,7 +286,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
     ['dan', 'pinned', 8],
     ['eve', 'over the air', 6],
   ] as const)(
-    '%s, %s, has %i guesses left, and the last of them opens the backup',
+    'the user %s (fleet entry: %s) has %i guesses left, and the last of them opens the backup',
     async (user, kind, left) => {
       const own = await device(user, kind);
       expect(await own.status()).toMatchObject({ guessesLeft: left });

@@ -145,7 +145,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
     expect(readFileSync(at('restored/a'), 'utf8')).toBe('hello');
   });
 
-  test('gets a rotation from after the snapshot back from the device that made it', async () => {
+  test('gets back a key rotation made after the snapshot, from the device that made it', async () => {
     await onDevice('laptop', ['status']);
     await setUp('tablet');
     const restore = ['restore', at('backup'), '--to', at('again')];

@@ -80,7 +80,7 @@ describe('three fleets as one service', () => {
   }
 
   test(
-    'accounts begin in all three fleets, and a device without a header asks only the right one',
+    'new accounts are spread over all three fleets, and a new device asks only the fleet that has its account',
     async () => {
       for (let i = 0; people.size < 3; i += 1) {
         const { options } = await device(`person-${i}`);

@@ -162,7 +162,7 @@ async function observeAll(user: string, passcode: Secret<Uint8Array>) {
   return expect.fail('some node never votes on this guess');
 }
 
-it('nodes answer, store, count, measure and log right and wrong guesses alike', async () => {
+it('nodes cannot tell right from wrong guesses by their answers, stored data, counters, metrics or logs', async () => {
   // The first conversation opens connections and fetches the keys for passes.
   await observe('first', WRONG);
   const observed = [
@@ -183,7 +183,7 @@ it('nodes answer, store, count, measure and log right and wrong guesses alike', 
   for (const other of others) expect(other).toEqual(first);
 });
 
-it('the comparison of right and wrong guesses does detect what the client does differently afterwards', async () => {
+it('right and wrong guesses do look different to the nodes once the client sends its confirmation (control case)', async () => {
   const right = await observe('later-a', RIGHT, true);
   const wrong = await observe('later-b', WRONG, true);
   expect([right.outcome, wrong.outcome]).toEqual(['opened', 'wrong']);

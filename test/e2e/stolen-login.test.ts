@@ -116,7 +116,7 @@ describe('a thief with a login alone', () => {
   });
 });
 
-it('a thief who registered before the owner and then left cannot use withheld votes to add a recovery code', async () => {
+it('a thief who registered first and then deleted the account cannot add a recovery code with votes collected earlier', async () => {
   const user = 'grace';
   const thiefs = new Secret(systemRandom(32));
   const first = await fleet.device(user, 7);

@@ -104,7 +104,7 @@ async function bothSign(file: string, user?: string, device?: Device): Promise<v
   for (const who of ['ann', 'bob']) await signs(who, file, user, device);
 }
 
-it('without the tenant, the owner can only announce a reset, and the thief cancels it', async () => {
+it('without help from the tenant’s staff, a thief who has the key can cancel the owner’s reset', async () => {
   expect((await carol.run([...set, '--new-key'], { passcode: OWNERS })).err).toContain('start-over');
   await carol.json(['passcode', 'start-over']);
   expect(await thief.json(['cancel'])).toMatchObject([{ outcome: 'cancelled' }]);

@@ -81,7 +81,7 @@ it('move removes a superseded recovery code only with consent', async () => {
   expect(await laptop.run(['key'], code)).toMatchObject({ code: 3 });
 });
 
-it('cancel lists what it stopped and what still waits, and its advice works', async () => {
+it('`cancel` lists the changes that it cancelled and those that still wait, and the suggested --recovery-code cancels the rest', async () => {
   const { laptop, code } = await withTwoKeys('bob');
   expect(await laptop.run(['cancel'])).toMatchObject({
     code: 9,

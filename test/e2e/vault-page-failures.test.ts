@@ -355,7 +355,7 @@ it(
 );
 
 it(
-  'keys that do not verify are not used, and the page says so',
+  'the page says that the service cannot be verified if a node has not signed the fleet entry',
   async () => {
     const { cases } = JSON.parse(readFileSync(join(PROJECT, 'conformance/bundles.json'), 'utf8')) as {
       cases: { name: string; given: { bundle: string; roots: string; nowMs: number } }[];

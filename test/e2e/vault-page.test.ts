@@ -467,7 +467,7 @@ it(
   BUSY_MS,
 );
 
-it('no name can reverse the text direction of a line', async () => {
+it('a file name with a right-to-left override is shown with that character replaced', async () => {
   await protectedKey('ruth');
   const page = await devices.new();
   await signIn(page, url, 'ruth');

@@ -321,7 +321,7 @@ describe('a cancellation', () => {
 
   const objector = () => ({ registration: alice.registration, owner: alice.authority.opened.owner });
 
-  it('that the coordinator drops and reports as accepted is not believed, and another node carries it', async () => {
+  it('is not reported as accepted if the coordinator drops it and claims success, and is sent through another node', async () => {
     const { device: owner } = await overheard(fleet, 'alice');
     const { events } = await owner.events(PASSCODE);
     const announced =

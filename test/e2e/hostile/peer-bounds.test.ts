@@ -53,7 +53,7 @@ const serves = async () =>
   expect(verdict(await alice.raw.ask('status', { request: await alice.raw.request() }))).toBe('said by 2');
 
 describe('at the peer listener, a node of the fleet', () => {
-  it('gets an answer to a valid question, so the refusals below have other reasons', async () => {
+  it('gets status 200 for a valid request (control case)', async () => {
     expect(await said(whole)).toMatch(/^HTTP\/1\.1 200/);
   });
 

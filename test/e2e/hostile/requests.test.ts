@@ -25,7 +25,7 @@ import { checkLogs } from './log-checks.ts';
 
 setUpFleet();
 
-describe('a pass', () => {
+describe('an access token', () => {
   const status = async (accessToken: string | undefined, by: Raw = alice.raw) => {
     const headers = { authorization: accessToken === undefined ? 'Basic YTpi' : `Bearer ${accessToken}` };
     return by.ask('status', { request: await by.request() }, headers);
@@ -59,7 +59,7 @@ describe('a pass', () => {
     return new TextEncoder().encode(JSON.stringify({ kty, crv, x, y }));
   };
 
-  it('as the account service makes it is accepted, so the refusals below have other reasons', async () => {
+  it('is accepted as the account service issues it (control case)', async () => {
     expect(verdict(await status(await mint({})))).toBe('said by 3');
   });
   refused([
@@ -173,7 +173,7 @@ describe('a request', () => {
     ['of an earlier guess, sent again', 'attempt-out-of-range by 3', () => again('attempt', 0)],
   ]);
 
-  it('sent again is the same guess: it is answered and counted once', async () => {
+  it('that is sent twice is answered, and counted as one guess', async () => {
     const before = await activeRegistration();
     expect(verdict(await again('attempt', 2))).toBe('said by 3');
     expect(verdict(await again('status', 0))).toBe('said by 3');

@@ -245,7 +245,7 @@ describe('the verify page, served beside published evidence,', () => {
 
 describe('the verify page, opened as a file,', () => {
   it(
-    'asks for one address, and judges a saved bundle or a node under a root that the person trusts',
+    'refuses an empty address, and verifies a saved bundle or a live node against a root file that the person chooses',
     async () => {
       const page = await open(asFile());
       expect(await faultsOf(page)).toEqual([]);
