@@ -18,7 +18,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(store.read(slot(2))).toEqual(NEW_COUNTERS);
   });
 
-  it('raises the start number before anything else, and the commit sequence with every commit', () => {
+  it('raises the start number at each opening, and the commit sequence number with every commit', () => {
     const site = make();
     const first = site.open();
     const { foundSequence, sequence } = first.state;
@@ -42,7 +42,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(store.read(slot(1))).toEqual(voted(2));
   });
 
-  it('remembers across any number of restarts its commit sequence when the other nodes last vouched for it', () => {
+  it('keeps the sequence number at which peers last ruled out a rollback (vouchedSequence) across many restarts', () => {
     const site = make();
     const first = site.open();
     first.vouch();
@@ -59,7 +59,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(again.state.vouchedSequence).toBe(vouched.state.sequence);
   });
 
-  it('reports the highest generations of the slots that a listing (census) left out, while commits continue', () => {
+  it('`unlisted` returns the highest generations among the slots that were not listed, while commits continue', () => {
     const store = make().open();
     const name = slot(0);
     const inForce = { ...voted(1), active: 1 };
@@ -109,7 +109,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(site.open().state.quarantined).toBe(true);
   });
 
-  it('stays vouched for, without other nodes, when the running process reopens it at the sequence that it knows', () => {
+  it('needs no new rollback check by peers when the same process reopens it at its known sequence number', () => {
     const site = make();
     const first = site.open({ owner });
     first.vouch();

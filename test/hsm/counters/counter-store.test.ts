@@ -18,7 +18,7 @@ describe('a counter store', () => {
     expect(storage.objects.size).toBe(before + 1);
   });
 
-  it('reports early that it is full, and then still accepts commits for known and unfinished slots', () => {
+  it('reports that it has no room before it is full, and accepts commits for existing slots even when it is full', () => {
     const store = openPages(newBank(1), options);
     let n = 0;
     for (; store.state.hasRoom && n < 200; n += 1) store.commit([{ slot: slot(n), counters: voted(1) }]);
@@ -44,7 +44,7 @@ describe('a counter store', () => {
     expect(storage.objects.size).toBeLessThan(50);
   });
 
-  it('compacts its journal into digests long before it rewrites a page', () => {
+  it('compacts its journal into summary objects (digests) before it rewrites any page of counters', () => {
     const storage = newBank();
     const store = openPages(storage, options);
     const kinds = () => new Set([...storage.objects.values()].map(({ kind }) => kind));
@@ -95,7 +95,7 @@ describe('a counter store', () => {
     }
   });
 
-  it('lets only the newest owner write', () => {
+  it('lets only the process that opened it last write', () => {
     const storage = newBank();
     const first = openPages(storage);
     const second = openPages(storage);

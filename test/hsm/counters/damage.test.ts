@@ -95,7 +95,7 @@ describe('a store with damaged objects', () => {
     expect(refusal(mixed)).toMatch(/end of the journal is missing/);
   });
 
-  it('is complete if a crash left both a digest and the objects that it replaced, but never without the digest', () => {
+  it('keeps all counters if a crash left both a compacted journal and its originals, and is refused if neither is left', () => {
     const storage = newBank();
     const store = openPages(storage, options);
     const ever = new Map<string, { kind: Kind; value: Uint8Array }>();

@@ -27,7 +27,7 @@ function chainOf(batches: readonly (readonly number[])[]): Link[] {
   });
 }
 
-it("a journal digest keeps each slot's latest commit with its sequence, in order, and does not modify its input", async () => {
+it("a compacted journal keeps each slot's latest commit with its sequence number, in order, and does not modify its input", async () => {
   const batches = fc.array(fc.array(fc.integer({ min: 250, max: 255 })), { minLength: 1 });
   await fc.assert(
     fc.property(batches, (slots) => {

@@ -82,7 +82,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
   });
 });
 
-describe('pages', () => {
+describe('counters that are stored in pages inside the HSM token', () => {
   function used() {
     const storage = newBank();
     const store = openPages(storage, options);
@@ -99,7 +99,7 @@ describe('pages', () => {
     expect(refusalOf(() => inspectPages(storage))).toBe('token-unavailable');
   });
 
-  it('that heal without their root keep every counter, and are in quarantine', () => {
+  it('are all kept, in quarantine, when they are opened with `heal` after their root object was lost', () => {
     const { storage, held, sequence } = used();
     for (const [name, { kind }] of storage.objects) if (kind === 'root') storage.objects.delete(name);
     expect(refusalOf(() => openPages(storage, options))).toBe('token-unsuitable');
@@ -108,7 +108,7 @@ describe('pages', () => {
     expect(heldBy(healed)).toEqual(held);
   });
 
-  it("that heal with one page missing keep the other pages' counters, and invent none", () => {
+  it('lose only the affected page, and never increase, when they are opened with `heal` after a page was lost', () => {
     const { storage, held } = used();
     const lost = [...storage.objects]
       .filter(([, { kind }]) => kind === 'page')

@@ -15,7 +15,7 @@ import { batch, commit, heldBy, type Model, newBank, options } from './small.ts'
 const scale = process.env['HOLDFAST_LONG'] === '1' ? 50 : 0.5;
 
 describe.each(sites)('a counter store with $name', ({ make }) => {
-  it('keeps what it acknowledged when the power fails before any write, and may only add the last batch', async () => {
+  it('keeps every acknowledged commit after a power cut at any write, and has the unfinished batch whole or not at all', async () => {
     const step = fc.oneof(
       { weight: 4, arbitrary: batch },
       { weight: 1, arbitrary: fc.constant('fold' as const) },

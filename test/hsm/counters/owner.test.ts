@@ -18,7 +18,7 @@ it('a process that reconnects takes ownership of the token again, unless another
   expect(comeBack()).toBe('alarm');
 });
 
-it("a lost handle counts as a takeover only if another owner's object exists, and none that may be ours", () => {
+it("checkOwner reports a takeover only if another process's owner object exists, and none that may be this process's", () => {
   const storage = new MemoryStorage();
   const { owner, found: ours } = takeOwnership(storage, STORE, claim(1));
   const { found: theirs } = takeOwnership(storage, STORE, claim(2));

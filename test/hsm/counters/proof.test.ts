@@ -96,7 +96,7 @@ describe('the verification of a counter store', () => {
     expect(refusal()).toContain('miscounts');
   });
 
-  it('refuses a new start that begins with a commit', () => {
+  it('refuses a journal whose first object after a restart already has a commit', () => {
     const { proven, entry, append, refusal } = used();
     const first = ((proven.sequence >> 32n) + 1n) << 32n;
     append(entry(voted(3)), { first, last: first });
@@ -107,7 +107,7 @@ describe('the verification of a counter store', () => {
     ['the end of the journal is missing', (root: Root) => ({ sequence: root.sequence + (9n << 32n) })],
     ['names no page', () => ({ pages: [] })],
     ['wrong position', (root: Root) => ({ pages: root.pages.slice(0, -1) })],
-  ])('uses the newest root, and refuses it because of: %s', (why, change) => {
+  ])('checks the newest root object, and refuses it with the error: %s', (why, change) => {
     const { storage, proven, refusal } = used();
     storage.create(proven.storeId, 'root', {
       ...proven.root,

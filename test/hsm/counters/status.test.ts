@@ -15,7 +15,7 @@ const sites = {
 };
 
 describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
-  test('starts above its own last start, and above the one that its peers remember', () => {
+  test('takes a start number above its own last one, and above the one that its peers remember', () => {
     const store = newSite().open();
     const first = startOf(store.state.sequence);
     store.restart((first + 5n) << 32n);
@@ -36,7 +36,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(startOf(site.open({ owner, knownSequence: behind }).state.sequence)).toBe(startOf(behind) + 1n);
   });
 
-  test('does not treat its own restarts as vouched for, however often it restarts', () => {
+  test('does not advance vouchedSequence by restarting, only by `vouch`', () => {
     const site = newSite();
     const first = site.open();
     first.vouch();
@@ -47,7 +47,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(site.open().state.vouchedSequence).toBe(last.state.sequence);
   });
 
-  test('stays vouched for when the same process opens the token again', () => {
+  test('advances vouchedSequence when the same process reopens the token', () => {
     const site = newSite();
     const owner = new Uint8Array(16);
     const first = site.open({ owner });
@@ -66,7 +66,7 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     }
   });
 
-  test('reports an existing slot that a listing (census) left out even if it changed meanwhile, and ignores new slots', () => {
+  test('`unlisted` reports an unlisted slot even if it changed during the listing, and ignores slots created meanwhile', () => {
     const store = newSite().open();
     store.commit([1, 2].map((i) => ({ slot: slot(i), counters: voted(i) })));
     store.beginCensus(CENSUS);
@@ -93,7 +93,7 @@ test('only a later correct guess may lift a lock in the counters', () => {
   expect(decrease(locked, { ...locked, locked: false, tried: 4 })).toBe('locked');
 });
 
-describe('a counter tree that heals', () => {
+describe('an on-disk counter tree that is opened with `heal`', () => {
   function used() {
     const site = new TreeSite();
     site.open().commit([{ slot: slot(1), counters: voted(1) }]);
@@ -105,7 +105,7 @@ describe('a counter tree that heals', () => {
     return database;
   };
 
-  test('from an empty disk is in quarantine, and starts above every sequence that the token has seen', () => {
+  test('on an empty disk is in quarantine, and continues from the token’s last sequence number', () => {
     const site = used();
     const { sequence } = site.open().state;
     const empty = new TreeSite(site.storage, new DatabaseSync(':memory:'));
@@ -113,7 +113,7 @@ describe('a counter tree that heals', () => {
     expect(empty.open({ heal: true }).state).toMatchObject({ quarantined: true, foundSequence: sequence });
   });
 
-  test('takes the later of the sequences on the disk and in the token', () => {
+  test('continues from the later of the sequence numbers on the disk and in the token', () => {
     const site = used();
     const [oldToken, oldDisk] = [site.storage.copy(), copyOf(site.database)];
     site.open();

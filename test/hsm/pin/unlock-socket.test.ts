@@ -154,7 +154,7 @@ describe('the unlock socket says why it refuses a share, and still counts the ot
     expect((await unlock.pin).reveal()).toBe(PIN);
   });
 
-  test('shares from very many splits', async () => {
+  test('shares from more than eight different splits of the PIN are refused', async () => {
     for (let i = 0; i < 8; i += 1) await give((await split())[0]!);
     await expect(give(shares[0]!)).rejects.toThrow(refused('malformed', /too many splittings/));
   });

@@ -82,8 +82,8 @@ describe('a token that disappears', () => {
   });
 });
 
-describe('a token with a second owner', () => {
-  it('belongs to the second owner; the first notices before it answers anything, and stops permanently', async () => {
+describe('an HSM token that a second process opens', () => {
+  it('works only for the second process: the first one fails its next commit, and stops permanently', async () => {
     const first = await open();
     await vote(first);
     const second = await open();

@@ -52,7 +52,7 @@ async function copied() {
   return { first, second, third, share, copy, opensAt };
 }
 
-it('a share passes through two successors that lack its sealing suite, and evaluates the same', async () => {
+it('a share that is copied through two replacement HSM tokens evaluates the same, although they lack its encryption suite', async () => {
   const { first, second, third, share, copy, opensAt } = await copied();
   expect([await opensAt(second), await opensAt(second, copy)]).toEqual([false, true]);
   const next = between(second, third);
@@ -63,7 +63,7 @@ it('a share passes through two successors that lack its sealing suite, and evalu
   );
 });
 
-it('a share copy cannot be decrypted for another token, node or registration, even with a multiple of its `from`', async () => {
+it('a share copy cannot be decrypted for another token, node or registration, even if its `from` point is scaled to fit', async () => {
   const { second, third, copy, opensAt } = await copied();
   const moved = { ...copy, digest: named('the registration of a thief') };
   const ratio = multiplyScalars(

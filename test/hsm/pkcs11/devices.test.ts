@@ -90,7 +90,7 @@ it.each(['lunaFips', 'nShield'] as const)(
   },
 );
 
-it('the misuse test for other mechanisms tries those that the token lists', () => {
+it('the test that misuses a key with another mechanism tries only mechanisms that the token lists', () => {
   const otherMechanism = (LACKS: string) => {
     const folder = mkdtempSync(join(hsm.folder, 'unconfined-'));
     const module = makeHsm(folder, 'onlyX963', { REFUSES: 'CKA_ALLOWED_MECHANISMS,', LACKS });
@@ -182,7 +182,7 @@ it.each([
   ['nCipher Corp. Ltd', '', 'LunaSA 7.7.0', 'device', false, { class: 'host' }],
   ['SoftHSM project', 'LunaSA 7.7.0', 'LunaSA 7.7.0', 'host', false, { simulated: true }],
 ] as const)(
-  '%s %s is listed as the recorded %s of class %s (simulated: %s), except for %j',
+  'listedAs gives %s %s its recorded description (model %s, class %s, simulated: %s), corrected by %j',
   (manufacturer, model, recordedModel, tokenClass, simulated, knownFalse) => {
     const recorded = { model: recordedModel, class: tokenClass, simulated };
     expect(listedAs({ manufacturer, model }, recorded)).toEqual({ ...recorded, ...knownFalse });

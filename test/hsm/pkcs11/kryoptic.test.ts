@@ -73,7 +73,7 @@ describe.skipIf(!existsSync(KRYOPTIC))('kryoptic', () => {
       expect(out).toMatch(new RegExp(`^${trial} +yes`, 'm'));
   });
 
-  it('makes the same copies as OpenSSL, and refuses false ones', async () => {
+  it('makes the same share copies as OpenSSL, and refuses invalid ones', async () => {
     const config = JSON.stringify({ ...useKryoptic(), pin: PIN });
     const { code, out, err } = await ran(process.execPath, [
       join(import.meta.dirname, 'copy-program.ts'),

@@ -47,7 +47,7 @@ test('a module gets its own OpenSSL if its environment says so', async () => {
   await expect(lookForToken({ module, environment: { [OWN]: '1' } })).resolves.toBeUndefined();
 });
 
-test('a module that reads what Node has initialised in the C library loads by default', async () => {
+test('a module that uses the C library’s `environ` loads with the default settings', async () => {
   const module = library('environ.so', moduleThatNeeds('environ'));
   await expect(lookForToken({ module, environment: {} })).resolves.toBeUndefined();
 });

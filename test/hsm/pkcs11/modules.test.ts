@@ -97,7 +97,7 @@ it.skipIf(!existsSync(NSS))(
   },
 );
 
-it.skipIf(!existsSync(P11_KIT))('p11-kit: its client hides mechanisms of the token behind it', async () => {
+it.skipIf(!existsSync(P11_KIT))('p11-kit: the check fails, because its client does not pass on the token’s CKM_ECDH1_DERIVE', async () => {
   const socket = join(hsm.folder, 'p11-kit');
   const server = spawn(
     'p11-kit',

@@ -41,7 +41,7 @@ test('an open token survives a reload of its module, but not the loss of the mod
   await expect(token.counters.read(slot(1))).rejects.toEqual(refused('token-unavailable'));
 });
 
-test('a module reload refuses a forked copy of the counters, even if it has a later start number', async () => {
+test('a module reload refuses counters from a diverged copy of the token, even if it has a later start number', async () => {
   await (await open()).close();
   const tokenFolder = hsm.tokenFolder();
   replace(tokenFolder, at('old-token'));

@@ -39,7 +39,7 @@ describe('the probe', () => {
     expect(refused.message).toBe('the token lacks CKM_ECDSA, CKM_SHA256_HMAC, AES-KWP (0x210a)');
   });
 
-  it('names the step of the share chain that an HSM refuses', () => {
+  it('names the PKCS#11 call that an HSM refuses while it decrypts and uses a share', () => {
     const steps = [
       { call: 'C_DeriveKey', from: 1 },
       { call: 'C_DeriveKey', from: 2 },

@@ -57,7 +57,7 @@ function badShares(point: Uint8Array): OpenCall[] {
   ];
 }
 
-describe('a verdict', () => {
+describe('`judge`, which tells an HSM’s refusal from a fault,', () => {
   /** @param script a letter for each attempt or control in turn: the call that fails, or `.` for a success */
   function verdictOn(script: string): string {
     const steps = [...script];
@@ -86,9 +86,9 @@ describe('a verdict', () => {
     ['AXAXA', 'fault in A'],
     ['A.BXA', 'fault in A'],
     ['A.B.C', 'fault in A'],
-  ])('on %s is: %s', (script, verdict) => expect(verdictOn(script)).toBe(verdict));
+  ])('on the scripted results %s concludes: %s', (script, verdict) => expect(verdictOn(script)).toBe(verdict));
 
-  test('is never a refusal if only the clean-up fails', () => {
+  test('throws, instead of reporting a refusal, if only the clean-up fails', () => {
     const attempt = () => {
       throw new HsmError('C_DestroyObject', { code: P11.CKR_GENERAL_ERROR });
     };
@@ -292,15 +292,15 @@ describe('on a simulated Luna HSM', () => {
       );
     });
 
-    test('the misuse is detected, although a Luna refuses to sign zeros', () =>
+    test('the misuse test finds what the key allows, although a Luna refuses to sign zeros', () =>
       expect(allowed(weak)).toEqual(ALLOWED));
 
-    test('a misuse does not count as refused if the key does not work at all', () => {
+    test('the misuse test throws, instead of reporting a refusal, if the key does not work at all', () => {
       fails = (call) => call === 'C_DeriveKey';
       expect(() => allowed(weak)).toThrow(HsmError);
     });
 
-    test('one random error hides no misuse', () => {
+    test('one random error does not change what the misuse test finds', () => {
       let hasStruck = true;
       for (let at = 1; hasStruck; at += 1) {
         let left = at;
@@ -331,7 +331,7 @@ describe('on a simulated Luna HSM', () => {
   });
 });
 
-test('a successor is unsuitable if its token refuses the test share without an error', async () => {
+test('a replacement HSM token that cannot decrypt the test share is refused as token-unsuitable', async () => {
   const token: Pick<Token, 'sealingKey' | 'open'> = { sealingKey: VECTOR.publicKey, open: async () => false };
   await expect(requireOpensCopies(token as Token)).rejects.toEqual(refused('token-unsuitable'));
 });

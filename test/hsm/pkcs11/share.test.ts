@@ -70,13 +70,13 @@ async function gives(
 }
 
 describe('a token that evaluates the OPRF', () => {
-  it("returns the x coordinates of k*B and k*B'", async () => {
+  it('returns the x coordinates of the share times each of the two input points', async () => {
     const k = random();
     const { sealed } = seal(k);
     for (let i = 0; i < 50; i += 1) await gives(k, sealed, times(random()), times(random()));
   });
 
-  it('handles elements and results that equal K or G, and shares that are 1 or -1', async () => {
+  it('handles inputs equal to the generator, the public share or their negatives, and shares of 1 or -1', async () => {
     for (const k of [random(), 1n, ORDER - 1n, 2n]) {
       const { sealed } = seal(k);
       const K = times(k);

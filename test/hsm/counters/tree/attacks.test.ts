@@ -89,7 +89,7 @@ describe('when an attacker controls the disk with the counters,', () => {
     expect(readAll(site)).toEqual({ right: SLOTS, refused: 0 });
   });
 
-  it('changing one tree node makes a healing node start over in quarantine', () => {
+  it('changing one tree node makes `heal` discard all counters and enter quarantine', () => {
     const { site } = used();
     expect(site.open({ heal: true }).state).toMatchObject({ quarantined: false, slots: SLOTS });
     const [{ path, node }] = leaves(site) as [{ path: number; node: Uint8Array }];
@@ -104,7 +104,7 @@ describe('when an attacker controls the disk with the counters,', () => {
     expect(readAll(site)).toEqual({ right: 0, refused: SLOTS });
   });
 
-  it('removing everything stops the node until it heals in quarantine', () => {
+  it('removing everything keeps the store from opening, until `heal` opens it empty and in quarantine', () => {
     const site = new TreeSite(used().site.storage);
     expect(() => site.open()).toThrow(/countersDir: the counters of this token are not there/);
     expect(site.open({ heal: true }).state).toMatchObject({ quarantined: true, slots: 0 });

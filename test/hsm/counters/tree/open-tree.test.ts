@@ -56,7 +56,7 @@ it('a process that reopens the counters refuses ones that are older than those i
   expect(copies.map(comeBack)).toEqual(['alarm', 'alarm', 'alarm', 'accepted']);
 });
 
-it('a node that heals while a token object is unreadable is in quarantine', () => {
+it('opening with `heal` while a token object is unreadable keeps the counters, in quarantine', () => {
   const { site } = counted(3);
   const findAll = site.storage.findAll.bind(site.storage);
   const unreadable = new HsmError('C_GetAttributeValue', { code: P11.CKR_DEVICE_ERROR });
@@ -108,7 +108,7 @@ it("another store's journal is not accepted, even under the same key", () => {
   expect(refusalOf(() => site.open())).toBe('configuration');
 });
 
-it('a node that heals continues from the latest sequence that the token or the disk knows', () => {
+it('opening with `heal` continues from the latest sequence number in the token or on the disk', () => {
   const { site, store, copies } = counted(3);
   site.open();
   const latest = site.copy().open().state.foundSequence;

@@ -228,7 +228,7 @@ it.each(['countersDir', 'key ids'])(
 );
 
 it.each(['pages', 'pages that move to countersDir'])(
-  '%s heal from the loss of any object, in quarantine',
+  'counter %s open with `heal` after losing any object, and are in quarantine if a normal start would refuse them',
   (place) => {
     const start = used(place);
     const ids = [...start.module.objects.keys()].slice(1);
