@@ -73,7 +73,7 @@ function host() {
   return { it, slots, boot, bootAgent };
 }
 
-test('a host gets at most two unverified starts in a month of running time, whatever its clock says', async () => {
+test('a host may start without its peers’ rollback check at most twice in a month of running time, whatever its clock says', async () => {
   const boots = fc.array(fc.record({ runsMs: fc.nat(MONTH_MS / 2), wallMs: fc.nat(), asks: fc.boolean() }), {
     maxLength: 40,
     size: 'max',
@@ -108,7 +108,7 @@ test('guesses at different accounts write nothing to the TPM', async () => {
   expect(it.writes).toBe(0);
 });
 
-test("advancing a restore's clock writes nothing to the TPM", async () => {
+test('saving the time elapsed since a restore writes nothing to the TPM', async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -133,7 +133,7 @@ test('guesses at one account are rate-limited before they wear out the TPM, and 
   expect(it.writes).toBe(73);
 });
 
-test('a readmission after a power cut counts as an unverified start', async () => {
+test('a readmission after a power cut uses up one of the two allowed starts without a rollback check', async () => {
   const { it, boot } = host();
   await (await boot()).counters.vouch();
   for (const entry of [1, 2]) {
@@ -149,7 +149,7 @@ test('a readmission after a power cut counts as an unverified start', async () =
 });
 
 test.for(['readmit', 'endQuarantine'] as const)(
-  'a token of class device that has voted leaves a quarantine by %s once in half a year',
+  'a hardware HSM token (class `device`) that has voted may leave a quarantine by %s only once in half a year',
   async (how) => {
     const { it, bootAgent } = host();
     const lift = async () => void Object.assign(token, { quarantined: false });
@@ -213,7 +213,7 @@ test('a clean stop ends all counting of guesses, and lets the next start skip th
   expect(it.sealed.stopped).toBeUndefined();
 });
 
-test('a clean stop stays valid if the next start fails before it reads the anchor', async () => {
+test('a clean stop still avoids the quarantine if the next start fails before it reads the TPM’s record', async () => {
   const { it, boot } = host();
   const { counters } = await boot();
   await counters.vouch();
@@ -223,7 +223,7 @@ test('a clean stop stays valid if the next start fails before it reads the ancho
   expect((await boot(stopped)).counters.quarantined).toBe(false);
 });
 
-test('an old copy of the token starts with a sequence number above the anchor', async () => {
+test('an old copy of the token starts with a sequence number above the one saved in the TPM (the anchor)', async () => {
   const { it, boot } = host();
   await boot();
   await (await boot()).counters.vouch();
@@ -232,7 +232,7 @@ test('an old copy of the token starts with a sequence number above the anchor', 
   expect((await boot()).counters.sequence >> 32n).toBeGreaterThan(anchor >> 32n);
 });
 
-test("the token's files are synced to disk before the anchor is raised", async () => {
+test("the token's files are synced to disk before its sequence number is saved in the TPM", async () => {
   const { it, boot } = host();
   const anchorsAtSync: string[] = [];
   const { counters } = await boot(0n, { syncToken: () => void anchorsAtSync.push(it.sealed.anchor) });
@@ -248,14 +248,14 @@ test('a stop during quarantine does not count as a clean stop', async () => {
   expect((await boot()).counters.quarantined).toBe(true);
 });
 
-test('a token that may have lost all counts gets no unverified start', async () => {
+test('a token that is itself marked as quarantined may not start without its peers’ rollback check', async () => {
   const { it, boot } = host();
   await (await boot()).counters.vouch();
   expect(await (await boot(it.sequence, { quarantined: true })).counters.allowUnverified()).toBe(false);
   expect(await (await boot()).counters.allowUnverified()).toBe(true);
 });
 
-test('counters that were vouched for refuse to restart at another sequence number', async () => {
+test('counters that have passed the rollback check refuse `restart` until the node itself restarts', async () => {
   const { counters } = await host().boot();
   await counters.vouch();
   await expect(counters.restart(9n << 32n)).rejects.toEqual(refused('not-allowed', 'restart the node'));

@@ -58,7 +58,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('after a power cut at any step of a handover, the cards or the TPM open the token, and the handover can be finished', async () => {
+test('after a power cut at any step of moving the PIN from custodians to the TPM, one of them opens the token, and the move can be finished', async () => {
   const sides = new Set<string>();
   for (let failAt = 0; ; failAt += 1) {
     await reset();
@@ -81,7 +81,7 @@ test('after a power cut at any step of a handover, the cards or the TPM open the
   expect(sides).toEqual(new Set(['the cards', 'the TPM']));
 }, 900_000);
 
-test('a handover with a wrong user or security officer PIN changes nothing', async () => {
+test('moving the PIN to the TPM with a wrong user or security officer PIN changes nothing', async () => {
   await reset();
   for (const wrong of [{ user: 'wrong PIN' }, { officer: 'wrong PIN' }])
     await expect(call('take', { slot, old: { ...old, ...wrong }, terms: binding })).rejects.toEqual(
@@ -91,7 +91,7 @@ test('a handover with a wrong user or security officer PIN changes nothing', asy
   expect(await opens('user', old.user)).toBe(true);
 });
 
-test("a handover that keeps the security officer's PIN is reported as residual access in the quote", async () => {
+test("if the security officer's PIN stays with people when the TPM takes custody, the host's statement lists it in `waysBack`", async () => {
   await reset();
   await call('take', { slot, old: { user: old.user }, terms: binding });
   expect(host.agent.statement.custody).toMatchObject({
@@ -100,7 +100,7 @@ test("a handover that keeps the security officer's PIN is reported as residual a
   });
 });
 
-test('with all cards, the operator can neither sign as the node nor give it new counters or another sealed policy', async () => {
+test('even with all custodians’ cards, the operator cannot sign as the node, or create new counters, keys or policies', async () => {
   await reset();
   await handOver();
   for (const [name, argument] of [

@@ -39,7 +39,7 @@ const LATER = { kind: 'policy', policy: { ...POLICY, version: 2 } } as const;
 const edited = ({ line }: FleetEntry, from: string | RegExp, to: string) =>
   parseEntry(line.replace(from, to));
 
-describe('the witness', () => {
+describe('the witness that keeps the public log', () => {
   test('admits only changes that come with their evidence and follow from the previous entry', async () => {
     const fleet = await ModelFleet.make();
     const verdict = (entry: FleetEntry, admitted = fleet.log.entries) => {
@@ -114,8 +114,8 @@ describe('the witness', () => {
   });
 });
 
-describe('a takeover without a next spare', () => {
-  test('activates the site’s last token, which no later entry may undo or list as absent', async () => {
+describe('a spare that takes over before its site has another spare', () => {
+  test('becomes the site’s active token, which no later entry may undo or list as absent', async () => {
     const fleet = await ModelFleet.make();
     const [[, site], before] = [fleet.sites, fleet.entry([])];
     site.published = { ...site.published!, takenOver: {} };
@@ -129,7 +129,7 @@ describe('a takeover without a next spare', () => {
     ).toBeDefined();
   });
 
-  test('looks like a lost node to an older release, and raises the bound on guesses until the old host retires', async () => {
+  test('looks like an absent node to an older release, and raises the maximum number of guesses until the old host retires', async () => {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const bound = () => guessBound(fleet.entry([]).fleets[0]!);
@@ -181,7 +181,7 @@ describe('verify', () => {
     expect(await live(fleet, fleet.entry(changes))).toMatch(/is bad: .*without a wait/);
   });
 
-  test('reports a policy that is missing, adopted, or has other cosigners than the root', async () => {
+  test('reports a custody policy that is missing, was adopted later, or has other cosigners than the root', async () => {
     const fleet = await ModelFleet.make();
     const messages = (policy?: object) =>
       auditCustody(fleet.entry([], { policy }).fleets[0]!, openRoot(fleet.log.root))
@@ -193,7 +193,7 @@ describe('verify', () => {
     expect(messages(OWN)).toContain('cosigners that the root does not name');
   });
 
-  test('reports a waiting image even in a retired fleet', async () => {
+  test('reports a proposed system image that is in its waiting time, even in a retired fleet', async () => {
     const world = new World();
     await world.publish({
       fleets: [{ ...goodFleet(), state: 'retired', waiting: [SECOND.measurement] }, goodFleet(3, 21)],

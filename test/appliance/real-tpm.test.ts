@@ -81,7 +81,7 @@ test("if the TPM fails to derive the image's key, the next boot opens the token 
   expect(host.agent.statement.custody?.isOwn).toBe(true);
 });
 
-test('a seal that does not open is reported with its cause, and the boot event that differs', async () => {
+test('a sealed PIN that the TPM does not unseal is reported with the cause, and the boot event that differs', async () => {
   for (const [firmware, words] of [
     [[...PLAIN, optionRom(5)], 'its drivers (PCR 2); new: a driver from an option ROM at PCI 5.0'],
     [PLAIN.with(0, version('2')), "changed: the firmware's version"],

@@ -45,7 +45,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('an observer is told of a package that the operator has added', async () => {
+test('reproducing an image fails, and names the package, if the operator has added one', async () => {
   const lock = at('own.lock');
   writeFileSync(lock, line('a', 'one'));
   writeFileSync(at('image-2/packages.lock'), line('a', 'one') + line('b', 'planted'));
@@ -73,7 +73,7 @@ test('an existing image is reused only for the same release and serial number', 
   await expect(reproduceImage(image, other, say)).rejects.toThrow('from another release');
 });
 
-test("an observer needs their own copy of a vendor's client", async () => {
+test("reproducing an image that includes an HSM vendor's client needs the observer's own copy of that client", async () => {
   writeFileSync(at('image-2/add.tar'), '');
   await expect(reproduceImage(image, { release }, say)).rejects.toThrow('pass your own copy');
 });

@@ -80,7 +80,7 @@ const OPERATIONS: Record<string, (fleet: ModelFleet) => Promise<() => Promise<un
 };
 
 test.for(Object.entries(OPERATIONS))(
-  'invariant 1: no fault in %s loses the token or its anchor',
+  'invariant 1: no fault in %s loses the token or its saved sequence number (anchor)',
   async ([, prepare]) => {
     const fleet = await ModelFleet.make();
     const { host } = fleet;
@@ -122,7 +122,7 @@ test('invariant 1: a boot repairs any one file that is corrupted, rolled back or
   }
 });
 
-test('boots, anchor updates and clean stops do not rewrite the sealed secrets', async () => {
+test('boots, saved sequence numbers and clean stops do not rewrite the sealed secrets', async () => {
   const host = await newHost();
   await host.agent.anchor.raise('5');
   const secrets = () => [without(host.disk, /^anchor/), host.counters.secrets];
@@ -200,7 +200,7 @@ test('invariant 2: booting a forged state invalidates the real one', async () =>
   expect(host.held).toBeUndefined();
 });
 
-test('invariant 3: a lost or forged anchor is replaced by a higher one, and at most 30 days of counted running time are lost', async () => {
+test('invariant 3: a forged anchor (the saved sequence number) is replaced by a higher one, and at most 30 days of counted running time are lost', async () => {
   const host = await newHost();
   await host.agent.anchor.allowReset();
   for (let day = 0; day < 100; day += 1) {
@@ -217,7 +217,7 @@ test('invariant 3: a lost or forged anchor is replaced by a higher one, and at m
   });
 });
 
-test('during an upgrade the anchor is stored with the secrets, where both images find it', async () => {
+test('during an upgrade the saved sequence number (anchor) is read from the sealed secrets, which both images can write', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await host.agent.anchor.raise('5');
@@ -231,7 +231,7 @@ test('during an upgrade the anchor is stored with the secrets, where both images
 });
 
 test.for([true, false])(
-  'invariant 4: a host that cannot open its seal changes nothing. With settings: %s',
+  'invariant 4: a host that cannot unseal its state refuses requests and changes nothing (settings installed: %s)',
   async (serves) => {
     const fleet = await ModelFleet.make();
     const { host } = fleet;
@@ -267,7 +267,7 @@ async function interrupt(host: ModelHost, failAt: number, work: () => Promise<un
 }
 
 test.for(['secrets', 'anchor'])(
-  'invariant 2: the state of an interrupted change is invalid after the next write of the %s',
+  'invariant 2: the files of an interrupted change no longer unseal after the next write of the %s',
   async (part) => {
     for (let failAt = 0; failAt < 6; failAt += 1) {
       const host = await newHost();
@@ -280,7 +280,7 @@ test.for(['secrets', 'anchor'])(
   },
 );
 
-test('invariant 2: a commit file from another host does not let a forged state be unsealed', async () => {
+test('invariant 2: a `committed` file from another host does not keep the real state valid after a forged one has booted', async () => {
   const [host, other] = [await newHost(), await newHost()];
   const real = host.disk;
   let forged = {};
@@ -297,7 +297,7 @@ test('invariant 2: a commit file from another host does not let a forged state b
   expect(host.held).toBeUndefined();
 });
 
-test('invariant 2: a hidden anchor is invalidated before the sealed secrets record a start', async () => {
+test('invariant 2: a clean stop in a withheld anchor file no longer counts once a counter reset is recorded', async () => {
   for (let failAt = 0, resets = 0; resets === 0; failAt += 1) {
     const host = await newHost();
     await host.agent.anchor.raise('5');
@@ -313,7 +313,7 @@ test('invariant 2: a hidden anchor is invalidated before the sealed secrets reco
 });
 
 test.for([0, 1])(
-  "the TPM's counter is not advanced if copy %i of a seal cannot be read back",
+  "the TPM's counter is not advanced if copy %i of the sealed state cannot be read back",
   async (copy) => {
     const host = await newHost();
     const before = { ...host.counters };
@@ -322,7 +322,7 @@ test.for([0, 1])(
   },
 );
 
-test('an unreadable anchor is not mistaken for a missing one', async () => {
+test('an unreadable anchor file throws, and is not mistaken for a missing one', async () => {
   const at = mkdtempSync(join(folder, 'anchor-'));
   const file = new AnchorFile({ readCounter: async () => 0n } as never, at);
   expect(await file.read('key')).toBeUndefined();
@@ -330,7 +330,7 @@ test('an unreadable anchor is not mistaken for a missing one', async () => {
   await expect(file.read('key')).rejects.toThrow('EISDIR');
 });
 
-test('invariant 4: a spare whose seal has no label, as in release 0.4, does not look blank', async () => {
+test('invariant 4: a spare that cannot open its unlabelled sealed file from release 0.4 refuses to take a new token', async () => {
   const host = await newHost();
   const name = `${FIRST.measurement}.sealed`;
   host.disk = { [name]: host.disk[name]!.split(' ').slice(0, 5).join(' ') };
@@ -339,7 +339,7 @@ test('invariant 4: a spare whose seal has no label, as in release 0.4, does not 
   await expect(host.call('take', { slot: SLOT })).rejects.toThrow('cannot open now');
 });
 
-test('the old firmware’s seal is not removed unless the token works under the new firmware', async () => {
+test('the state stays sealed for the old firmware too, unless the token works under the new firmware', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await fleet.admitFirmware(2);
@@ -379,7 +379,7 @@ test('invariant 2: a cancelled firmware update cannot unseal anything, at whiche
   }
 });
 
-test('invariant 1: the end of a firmware update may fail at any step, and be interrupted when it is repeated', async () => {
+test('invariant 1: the state still unseals if settleFirmware fails at any step, and its retry is interrupted', async () => {
   const fleet = await ModelFleet.make();
   const { host } = fleet;
   await fleet.admitFirmware(2);

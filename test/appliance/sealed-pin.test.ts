@@ -59,7 +59,7 @@ it('a sealed PIN opens after any number of power cuts, but only once per boot', 
   expect(await open()).toBe(false);
 });
 
-it('a sealed PIN cannot be opened later in a boot that began without a seal', async () => {
+it('a sealed PIN cannot be opened later in a boot whose first attempt found no sealed file', async () => {
   await sealUnder(first);
   expect(await opensUnder(first, join(folder, 'nowhere'))).toBe(false);
   expect(await open()).toBe(false);

@@ -40,7 +40,7 @@ test("after the standby witness's takeover, a change must wait again, and the si
   await host.agent.install(fleet.settings(fleet.sites[0]));
 });
 
-test("a token that is handed over after the standby witness's takeover trusts only the standby", async () => {
+test("a token that enters TPM custody after the standby witness's takeover trusts only the standby", async () => {
   const fleet = await ModelFleet.make({ policy: WITH_STANDBY });
   loseWitness(fleet);
   const host = await newHost({ taking: { old: { user: 'old', officer: 'old' } } });

@@ -60,7 +60,7 @@ test('a repeated character in the PIN alphabet does not change the generated PIN
   );
 });
 
-test('a PIN that the HSM cannot change is reported as residual access, and a token on disk cannot be handed over', () => {
+test('a PIN that the HSM cannot change is listed in `waysBack`, and an existing token on disk cannot enter TPM custody', () => {
   const old = { user: 'old', officer: 'old' };
   expect(firstState({ ...NEW, old, changesPins: false })).toMatchObject({
     pin: 'old',
@@ -80,7 +80,7 @@ test("further log entries do not restart a change's waiting time, and a nonce is
   await expect(admit()).rejects.toThrow('ask for a nonce');
 });
 
-test('after an upgrade is interrupted anywhere, the old disk never counts as sealed by the image while the next image can unseal it', async () => {
+test('after an upgrade is interrupted at any step, the old disk is never both trusted as the image’s own and unsealable by the next image', async () => {
   for (let failAt = 0; failAt <= 14; failAt += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();
@@ -115,7 +115,7 @@ test('the old image cannot open the token once the new one is ready', async () =
   expect(host.held).toBeUndefined();
 });
 
-test('a policy change activates the new release key, and invalidates a spare’s challenge issued under the old TPM vendor list', async () => {
+test('a policy change activates the new release key, and invalidates a pending TPM challenge to a spare', async () => {
   const fleet = await ModelFleet.make();
   const [{ host }, key] = [fleet, noteKey('next.example')];
   const policy = { ...POLICY, version: 2, releaseKey: key.vkey.text, vendorRoots: [] };
@@ -132,7 +132,7 @@ test('a policy change activates the new release key, and invalidates a spare’s
   await stage(host, SECOND, key);
 });
 
-test("a spare's quote counts only from the challenged TPM, over the challenge's secret", async () => {
+test("a spare's TPM quote is refused if it is from another TPM, or lacks the challenge's secret", async () => {
   const fleet = await ModelFleet.make();
   const [spare, other] = [await fleet.newSpare(), await fleet.newSpare()];
   const proof = await fleet.waited(spareChange(fleet.host, spare));
@@ -146,7 +146,7 @@ test("a spare's quote counts only from the challenged TPM, over the challenge's 
     });
 });
 
-test('a spare is accepted without waiting only during the first ceremony, before a node has run', async () => {
+test('a spare must wait in the log once a node has been installed, even if it is the site’s first', async () => {
   const fleet = await ModelFleet.make();
   const [{ host }, spare] = [fleet, await fleet.newSpare()];
   await expect(offerSpare(host, spare)).rejects.toThrow('must wait in the log');
@@ -166,7 +166,7 @@ test("a token without a policy admits no change until it adopts the root's cosig
   await admit();
 });
 
-test('a host keeps its keys while its successor lacks a share, and its retirement can be interrupted at any step', async () => {
+test('a replaced host keeps its keys while its replacement lacks a share, and its retirement can be interrupted at any step', async () => {
   for (let failAt = 0; failAt <= 18; failAt += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;

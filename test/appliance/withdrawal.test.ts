@@ -12,7 +12,7 @@ import { ModelFleet, offerSpare, spareChange } from './model/fleet.ts';
 const without = ({ line }: FleetEntry, member: string): FleetEntry =>
   parseEntry(JSON.stringify(JSON.parse(line), (key, value) => (key === member ? undefined : value)));
 
-test("the bound on guesses rises when a spare's replacement is proposed, and no later entry lowers it", async () => {
+test("the maximum number of guesses rises when a spare's replacement is proposed, and no later entry lowers it", async () => {
   const fleet = await ModelFleet.make();
   const [, site] = fleet.sites;
   const spare = await fleet.admitReplacement(site);
@@ -53,7 +53,7 @@ test('a token that was proposed as a first spare cannot replace an existing spar
   await expect(offerSpare(own, spare, proof, own.held!.gate!.spare)).rejects.toThrow(/another change/);
 });
 
-test('a withdrawal that a power cut interrupts at any write can be finished with the same votes', async () => {
+test('a spare’s withdrawal that a power cut interrupts at any write can be finished with the same votes', async () => {
   for (let writes = 0, wasInterrupted = true; wasInterrupted; writes += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
