@@ -140,7 +140,7 @@ it.each([
   ['have not begun TLS', false],
   ['are idle after the handshake', true],
 ])(
-  'connections of a few addresses that %s are closed for another address, and those of a proxy are not',
+  'at the connection limit, connections that %s are closed to admit a new address, but never those of a proxy',
   async (_, isTls) => {
     const port = await serve(['127.0.0.9']);
     const hold = async (localAddress: string): Promise<Socket> => {
@@ -171,7 +171,7 @@ it.each([
   },
 );
 
-it('a proxy gets a connection even if all others come from different addresses', async () => {
+it('a configured proxy is served even if twenty addresses each hold one of the allowed connections', async () => {
   const port = await serve(['127.0.0.9']);
   for (let i = 1; i <= 20; i += 1) {
     const socket = connectPlain({ port, host: '127.0.0.1', localAddress: `127.0.1.${i}` });

@@ -57,7 +57,7 @@ describe('OpenSSL and JavaScript agree about', () => {
     );
   });
 
-  test('a signature that is marked as known, for exactly its bytes and its key', () => {
+  test('a signature passed to `know`: it is accepted unchecked, but only for the same message and key', () => {
     const knowing = fastVerify();
     const made = new Uint8Array(64).fill(1);
     expect(knowing(publicKey, bytes, made)).toBe(false);

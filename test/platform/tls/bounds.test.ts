@@ -36,7 +36,7 @@ const countStacks = (): number =>
     ([, from, to]) => BigInt(`0x${to}`) - BigInt(`0x${from}`) === 65_536n,
   ).length;
 
-test('paused TLS handshakes free their stacks, whatever arrives and in whatever order they end', async () => {
+test('TLS handshakes that wait for a signature leak no OpenSSL stacks, whatever arrives and in whatever order they end', async () => {
   const before = countStacks();
   const peer = fc.record({
     hello: fc.constantFrom(...HELLOS),

@@ -125,7 +125,7 @@ test('a client that disconnects while it is queued costs no signature', async ()
   expect(token.held).toHaveLength(SIGNING_MAX);
 });
 
-test('a newcomer waits for at most one signature of each other address', () =>
+test('a handshake from a new address waits for about one signature of each other address, however many those have queued', () =>
   fc.assert(
     fc.property(fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 100, size: 'max' }), async (crowd) => {
       const [queue, order] = [new SigningQueue(), [] as string[]];
@@ -136,7 +136,7 @@ test('a newcomer waits for at most one signature of each other address', () =>
     }),
   ));
 
-test('known addresses and others take turns, so neither shuts the other out', () =>
+test('the signing queue alternates between known and unknown addresses, so neither group starves the other', () =>
   fc.assert(
     fc.property(fc.nat(100), fc.boolean(), async (crowd, isKnown) => {
       const [queue, order] = [new SigningQueue(), [] as string[]];
