@@ -49,7 +49,7 @@ describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
       if (type === 'volume') expect(ceremony?.volumes).toContainEqual(expect.objectContaining({ source }));
   });
 
-  it('gives a token only to its core, and a folder of the host only to the CLI', () => {
+  it('mounts each HSM token only in its core and the ceremony, and a host folder only in the CLI', () => {
     const services = servicesOf();
     const having = (fits: (volume: Service['volumes'][number]) => boolean) =>
       Object.keys(services).filter((name) => services[name]?.volumes.some(fits));

@@ -38,7 +38,7 @@ function login(pin: string) {
   }).status;
 }
 
-test('the token accepts its PIN and no other, and only its owner can read it', () => {
+test('the token that the set-up script creates accepts only its PIN, and only its owner can read its files', () => {
   expect(initToken()).toMatchObject({ status: 0, stdout: `SOFTHSM2_CONF=${folder}/node-1/softhsm2.conf\n` });
   expect(login('a pin with spaces')).toBe(0);
   expect(login('env:PIN')).not.toBe(0);

@@ -56,6 +56,6 @@ test.runIf(analyze).each(UNITS)('systemd rates the security exposure of the %s a
   expect(Number(/exposure level for \S+ ([\d.]+)/.exec(stdout)?.[1]), stdout).toBeLessThanOrEqual(1.5);
 });
 
-test('no unit starts the core, because a restart of that unit would try a refused PIN again', () => {
+test('the server’s systemd unit does not start the core’s, which would try a refused PIN again', () => {
   expect(unitOf('server')).not.toMatch(/^(Wants|Requires|BindsTo|Upholds)=.*holdfast-core/m);
 });

@@ -46,7 +46,7 @@ it('setup.sh continues to apt with a sudo that asks for a password every time', 
 it.each([
   ['sudo is not installed', {}],
   ['sudo refused', { sudo: 'exit 1' }],
-])('setup.sh says "%s", and what root must run', (cause, scripts) => {
+])('setup.sh says "%s", and names the command that root must run', (cause, scripts) => {
   expect(setUpOn(bareDebian(scripts))).toMatch(new RegExp(`${cause}.*\n.*as root: apt-get update`));
 });
 

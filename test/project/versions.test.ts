@@ -19,8 +19,8 @@ import { refused } from '../refusal.ts';
 
 const golden = join(import.meta.dirname, '../protocol/fleet/golden');
 
-describe('this release refuses, in another version,', () => {
-  test('a store, and says what to do about it', () => {
+describe('this release refuses', () => {
+  test('a database of another schema version, and says what to do about it', () => {
     const database = new DatabaseSync(':memory:');
     database.exec('PRAGMA user_version = 99');
     expect(() => prepare(database)).toThrow(
@@ -32,7 +32,7 @@ describe('this release refuses, in another version,', () => {
     database.close();
   });
 
-  test('a fleet entry', () => {
+  test('a fleet entry of a later format version', () => {
     const [name] = readdirSync(golden).filter((file) => file.includes('entry'));
     const line = readFileSync(join(golden, name!), 'utf8');
     const later = line.replace('holdfast/fleet-bundle/v1', 'holdfast/fleet-bundle/v2');
@@ -40,7 +40,7 @@ describe('this release refuses, in another version,', () => {
     expect(() => parseEntry(later)).toThrow(refused('malformed', /the fleet entry: type/));
   });
 
-  test('a signed message, in another version of its type or another suite', () => {
+  test('a signed message of a later version or another cipher suite', () => {
     const bytes = encodeMessage('unlock/activate', {
       fleet: NO_ID,
       signer: NO_ID,
@@ -58,7 +58,7 @@ describe('this release refuses, in another version,', () => {
     expect(() => decodeMessage('unlock/activate', suite)).toThrow(refused('malformed', /expected suite 1/));
   });
 
-  test('a transcript in another format, and a line of one with unknown content', () => {
+  test('a ceremony transcript of a later format, or with an unknown field', () => {
     const line = {
       sequence: 1,
       previous: NO_ID,
