@@ -46,7 +46,7 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
     await fleet?.close();
   });
 
-  test('is installed by hand', async () => {
+  test('is installed with that release’s own commands, and makes a first backup', async () => {
     const { checkout, archive } = earlierRelease(LAST_RELEASE.commit);
     const guide = join(checkout, 'docs/operate/production.md');
     const oldPath = `${checkout}/bin:${checkout}/node_modules/.bin:${process.env['PATH']}`;

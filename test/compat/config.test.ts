@@ -91,20 +91,20 @@ describe.each([
 ] as const)('%s', (name, kind, message) => {
   const [readToday, readAs08]: readonly [Reader, Reader] = READERS[kind];
 
-  test('is refused with the old key, its successor and the command', () => {
+  test('is refused with an error that names the old key, its replacement and `migrate-config`', () => {
     expect(() => readToday(at(name))).toThrow(
       refused('configuration', `${message}. Run: holdfast migrate-config ${at(name)}`),
     );
   });
 
-  test('keeps its meaning, for today and for 0.8', async () => {
+  test('means the same after the migration, to this release and to 0.8', async () => {
     const meaning = inTodaysTerms(readAs08(at(name)));
     expect(await withProxies(at(name))).toMatchObject({ code: 0 });
     expect(readToday(at(name))).toMatchObject(withTodaysDefaults(meaning));
     expect(readAs08(at(name))).toEqual(meaning);
   });
 
-  test('is not written by a dry run, or by a second run', async () => {
+  test('is not rewritten by a dry run, or by a second migration', async () => {
     const before = read(name);
     expect((await withProxies(at(name), '--dry-run')).out).toContain('would be replaced by');
     expect(read(name)).toBe(before);
@@ -140,7 +140,7 @@ test('a deployment file changes only in the names of its old keys', async () => 
   expect(read(DEPLOYMENT)).toBe(expected);
 });
 
-test("a plan's record with appliance.makers shows no change of vendors", async () => {
+test('a saved deployment record with the old key appliance.makers is read as appliance.vendors', async () => {
   await migrate(at(DEPLOYMENT));
   const deployment = readDeployment(at(DEPLOYMENT));
   const parts = { clients: '', snapshotJob: '', sheets: '', log: '' };

@@ -69,7 +69,7 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
     return (await running).stdout;
   }
 
-  test('each sample for the SDK is in a program', () => {
+  test('every line of its SDK samples is part of a test program', () => {
     const all = [...programs.values()].join('\n');
     // The page for Matrix needs a homeserver's SDK, and the release's helpers change a first sample's user.
     const pages = globSync('docs/{integrate,reference}/*.md', { cwd: release }).filter(

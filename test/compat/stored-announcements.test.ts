@@ -77,7 +77,7 @@ describe.each(releasesSince('0.7'))('changes that were announced with $version',
       expect(await methodsOf('handle')).toEqual([]);
     });
 
-    test('waits for the rest of a month', { tags: 'long' }, async () => {
+    test('reports the 22 days that remain of a longer waiting time, and deletes nothing', { tags: 'long' }, async () => {
       expect(await finish('handle-waiting')).toMatchObject({
         kind: 'waiting',
         secondsLeft: expect.toSatisfy((seconds) => Math.round(seconds / DAY_SECONDS) === 22),
@@ -86,7 +86,7 @@ describe.each(releasesSince('0.7'))('changes that were announced with $version',
     });
   });
 
-  test('a deletion with only the login is finished by the same call', async () => {
+  test('a deletion announced with only the login is finished by calling `delete` again', async () => {
     const deletions = await (await tabletOf('delete')).account.delete();
     expect(deletions.map(({ secondsLeft }) => secondsLeft)).toEqual([undefined, undefined, undefined]);
     expect(await methodsOf('delete')).toEqual([]);

@@ -34,7 +34,7 @@ function settingsWith(keys: object) {
   });
 }
 
-test.each(['thirdParties', 'minCosigners'])("an appliance's sealed digest is the same with %s", (key) => {
+test.each(['thirdParties', 'minCosigners'])("an appliance's sealed policy digest is the same with the configuration key %s", (key) => {
   const settings = settingsWith({ [key]: 2 });
   const log = { rootFile: 'root', thirdParties: 2, freshnessMs: 5, intervalMs: 0 };
   const sealed = [settings.node.name, entry.line, 'keys', log, 'one', null, settings.cards, true];

@@ -49,14 +49,14 @@ describe.each(releasesThatStored('backup-accounts'))('the devices of $version', 
     await stored?.remove();
   });
 
-  test.for(PLATFORMS)('%s has its keys and its screen without a network', async (platform) => {
+  test.for(PLATFORMS)('%s has its keys, and shows backups as on, without a network', async (platform) => {
     const offline = () => Promise.reject(new Error('offline'));
     const account = await OPEN_ON[platform]({ ...deviceOf(platform), fetch: offline, login: offline });
     expect(await account.keysForRestore()).toEqual(keysOf(platform));
     expect(await account.refreshIfDue()).toMatchObject({ screen: 'on', methods: [{ kind: 'passcode' }] });
   });
 
-  describe("Node's messenger", () => {
+  describe('the messenger app on Node', () => {
     function backupsOf(account: BackupAccount, name: string) {
       const messenger = new Messenger(stored.path(name));
       onTestFinished(() => messenger.close());

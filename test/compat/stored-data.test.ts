@@ -94,7 +94,7 @@ function testNodes(version: string): void {
   });
 
   if (isSince(version, '0.3') && isTestedInDepth(version))
-    test('the replacement of node-3 counts as finished, by either kind of evidence', async () => {
+    test('the replacement of node-3 counts as finished, by the nodes’ metrics or by exported share copies', async () => {
       const entry = parseEntry(stored.read('fleet/fleet-entry.json'));
       const { succession } = successionIn(entry, stored.read('fleet/node-3.succession.json'));
       const metrics = [`http://127.0.0.1:${JSON.parse(stored.read('fleet/node-2/node.json')).metrics.port}`];

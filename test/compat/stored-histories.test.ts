@@ -102,7 +102,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
   });
 
   test.each(['pruned', 'rotated'] as const)(
-    '%s: an item of a known version is not read again',
+    '%s: an item whose `version` is unchanged is not read again',
     async (kind) => {
       const data = () => expect.unreachable('the item was read');
       await onPhone(kind).backup(itemsOf(kind).map((item) => (item.version ? { ...item, data } : item)));
@@ -153,7 +153,7 @@ describe.each(FIXTURES)('the histories of $version in format $format', ({ versio
   if (!isSince(version, '0.6')) return;
 
   describe('with conflicting snapshots', () => {
-    test('a new device restores the snapshot that the person chooses, and guesses none', async () => {
+    test('a new device refuses to pick a snapshot by itself, and restores the one that the person chooses', async () => {
       const history = onNewDevice('rivals');
       expect(await contentsOf(history)).toMatchObject(recorded('rivals'));
       await expect(history.open()).rejects.toMatchObject({ code: 'not-allowed' });

@@ -49,7 +49,7 @@ describe.each(FIXTURES)(
     });
 
     test.each(['phone', 'new'])(
-      'the lineage markers lead the %s device to its parent, and to the protected snapshot',
+      'a backup on the %s device finds its parent snapshot, and still protects the one from before a loss',
       async (device) => {
         const backedUp = await backUp(device, [5]);
         expect(backedUp).toMatchObject({

@@ -143,7 +143,7 @@ test('a deposit in the old fleet is refused, and the error says how to migrate',
   ).toMatchObject(namesTheWay);
 });
 
-test('the recovery code moves alone, then the passcode, and the old fleet keeps nothing', async () => {
+test('`move` transfers only the recovery code on request, then the passcode, and the old fleet keeps neither', async () => {
   expect((await setUpForNext('alice', 'alice')).err).toContain('holdfast move');
   const move = async (options: string, ...secrets: string[]) =>
     JSON.parse((await old.succeeds(`move --home alice --json ${options}`, secrets)).out).moves;

@@ -55,7 +55,7 @@ describe.each(releasesThatStored('restored-pinned'))('a fleet that $version rest
     expect(out).toMatch(/opens ([1-9]\d*) of \1 shares/);
   });
 
-  test("distinguishes the snapshot's passcode from a later one", async () => {
+  test("reports in `fromSnapshot` whether the passcode is the snapshot's or a later one", async () => {
     await stored.start(['accounts', ...NODES]);
     const statusOf = async (user: string) => (await newDevice(stored, user)).status();
     expect(await statusOf('changed')).toMatchObject({ fromSnapshot: { isLater: false } });

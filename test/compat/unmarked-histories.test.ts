@@ -56,7 +56,7 @@ describe.each(['0.5', '0.6'])('a history of release %s', (version) => {
   });
 
   it.each([5, 2500])(
-    'lets a restore propose the restored data, not the %i messages that it replaces',
+    'is what a new phone restores, not the %i messages that another phone discarded when it restored that history',
     async (count) => {
       const world = new World();
       const first = await world.phone();
@@ -99,7 +99,7 @@ describe.each(['0.5', '0.6'])('a history of release %s', (version) => {
     expect(await site.restored(id)).toEqual(contentOf([database(9), ...PHOTOS]));
   });
 
-  it('loses no snapshot without a descendant, whatever updated phones restore, back up and prune', () => {
+  it('keeps every snapshot that has no descendant, whatever updated phones restore, back up and prune', () => {
     const data = fc.record({ phone: fc.nat(2), pages: fc.nat(9), photos: fc.subarray(PHOTOS) });
     const step = fc.tuple(data, fc.option(fc.nat()), fc.boolean());
     const steps = [
