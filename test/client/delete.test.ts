@@ -180,7 +180,7 @@ test('with one key, an interrupted delete leaves the passcode working', async ()
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
 
-test('delete is refused as on hold while nodes have voted for an interrupted change to yet another key', async () => {
+test('delete fails with cooling-off and onHold while nodes have voted for an interrupted change to another key', async () => {
   const fleet = await account(2);
   await interruptedChange(fleet, (vault) => replaceKey(vault, NEW_PIN, generateKey(), key));
   const tablet = await fleet.connect('dana');

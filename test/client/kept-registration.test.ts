@@ -86,7 +86,7 @@ test("status reports a key as lost if and only if neither a node's store nor thi
   );
 });
 
-test('a device re-uploads all its records, passcode first, if and only if the successor HSM tokens are behind it', async () => {
+test('a device re-uploads all its saved registrations, passcode first, only if a quorum of replaced HSM tokens lacks them', async () => {
   const bench = new Bench();
   const deal = bench.deal(1);
   bench.activateEverywhere(deal);

@@ -59,7 +59,7 @@ describe.for([{}, { replace: true }, { replace: true, owner }])(
       expect([await vault.account.methods(), await vault.announced()]).toEqual([before, []]);
     });
 
-    test('that has kept a method', async () => {
+    test('even if that key still has a recovery method in the account', async () => {
       const { tablet } = await account();
       await expect(tablet.store(PIN, oldKey, options)).rejects.toMatchObject(refusal);
       expect([await tablet.checkKey(key), await tablet.announced()]).toEqual(['current', []]);
@@ -91,7 +91,7 @@ test('addPasskey refuses a replaced key', async () => {
   await expect(adding).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
-test("store with replace works at once for another key of the account if the passcode's record is lost", async () => {
+test("store with replace switches at once to a key that still has a recovery method, if the passcode's record is lost", async () => {
   const nodes = watchNodes();
   const { tablet } = await account();
   for (const { records } of nodes()) records.delete(tablet.client.slot(PASSCODE));

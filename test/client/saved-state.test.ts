@@ -67,7 +67,7 @@ test.each<[string, Seen, number | undefined]>([
   ['its lock removes it', { generation: 2, locked: true }, undefined],
   ['a newer one with too few shares removes it', { generation: 3, shares: 1 }, undefined],
   ['a newer one that is locked removes it', { generation: 3, locked: true }, undefined],
-])('a device that has saved registration 2 %s', async (_, seen, expected) => {
+])('when a device that has saved registration 2 sees a status, %s', async (_, seen, expected) => {
   const pendingStore = memoryPendingStore();
   await see(pendingStore, { generation: 2 });
   await see(pendingStore, seen);

@@ -7,7 +7,7 @@ it.each([
   ['win32', 'ENOENT', false],
   ['linux', 'EBUSY', true],
   ['linux', 'EPERM', false],
-] as const)('on %s, whether %s is retried is %s', async (platform, code, isRetried) => {
+] as const)('on %s, a file operation that fails with %s is retried: %s', async (platform, code, isRetried) => {
   const spy = vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
   onTestFinished(() => spy.mockRestore());
   for (const retry of [whenUnlocked, whenUnlockedSync]) {

@@ -96,7 +96,7 @@ test('without a waiting time, startOver deletes nothing, and finishStartOver del
   await fails(phone.finishStartOver(NEW_PIN, generateKey()), 'cancelled');
 });
 
-test('finishStartOver empties a retiring fleet, and voids the votes that the old key holds there', async () => {
+test('finishStartOver empties a retiring fleet, so an interrupted change under the old key cannot be finished there', async () => {
   const { fleet } = await account();
   const holder = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();
@@ -144,7 +144,7 @@ test('after a key is replaced with only a login, the old recovery code reports r
   expect(await phone.residualAccess(third)).toEqual([]);
 });
 
-test("the old key's votes in a retiring fleet do not keep delete from emptying the active one", async () => {
+test('delete removes the passcode in the active fleet, even if an unfinished change in a retiring fleet makes it wait', async () => {
   const { fleet } = await account();
   await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   fleet.replace();

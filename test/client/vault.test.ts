@@ -106,7 +106,7 @@ describe('a passcode', () => {
     ['request', 'no-effect'],
     ['reply', 'took-effect'],
   ] as const)(
-    'costs no guess after its change lost the %s of its activation, and the status says %s',
+    'costs no guess after its change lost the activation %s, and the status reports the change as %s',
     async (fault, interrupted) => {
       const { device, vault, key } = await stored();
       for (const isAsked of [true, false]) {

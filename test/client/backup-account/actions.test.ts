@@ -112,7 +112,7 @@ describe('unlock', () => {
 
 describe('an account without a passcode', () => {
   test.for(['recovery-code', 'passkey'] as const)(
-    'unlocks with its %s, and raises no alert when its random stand-in passcode is locked',
+    'unlocks with its %s, and raises no alert when a thief locks its random placeholder passcode',
     async (kind) => {
       const { world, phone, fresh, key, memory } = await turnedOn(kind);
       const thief = await world.stranger();

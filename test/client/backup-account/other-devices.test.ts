@@ -62,7 +62,7 @@ describe('a change of a recovery method', () => {
     expect(await changesSeenBy(second.account)).toEqual([]);
   });
 
-  it('counts as this device’s own if the app made it through `Vault`', async () => {
+  it('raises no alert on the device that made it through `Vault`, but does on the other', async () => {
     const { phone, second, key } = await turnedOn();
     await (await phone.account.vault()).addContact(key, 'Ann', { show() {} });
     expect(await changesSeenBy(phone.account)).toEqual([]);

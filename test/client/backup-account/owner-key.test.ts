@@ -170,7 +170,7 @@ test('the account moves only when the person asks', async () => {
   expect(kindsOf(account.state)).not.toContain('fleet-retiring');
 });
 
-test('keys that were saved under the default setting stay until the person gives them up', async () => {
+test('after a switch to keep: "owner-key", keys that were already saved stay until the person confirms forgetKeys', async () => {
   const world = new World();
   const [phone] = world.phones;
   await phone.account.turnOn(world.choose('passcode'));

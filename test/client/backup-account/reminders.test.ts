@@ -14,7 +14,7 @@ async function daysUntilAsked({ fleet }: World, account: BackupAccount): Promise
   return Number.POSITIVE_INFINITY;
 }
 
-describe('the reminder', () => {
+describe('the passcode reminder', () => {
   it('comes at growing intervals, and sooner after a wrong answer', async () => {
     const { world, phone, passcode } = await turnedOn();
     const pauses: number[] = [];
@@ -87,7 +87,7 @@ describe('the reminder', () => {
     }
   });
 
-  it('takes one answer a day after ten wrong ones', async () => {
+  it('makes checkPasscode wait a day after ten wrong answers', async () => {
     const { phone, memory, passcode } = await turnedOn();
     for (let count = 0; count < 10; count += 1) await phone.account.checkPasscode(`guess number ${count}`);
     expect(await phone.account.checkPasscode(passcode)).toMatchObject({ kind: 'wait' });
@@ -96,7 +96,7 @@ describe('the reminder', () => {
   });
 });
 
-it('no-second-method comes back four weeks after a dismissal', async () => {
+it('the alert no-second-method comes back four weeks after a dismissal', async () => {
   const { phone, memory } = await turnedOn();
   await phone.account.dismiss(phone.account.state.alerts[0]!.id);
   memory.advance(27 * DAY_MS);
@@ -202,8 +202,8 @@ describe('a passcode together with a recovery code', () => {
   );
 });
 
-describe('signOut asks first', () => {
-  it('if the clock was set back to before the last proof', async () => {
+describe('signOut asks for confirmation', () => {
+  it('if the clock was set back to before the passcode was last used', async () => {
     const { phone } = await turnedOn();
     phone.clockOffsetMs = -30_000;
     expect(await phone.account.signOut()).toMatchObject({ kind: 'confirm' });

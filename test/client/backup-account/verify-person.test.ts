@@ -61,7 +61,7 @@ describe('a setup that was interrupted after the passcode', () => {
     expect(await phone.account.turnOn({ passcode: 'tiger 592816' })).toMatchObject({ kind: 'refused' });
   });
 
-  it("does not count a passkey's name as an unlock", async () => {
+  it("does not let whoever holds the phone export the key by passing an existing passkey's name to turnOn", async () => {
     const { phone, world, chosen } = await interrupted();
     const other = world.phones[1].account;
     await other.unlock({ passcode: chosen.passcode });
@@ -79,7 +79,7 @@ describe('a setup that was interrupted after the passcode', () => {
   });
 });
 
-it('does not count an unlock that the clock shows in the future', async () => {
+it('exportKey does not accept an unlock whose time is in the future', async () => {
   const { phone } = await withCode();
   phone.clockOffsetMs = -10 * MINUTE_MS;
   phone.isWithOwner = false;
@@ -132,7 +132,7 @@ it('a wrong unlock, an earlier key and an answer to the reminder do not count as
   expect(await phone.account.exportKey()).toBeUndefined();
 });
 
-it('setting the clock back does not revive an unlock', async () => {
+it('setting the clock back does not make an expired unlock valid again', async () => {
   const { memory, passcode } = await turnedOn();
   let backMs = 0;
   const account = memory.openBackupAccount('dana', {
@@ -146,7 +146,7 @@ it('setting the clock back does not revive an unlock', async () => {
   expect(await account.exportKey()).toBeUndefined();
 });
 
-it.each([undefined, 'yes', 1])('only true verifies the person, and not %s', async (answer) => {
+it.each([undefined, 'yes', 1])('verifyPerson must return true: the answer %s is refused as not-verified', async (answer) => {
   const { memory, passcode } = await turnedOn();
   const account = memory.openBackupAccount('dana', { verifyPerson: () => answer as never });
   await account.unlock({ passcode });

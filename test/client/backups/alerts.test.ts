@@ -252,7 +252,7 @@ describe('going three days without a backup', () => {
     expect(phone.kinds).toEqual([]);
   });
 
-  it('raises an alert on a phone that was never unlocked, and a quiet one if backups were never on', async () => {
+  it('raises an urgent alert on a phone that lacks the key, and a non-urgent one if backups were never on', async () => {
     const world = new World();
     const phone = new Phone(world);
     await phone.live(4);

@@ -22,7 +22,7 @@ const HARMLESS = {
 };
 
 it.each(Object.entries(HARMLESS))(
-  '%s is only reported to the developer, and hides no damage',
+  '%s is reported in databaseFindings without an alert, and does not hide later damage',
   async (_, sql) => {
     const phone = await new World().usedPhone();
     phone.database.enableDefensive?.(false);

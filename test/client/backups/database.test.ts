@@ -222,7 +222,7 @@ describe('Backups', () => {
     ]);
   });
 
-  it('does not give the next account a database that has outlived its folder, until that account adopts it', async () => {
+  it('does not back up a previous account’s database after the folder was deleted, until the person adopts it', async () => {
     const [world, root] = [new World(), newFolder()];
     const [path, folder] = [join(root, 'chat.sqlite'), join(root, 'files')];
     using db = new DatabaseSync(path);
@@ -289,7 +289,7 @@ describe('Backups', () => {
       ['the same user id', 'dana', []],
       ['the person’s former user id', 'former', ['other-account']],
     ])(
-      'backs up a restored database that names %s, and asks only about another id',
+      'backs up a restored database that names %s, and raises other-account only if the id differs',
       async (_, userId, kinds) => {
         const world = new World();
         expect(await (await appOf(world, userId)).phone.live(1)).toMatchObject({ kind: 'done' });
@@ -320,7 +320,7 @@ describe('Backups', () => {
       expect(phone.kinds).toEqual([]);
     });
 
-    it('does not upload another account’s database as replaced data because it was busy', async () => {
+    it('neither uploads nor replaces another account’s database in a restore if the database was busy at first', async () => {
       const world = new World();
       await world.device('old');
       let failuresLeft = 0;
@@ -334,7 +334,7 @@ describe('Backups', () => {
       expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'other-account' });
     });
 
-    it('does not note an account without a key as the owner of release 0.8’s database', async () => {
+    it('does not record an account without a key as the owner of a database from release 0.8', async () => {
       const { phone, folder, ofErin } = await appOf(new World(), 'dana');
       await phone.live(1);
       const path = join(folder, '.holdfast-backups/record');
@@ -346,7 +346,7 @@ describe('Backups', () => {
     });
 
     it.each([[[]], [['photo.jpg']]])(
-      'asks if another account has taken the emptied folder, with the files %j',
+      'skips the backup and raises other-account if another account has used the emptied folder (files: %j)',
       async (files) => {
         const { phone, folder, ofErin } = await appOf(new World(), 'dana');
         await phone.live(1);
@@ -404,7 +404,7 @@ describe('Backups', () => {
       expect(phone.count('erin')).toBe(10);
     });
 
-    it('uploads nothing of another account’s database if the key to a folder of 0.8 arrives during the backup', async () => {
+    it('uploads nothing of another account’s database from release 0.8’s folder if the account is unlocked during the backup', async () => {
       const world = new World();
       const { phone, folder } = await appOf(world, 'dana');
       await phone.live(1);
@@ -436,7 +436,7 @@ describe('Backups', () => {
       expect([(await phone.backups.backUp()).kind, phone.kinds]).toEqual(['failed', ['corrupt-database']]);
     });
 
-    it('keeps its record of the folder when the person adopts a database', async () => {
+    it('keeps the time of the last backup when the person adopts another account’s database', async () => {
       const world = new World();
       const { phone } = await appOf(world, 'dana');
       await phone.live(1);
@@ -448,7 +448,7 @@ describe('Backups', () => {
       expect([phone.backups.state.lastBackupAtMs, phone.kinds]).toEqual([lastBackupAtMs ?? 'set', []]);
     });
 
-    it('keeps the folder its owner’s, and goes on once the app has deleted the other account’s database', async () => {
+    it('restores without an alert once the app has deleted the other account’s database', async () => {
       const world = new World();
       const { phone } = await appOf(world, 'dana');
       await phone.live(1);

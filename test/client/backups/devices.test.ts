@@ -92,7 +92,7 @@ it('two phones with the same copied state each keep their own daily backups, and
   expect(await phone.backups.list()).toHaveLength(10);
 });
 
-describe('a device that has stopped', () => {
+describe('a device that has stopped making new backups', () => {
   it('keeps only its last backup, which one quiet alert offers to delete after 90 days', async () => {
     const world = new World();
     const { desktop, laptop } = await desktopAndLaptop(world, 2);
@@ -116,7 +116,7 @@ describe('a device that has stopped', () => {
     expect([desktop.kinds, await namesIn(desktop)]).toEqual([[], ['desktop']]);
   });
 
-  it('does not look new or raise another alert if it is still on, and its data has not changed', async () => {
+  it('keeps the same idle-backup alert, and is not listed as newest, if it backs up unchanged data', async () => {
     const world = new World();
     const { desktop, laptop } = await desktopAndLaptop(world);
     const ids = new Set<string>();
@@ -141,7 +141,7 @@ describe('a device that has stopped', () => {
   });
 });
 
-it('a device whose database was made anew is offered its own backup, although another has newer data', async () => {
+it('a device whose database was deleted and recreated is offered its own backup, although another has newer data', async () => {
   const world = new World();
   const phone = await world.device('phone');
   await world.device('laptop');

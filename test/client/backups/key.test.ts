@@ -80,7 +80,7 @@ describe('a key rotation', () => {
     expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
   });
 
-  it('does not bring back a folder that the app deletes while the marker is written', async () => {
+  it('does not recreate a folder that the app deletes while the rotation marker is uploaded', async () => {
     const world = new World();
     const phone = await world.device('phone');
     phone.close();
@@ -91,7 +91,7 @@ describe('a key rotation', () => {
     expect(existsSync(phone.folder)).toBe(false);
   });
 
-  it('stops the old phone’s backups at once, even if it is done where no backups are open', async () => {
+  it('stops the old phone’s backups at once, even if it is done on a device that has not opened Backups', async () => {
     const world = new World();
     const phone = await world.device('phone');
     const cli = world.fleet.openBackupAccount('dana');
@@ -168,7 +168,7 @@ describe('a key rotation', () => {
     expect([...world.bucket.objects.keys()]).toEqual(objects);
   });
 
-  it('is no longer suspected once the fleet says that an unknown key is not the account’s', async () => {
+  it('that an unknown key marker in the storage suggests stops backups only until the fleet confirms the current key', async () => {
     const world = new World();
     const phone = await world.usedPhone();
     world.bucket.objects.set(
@@ -183,7 +183,7 @@ describe('a key rotation', () => {
 });
 
 describe('turning backups off', () => {
-  it('is noted in the storage only once, because a later upload would stop the deletion of the account', async () => {
+  it('is not followed by any upload from another device, which would stop the deletion of the account', async () => {
     const world = new World();
     const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
     await agreeing((options) => phone.account.turnOff(options));
@@ -193,7 +193,7 @@ describe('turning backups off', () => {
     expect([...verbs]).not.toContain('put');
   });
 
-  it('ends the successes of the other devices at once, even in an outage of the fleet', async () => {
+  it('stops the other devices’ backups at once, even while the fleet is down', async () => {
     const world = new World();
     const [phone, laptop] = [await world.device('phone'), await world.device('laptop')];
     await agreeing((options) => phone.account.turnOff(options));
@@ -204,7 +204,7 @@ describe('turning backups off', () => {
     expect([(await phone.live(4)).urgentAlerts, phone.kinds]).toEqual([[], []]);
   });
 
-  it('ends the backups of all devices at once, even if it is done where no backups are open', async () => {
+  it('stops the backups of all devices at once, even if it is done on a device that has not opened Backups', async () => {
     const world = new World();
     const [phone, idle] = [await world.device('phone'), await world.phone()];
     idle.say('unsaved', 10);
@@ -273,7 +273,7 @@ describe('the first backup after a reset', () => {
     expect([(await phone.live(1)).kind, phone.kinds]).toEqual(['done', []]);
   });
 
-  it('does not ask about files that a restore has yet to bring', async () => {
+  it('does not report files as vanished that an unfinished restore has not downloaded yet', async () => {
     const world = new World();
     const old = await world.device('old');
     const phone = await world.phone();

@@ -43,7 +43,7 @@ it('a restore refuses to replace a database that another connection still has op
   expect(phone.count('late')).toBeGreaterThan(0);
 });
 
-it('a restore replaces a database whose log stays because a read-only connection is closed last', async () => {
+it('a restore replaces a database whose write-ahead log is left behind by a read-only connection', async () => {
   const world = new World();
   const phone = await world.usedPhone();
   const closeReader = addReader(phone, 'late', 1);

@@ -256,7 +256,7 @@ it('erase shares no pack with an earlier snapshot', async () => {
 it.each([
   ['a table', 500 * 4096, true],
   ['the list of free pages, if the reader lacks a tokenizer', 36, false],
-])('the check finds damage in %s', async (_, offset, hasTokenizer) => {
+])('a backup raises corrupt-database for damage in %s', async (_, offset, hasTokenizer) => {
   const app = await App.start();
   await app.backUp();
   app.db.close();

@@ -33,7 +33,7 @@ it.each(['put', 'list'])(
   },
 );
 
-it('a backup that cannot read its own record still reports a reset', async () => {
+it('a backup that cannot read its own state file still reports a stranger’s reset request', async () => {
   const world = new World();
   const phone = await world.phone();
   await strangerRequestsReset(world);

@@ -17,7 +17,7 @@ function makeReadOnly({ bucket }: World): void {
   };
 }
 
-describe('replaced data', () => {
+describe('the data that a restore replaces', () => {
   it('is saved without being listed as a device’s backup, and causes no request while the database is closed', async () => {
     const world = new World();
     const former = await world.device('former');
@@ -210,7 +210,7 @@ describe('a cancelled restore leaves its backup available', () => {
     expect([phone.backups.state.restoring, await namesIn(world)]).toEqual([undefined, ['new', 'former']]);
   });
 
-  it('while the files arrive, and raises no alert about them, also on the next phone', async () => {
+  it('if files are still arriving, and the missing files raise no alert here or on the next phone', async () => {
     const world = new World();
     const { digests } = await world.device('former');
     const phone = await world.phone({ device: 'new', keepDays: 1 });
@@ -231,7 +231,7 @@ describe('a cancelled restore leaves its backup available', () => {
 });
 
 describe('signOut', () => {
-  it('backs up first, also what arrives meanwhile, and asks if that fails', async () => {
+  it('backs up first, including data that arrives meanwhile, and asks for confirmation if that backup fails', async () => {
     const world = new World();
     const phone = await world.device('phone');
     phone.say('unsaved', 5);
@@ -312,7 +312,7 @@ describe('another account’s folder', () => {
     expect([await phone.live(1), phone.kinds]).toMatchObject([{ kind: 'done' }, ['vanished-files']]);
   });
 
-  it('passes to the next account once it is empty', async () => {
+  it('can be used by the next account once it is empty', async () => {
     const world = new World();
     const phone = await world.device('phone');
     await changeLogin(world, phone);

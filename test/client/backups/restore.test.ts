@@ -163,7 +163,7 @@ describe('an unfinished restore', () => {
     expect(readFileSync(join(phone.folder, changed), 'utf8')).toBe('edited');
   });
 
-  it('does not place a file that the app deletes while it is being fetched', async () => {
+  it('does not restore a file that the app reports as deleted during its download', async () => {
     const world = new World();
     const old = await world.usedPhone(LARGE);
     const phone = await world.phone();

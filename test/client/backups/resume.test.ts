@@ -184,7 +184,7 @@ it('a device that has restored, and then never backs up, raises an alert after t
 });
 
 describe('an unfinished restore', () => {
-  it('lets noteDeleted append to the record of awaited files, without reading or rewriting it', async () => {
+  it('lets noteDeleted append to the list of files still to restore, without reading or rewriting it', async () => {
     const world = new World();
     const old = await world.usedPhone();
     const phone = await world.phone();
@@ -201,7 +201,7 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(2), []]);
   });
 
-  it('does not let noteDeleted append to a half-written record, or to another account’s', async () => {
+  it('does not let noteDeleted append to a half-written state file, or to another account’s', async () => {
     const path = join(newFolder(), 'record');
     const store = RecordStore.at(path);
     const files = ['a', 'b', 'c'].map((name) => ({ name, bytes: 1 }));
@@ -213,7 +213,7 @@ describe('an unfinished restore', () => {
     expect(store.record.deleted).toEqual(['b']);
   });
 
-  it('is forgotten once the app has deleted the folder with its record', async () => {
+  it('is forgotten once the app has deleted its state file', async () => {
     const path = join(newFolder(), 'record');
     const store = RecordStore.at(path);
     const files = [{ name: 'a', bytes: 1 }];
@@ -223,7 +223,7 @@ describe('an unfinished restore', () => {
     expect(store.record.awaited).toEqual([]);
   });
 
-  it('keeps the record if another process replaces it just before noteDeleted appends', async () => {
+  it('keeps its state if another process replaces the state file just before noteDeleted appends', async () => {
     const world = new World();
     const old = await world.device('old');
     const phone = await world.phone();
@@ -240,7 +240,7 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(1), []]);
   });
 
-  it('backs up no awaited file that the app deletes as the backup begins', async () => {
+  it('does not bring back a pending file that the app reports as deleted as a backup begins', async () => {
     const world = new World();
     const old = await world.device('old');
     const phone = await world.phone();

@@ -78,7 +78,7 @@ it.each([0, 1, 2])(
   },
 );
 
-it('list ignores snapshot and floor objects that the storage has forged', async () => {
+it('list ignores snapshot records and prune markers that the storage has forged', async () => {
   const { site, phone, ids } = await threeDays();
   site.objects.set(`snapshots/${ids[0]!.replace('-00000001-', '-ffffffff-')}`, new Uint8Array(1024));
   site.objects.set('snapshots/.DS_Store', new Uint8Array(1));

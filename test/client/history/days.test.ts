@@ -111,7 +111,7 @@ it('a scheduled backup downloads no snapshot of an earlier day, but check does',
   expect((await phone.history.check()).damage).toMatchObject([{ snapshot: second }, { snapshot: first }]);
 });
 
-it('a backup downloads a large manifest only while it has no descendant, and never its own parts', async () => {
+it('a backup downloads only the two newest large manifests, and none of the manifest parts that it uploaded itself', async () => {
   const site = new Site();
   const get = vi.fn(site.storage.get);
   const downloads = (folder: string) =>

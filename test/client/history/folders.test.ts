@@ -90,7 +90,7 @@ it.each([
 it.each([
   ['a small file', MIB],
   ['a file that is synced while it arrives', 48 * MIB],
-])('a restore whose sync of %s fails gives it no name, and downloads it again', async (_, bytes) => {
+])('a restore that fails to sync %s does not put it in place, and the next restore downloads it again', async (_, bytes) => {
   const [snapshot, folder] = [await snapshotOf([photo(1, bytes)]), newFolder()];
   const failing = vi
     .spyOn(nodeFileSystem, 'syncFile')

@@ -52,7 +52,7 @@ it('delete and deleteHistory work only if a fleet confirms the key, and backups 
   expect(await scheduledBackup(phone, [photo(1)])).toMatchObject({ isDefault: true, missing: [] });
 });
 
-it("a stale tablet that stores its old key again harms none of the later key's photos", async () => {
+it('a tablet that goes back to an old key cannot prune or delete the backups made under the later key', async () => {
   const { site, phone: tablet, id } = await begin();
   site.keys.unshift(NEW_KEY);
   const phone = site.device();

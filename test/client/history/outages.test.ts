@@ -171,7 +171,7 @@ function trickle(bucket: MemoryBucket, pauseMs: (piece: number) => number): () =
 it.each([
   ['keeps a slow download', () => 15_000, 0],
   ['replaces a download that stops halfway', (piece: number) => (piece < 5 ? 0 : 29_000), 1],
-])('%s', async (_, pauseMs, repeats) => {
+])('restore %s', async (_, pauseMs, repeats) => {
   const bucket = await filledBucket();
   const snapshot = await timed(historyIn(bucket).open());
   const downloads = trickle(bucket, pauseMs);

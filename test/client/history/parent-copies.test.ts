@@ -21,7 +21,7 @@ describe("the parent snapshot's copy of an item", () => {
     expect(await site.restored(id)).toEqual(contentOf(ALL));
   });
 
-  it('is not used if a thief may have made it, so the parent is protected instead', async () => {
+  it('is not reused after a key rotation, because a thief may have made it, so the parent is protected from pruning instead', async () => {
     const { phone, site, id } = await usedPhone();
     site.keys.unshift(NEW_KEY);
     const result = await phone.successor().backUp([...FEWER, absent(photo(5))], { skipUnreadable: true });
@@ -74,14 +74,14 @@ describe("the parent snapshot's copy of an item", () => {
     );
   });
 
-  it('stays protected in the parent if a folder has taken its name', async () => {
+  it('cannot be carried over if a folder has taken its name, so the parent is protected from pruning', async () => {
     const { phone, id } = await usedPhone();
     expect((await phone.backUp([...FEWER, { ...photo(5), name: 'media/5/a' }], RESTORING)).held).toEqual([
       id,
     ]);
   });
 
-  it('stays protected in the parent if it cannot be used for an unreadable folder', async () => {
+  it('cannot be carried over for an unreadable folder after a key rotation, so the parent is protected from pruning', async () => {
     const phone = new Phone();
     const { id } = await phone.backUp([database(1), photo(1, 10)]);
     phone.site.keys.unshift(NEW_KEY);
@@ -91,7 +91,7 @@ describe("the parent snapshot's copy of an item", () => {
     ]);
   });
 
-  it('stays protected in the parent if a restore has half written the item', async () => {
+  it('is not carried over if a restore has half written the item, so the parent is protected from pruning', async () => {
     const { phone, id } = await usedPhone();
     expect((await phone.backUp([...FEWER, { ...photo(5, 50), version: undefined }], RESTORING)).held).toEqual(
       [id],

@@ -109,7 +109,7 @@ it('a thief\'s later snapshot is not the default, does not count towards "keep",
 });
 
 it.each(['the same', 'a new'])(
-  "a thief's snapshot from before the first backup of %s device does not affect that backup",
+  "a snapshot that a thief stores before %s device's first backup under the new key does not affect that backup",
   async (which) => {
     const { site, phone, id } = await rotated();
     await forge(site);

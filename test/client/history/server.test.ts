@@ -289,7 +289,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
   );
 
   it.each(kind === 'garage' ? [1] : [-1, 1])(
-    "tells no upload time while the server's clock is off by %d days",
+    "fails lastUploadMs while the server's clock is off by %d days",
     async (days) => {
       vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + days * 86_400_000 });
       onTestFinished(() => void vi.useRealTimers());

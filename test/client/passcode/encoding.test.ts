@@ -15,13 +15,13 @@ async function tried(typed: Uint8Array, salt: Uint8Array): Promise<string[]> {
 
 const saltOf = (passcode: string): Uint8Array => passcodeSalt(normalisePasscode(passcode), systemRandom);
 
-it('if the stored passcode is tagged as plain, only the cleaned input is tried, and a legacy encoding is rejected', async () => {
+it('a passcode stored by this release is tried only with invisible marks removed, and input that is not UTF-8 is rejected', async () => {
   expect(await tried(MARKED, saltOf('604917'))).toEqual(['604917']);
   await expect(tried(LATIN1, saltOf('604917'))).rejects.toThrow(/not UTF-8/);
   await expect(tried(utf8('K\ufffdln 77'), saltOf('604917'))).rejects.toThrow(/wrong encoding/);
 });
 
-it('if an earlier release stored the passcode, the form that this release would have made is tried first', async () => {
+it('a passcode stored by an earlier release is tried in that release’s encoding first, and then in the normalised one', async () => {
   expect(await tried(MARKED, new Uint8Array(16))).toEqual(['\u200e604917\u200b', '604917']);
   expect(await tried(LATIN1, new Uint8Array(16))).toEqual([
     'Gr\ufffd\ufffde aus K\ufffdln',

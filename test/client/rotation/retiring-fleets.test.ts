@@ -56,7 +56,7 @@ const CALLS: Record<string, (vault: Vault, old: string, key: string) => Promise<
 };
 
 test.each(Object.entries(CALLS))(
-  '%s brings the whole account to the third fleet, even after an interruption',
+  '%s moves an account that is spread over two retiring fleets to the active one, even after an interruption',
   async (_, call) => {
     // After six writes, the third fleet has the passcode.
     for (let writes = 0; writes <= 6; writes += stride(3)) {
