@@ -401,11 +401,14 @@ const CASES: Record<Refusal, Case[]> = {
   notDestroyed: [outOfTurn({ kind: 'erase' })],
 };
 
-test.for(Object.keys(REFUSALS) as Refusal[])('an appliance refuses every case that breaks the rule %s', async (rule) => {
-  expect(CASES[rule].length).toBeGreaterThan(0);
-  for (const [i, run] of CASES[rule].entries())
-    await expect(run(await ModelFleet.make()), `case ${i}`).rejects.toThrow(REFUSALS[rule]);
-});
+test.for(Object.keys(REFUSALS) as Refusal[])(
+  'an appliance refuses every case that breaks the rule %s',
+  async (rule) => {
+    expect(CASES[rule].length).toBeGreaterThan(0);
+    for (const [i, run] of CASES[rule].entries())
+      await expect(run(await ModelFleet.make()), `case ${i}`).rejects.toThrow(REFUSALS[rule]);
+  },
+);
 
 test('the operations of the refusal tests succeed with valid input (control case)', async () => {
   const byOne = cosignedBy([HONEST.witness, HONEST.cosigners[1]!]);

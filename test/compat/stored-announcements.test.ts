@@ -77,7 +77,9 @@ describe.each(releasesSince('0.7'))('changes that were announced with $version',
       expect(await methodsOf('handle')).toEqual([]);
     });
 
-    test('reports the 22 days that remain of a longer waiting time, and deletes nothing', { tags: 'long' }, async () => {
+    test('reports the 22 days that remain of a longer waiting time, and deletes nothing', {
+      tags: 'long',
+    }, async () => {
       expect(await finish('handle-waiting')).toMatchObject({
         kind: 'waiting',
         secondsLeft: expect.toSatisfy((seconds) => Math.round(seconds / DAY_SECONDS) === 22),

@@ -34,12 +34,15 @@ function settingsWith(keys: object) {
   });
 }
 
-test.each(['thirdParties', 'minCosigners'])("an appliance's sealed policy digest is the same with the configuration key %s", (key) => {
-  const settings = settingsWith({ [key]: 2 });
-  const log = { rootFile: 'root', thirdParties: 2, freshnessMs: 5, intervalMs: 0 };
-  const sealed = [settings.node.name, entry.line, 'keys', log, 'one', null, settings.cards, true];
-  expect(settings.sealedPolicyDigest).toBe(hash(utf8(JSON.stringify(sealed))));
-});
+test.each(['thirdParties', 'minCosigners'])(
+  "an appliance's sealed policy digest is the same with the configuration key %s",
+  (key) => {
+    const settings = settingsWith({ [key]: 2 });
+    const log = { rootFile: 'root', thirdParties: 2, freshnessMs: 5, intervalMs: 0 };
+    const sealed = [settings.node.name, entry.line, 'keys', log, 'one', null, settings.cards, true];
+    expect(settings.sealedPolicyDigest).toBe(hash(utf8(JSON.stringify(sealed))));
+  },
+);
 
 test('an appliance’s node gets the old key `thirdParties` as `minCosigners`', () => {
   expect(settingsWith({ thirdParties: 2 }).config.transparency).toEqual({

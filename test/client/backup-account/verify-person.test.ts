@@ -146,16 +146,19 @@ it('setting the clock back does not make an expired unlock valid again', async (
   expect(await account.exportKey()).toBeUndefined();
 });
 
-it.each([undefined, 'yes', 1])('verifyPerson must return true: the answer %s is refused as not-verified', async (answer) => {
-  const { memory, passcode } = await turnedOn();
-  const account = memory.openBackupAccount('dana', { verifyPerson: () => answer as never });
-  await account.unlock({ passcode });
-  memory.advance(DAY_MS);
-  expect(await account.changePasscode('tiger 592816')).toMatchObject({
-    kind: 'refused',
-    reason: 'not-verified',
-  });
-});
+it.each([undefined, 'yes', 1])(
+  'verifyPerson must return true: the answer %s is refused as not-verified',
+  async (answer) => {
+    const { memory, passcode } = await turnedOn();
+    const account = memory.openBackupAccount('dana', { verifyPerson: () => answer as never });
+    await account.unlock({ passcode });
+    memory.advance(DAY_MS);
+    expect(await account.changePasscode('tiger 592816')).toMatchObject({
+      kind: 'refused',
+      reason: 'not-verified',
+    });
+  },
+);
 
 it('verifyPerson is called once, after the confirmation, even for a double click, and does not block backups', async () => {
   const { memory, passcode, key } = await turnedOn();

@@ -90,17 +90,20 @@ it.each([
 it.each([
   ['a small file', MIB],
   ['a file that is synced while it arrives', 48 * MIB],
-])('a restore that fails to sync %s does not put it in place, and the next restore downloads it again', async (_, bytes) => {
-  const [snapshot, folder] = [await snapshotOf([photo(1, bytes)]), newFolder()];
-  const failing = vi
-    .spyOn(nodeFileSystem, 'syncFile')
-    .mockRejectedValueOnce(Object.assign(new Error('EIO'), { code: 'EIO' }));
-  await expect(restoreToFolder(snapshot, folder).finally(() => failing.mockRestore())).rejects.toThrow();
-  expect(existsSync(join(folder, 'media/1'))).toBe(false);
-  const seen: HistoryProgress[] = [];
-  await restoreToFolder(snapshot, folder, { onProgress: (one) => seen.push(one) });
-  expect(seen.at(-1)?.downloadedBytes).toBeGreaterThanOrEqual(bytes);
-});
+])(
+  'a restore that fails to sync %s does not put it in place, and the next restore downloads it again',
+  async (_, bytes) => {
+    const [snapshot, folder] = [await snapshotOf([photo(1, bytes)]), newFolder()];
+    const failing = vi
+      .spyOn(nodeFileSystem, 'syncFile')
+      .mockRejectedValueOnce(Object.assign(new Error('EIO'), { code: 'EIO' }));
+    await expect(restoreToFolder(snapshot, folder).finally(() => failing.mockRestore())).rejects.toThrow();
+    expect(existsSync(join(folder, 'media/1'))).toBe(false);
+    const seen: HistoryProgress[] = [];
+    await restoreToFolder(snapshot, folder, { onProgress: (one) => seen.push(one) });
+    expect(seen.at(-1)?.downloadedBytes).toBeGreaterThanOrEqual(bytes);
+  },
+);
 
 it('a file that is read again leaves none of its first chunks in the snapshot', async () => {
   const [before, after] = ['first ', 'second '].map((word) => Buffer.from(word.repeat(50_000)));

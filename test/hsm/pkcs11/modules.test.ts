@@ -97,22 +97,28 @@ it.skipIf(!existsSync(NSS))(
   },
 );
 
-it.skipIf(!existsSync(P11_KIT))('p11-kit: the check fails, because its client does not pass on the token’s CKM_ECDH1_DERIVE', async () => {
-  const socket = join(hsm.folder, 'p11-kit');
-  const server = spawn(
-    'p11-kit',
-    ['server', '--foreground', '--name', socket, '--provider', SOFTHSM, 'pkcs11:'],
-    {
-      env: { ...process.env, XDG_RUNTIME_DIR: hsm.folder },
-      stdio: ['ignore', 'pipe', 'ignore'],
-    },
-  );
-  servers.push(server);
-  await once(server.stdout, 'data');
-  process.env['P11_KIT_SERVER_ADDRESS'] = `unix:path=${socket}`;
-  const { code, out } = await check(P11_KIT, PIN, '--label', 'node');
-  expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/the token lacks CKM_ECDH1_DERIVE/) });
-});
+it.skipIf(!existsSync(P11_KIT))(
+  'p11-kit: the check fails, because its client does not pass on the token’s CKM_ECDH1_DERIVE',
+  async () => {
+    const socket = join(hsm.folder, 'p11-kit');
+    const server = spawn(
+      'p11-kit',
+      ['server', '--foreground', '--name', socket, '--provider', SOFTHSM, 'pkcs11:'],
+      {
+        env: { ...process.env, XDG_RUNTIME_DIR: hsm.folder },
+        stdio: ['ignore', 'pipe', 'ignore'],
+      },
+    );
+    servers.push(server);
+    await once(server.stdout, 'data');
+    process.env['P11_KIT_SERVER_ADDRESS'] = `unix:path=${socket}`;
+    const { code, out } = await check(P11_KIT, PIN, '--label', 'node');
+    expect({ code, out }).toEqual({
+      code: 1,
+      out: expect.stringMatching(/the token lacks CKM_ECDH1_DERIVE/),
+    });
+  },
+);
 
 it.skipIf(!existsSync(TPM))(
   'an emulated TPM: it has no ECDH, and the check reaches a verdict even if a login fails midway',

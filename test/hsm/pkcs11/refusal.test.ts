@@ -86,7 +86,9 @@ describe('`judge`, which tells an HSM’s refusal from a fault,', () => {
     ['AXAXA', 'fault in A'],
     ['A.BXA', 'fault in A'],
     ['A.B.C', 'fault in A'],
-  ])('on the scripted results %s concludes: %s', (script, verdict) => expect(verdictOn(script)).toBe(verdict));
+  ])('on the scripted results %s concludes: %s', (script, verdict) =>
+    expect(verdictOn(script)).toBe(verdict),
+  );
 
   test('throws, instead of reporting a refusal, if only the clean-up fails', () => {
     const attempt = () => {

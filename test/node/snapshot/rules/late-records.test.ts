@@ -31,51 +31,54 @@ async function send(member: LoneMember, proof: Certified, from: string): Promise
   return reply && 'refused' in reply ? reply.refused : member.holds(proof);
 }
 
-describe.each(['client', 'peer'])('after a restore, when a record that is newer than the snapshot arrives from a %s', (from) => {
-  test.each<[string, Certified[], Certified, TokenName[], true | string]>([
-    ['with its copies', [first, oldCode], late, [], true],
-    ['without copies', [first], bare, [], 'share-refused'],
-    ['with a copy for one spare, while a first token lives', [first], onlyForA, [], true],
-    ['the same while that is absent', [first], onlyForA, ['c0'], 'share-refused'],
-    ['that only the others can open', [first], onlyForB, [], true],
-    ['a deletion', [first], deletion, [], true],
-    ['after a change of its slot', [change], late, [], 'stale-generation'],
-    ['after a change of another slot', [first, newCode], late, [], 'stale-generation'],
-    ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
-    ['one that is active already', [late, newCode], bare, [], true],
-    ['a further change', [first, newCode], { activeRegistration: change.activeRegistration }, [], true],
-  ])('it is accepted or refused as expected in this case: %s', async (_, held, proof, absent, outcome) => {
-    const member = await restored(absent);
-    await member.hold(...held);
-    expect(await send(member, proof, from)).toBe(from === 'client' ? outcome : outcome === true);
-    expect(member.driver.deferred.isEmpty).toBe(true);
-  });
+describe.each(['client', 'peer'])(
+  'after a restore, when a record that is newer than the snapshot arrives from a %s',
+  (from) => {
+    test.each<[string, Certified[], Certified, TokenName[], true | string]>([
+      ['with its copies', [first, oldCode], late, [], true],
+      ['without copies', [first], bare, [], 'share-refused'],
+      ['with a copy for one spare, while a first token lives', [first], onlyForA, [], true],
+      ['the same while that is absent', [first], onlyForA, ['c0'], 'share-refused'],
+      ['that only the others can open', [first], onlyForB, [], true],
+      ['a deletion', [first], deletion, [], true],
+      ['after a change of its slot', [change], late, [], 'stale-generation'],
+      ['after a change of another slot', [first, newCode], late, [], 'stale-generation'],
+      ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
+      ['one that is active already', [late, newCode], bare, [], true],
+      ['a further change', [first, newCode], { activeRegistration: change.activeRegistration }, [], true],
+    ])('it is accepted or refused as expected in this case: %s', async (_, held, proof, absent, outcome) => {
+      const member = await restored(absent);
+      await member.hold(...held);
+      expect(await send(member, proof, from)).toBe(from === 'client' ? outcome : outcome === true);
+      expect(member.driver.deferred.isEmpty).toBe(true);
+    });
 
-  test('an empty slot accepts it without share copies only if the sender is a peer', async () => {
-    expect(await send(await restored(), bare, from)).toBe(from === 'peer' || 'share-refused');
-  });
+    test('an empty slot accepts it without share copies only if the sender is a peer', async () => {
+      expect(await send(await restored(), bare, from)).toBe(from === 'peer' || 'share-refused');
+    });
 
-  test('and this HSM token cannot decrypt its share, it is refused only if the sender is a client', async () => {
-    const member = await restored();
-    await member.hold(first);
-    vi.spyOn(member.parts.token, 'open').mockResolvedValue(false);
-    expect(await send(member, late, from)).toBe(from === 'peer' || 'share-refused');
-  });
+    test('and this HSM token cannot decrypt its share, it is refused only if the sender is a client', async () => {
+      const member = await restored();
+      await member.hold(first);
+      vi.spyOn(member.parts.token, 'open').mockResolvedValue(false);
+      expect(await send(member, late, from)).toBe(from === 'peer' || 'share-refused');
+    });
 
-  test('it does not overwrite a change that was made between two restores', async () => {
-    const member = await restoredMember('a2', { restored: restoreBy(['a2', 'b2'], 3) });
-    await member.hold(change);
-    expect(await send(member, deletion, from)).toBe(from === 'client' && 'stale-generation');
-  });
+    test('it does not overwrite a change that was made between two restores', async () => {
+      const member = await restoredMember('a2', { restored: restoreBy(['a2', 'b2'], 3) });
+      await member.hold(change);
+      expect(await send(member, deletion, from)).toBe(from === 'client' && 'stale-generation');
+    });
 
-  test('and only surviving HSM tokens voted for it, it is accepted with share copies even if the account has changed', async () => {
-    const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
-    const { activeRegistration, copies } = await record(3, ['b0', 'c0']);
-    await member.hold(first, await record(1, ['a1', 'b0'], { method: RECOVERY_CODE }));
-    expect(await send(member, { activeRegistration }, from)).toBe(from === 'client' && 'share-refused');
-    expect(await send(member, { activeRegistration, copies: copies! }, from)).toBe(true);
-  });
-});
+    test('and only surviving HSM tokens voted for it, it is accepted with share copies even if the account has changed', async () => {
+      const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
+      const { activeRegistration, copies } = await record(3, ['b0', 'c0']);
+      await member.hold(first, await record(1, ['a1', 'b0'], { method: RECOVERY_CODE }));
+      expect(await send(member, { activeRegistration }, from)).toBe(from === 'client' && 'share-refused');
+      expect(await send(member, { activeRegistration, copies: copies! }, from)).toBe(true);
+    });
+  },
+);
 
 test('after a restore, a locked record from a peer is accepted without a share', async () => {
   const member = await restored();

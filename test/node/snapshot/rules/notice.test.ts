@@ -94,9 +94,12 @@ test.each<[string, Partial<CallResult>[], bigint[] | undefined]>([
     ],
     undefined,
   ],
-])('confirmRestore returns the snapshot’s commit sequence numbers only if signed and undisputed: %s', (_, [first, ...others], votes) => {
-  const machine = confirmRestore(client, readRestored(client, first!)!);
-  let step = machine.next();
-  while (!step.done) step = machine.next(step.value.kind === 'call' ? others.shift() : {});
-  expect(step.value).toEqual({ tokens: restored.tokens, takenMs: 7000, votes });
-});
+])(
+  'confirmRestore returns the snapshot’s commit sequence numbers only if signed and undisputed: %s',
+  (_, [first, ...others], votes) => {
+    const machine = confirmRestore(client, readRestored(client, first!)!);
+    let step = machine.next();
+    while (!step.done) step = machine.next(step.value.kind === 'call' ? others.shift() : {});
+    expect(step.value).toEqual({ tokens: restored.tokens, takenMs: 7000, votes });
+  },
+);

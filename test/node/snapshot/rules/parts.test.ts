@@ -256,11 +256,14 @@ describe('a token that imports a snapshot', () => {
   test.each([
     [[locked(first)], 10],
     [[second, locked(first)], 0],
-  ])('applies a lock’s guess count only if the lock is of the active generation (%#)', async (proofs, tried) => {
-    const { run, counters } = await spareFor(partWith('a0', ...proofs.map((one) => [one])), partWith('b0'));
-    await run();
-    expect(await counters.read(slotOf())).toMatchObject({ tried });
-  });
+  ])(
+    'applies a lock’s guess count only if the lock is of the active generation (%#)',
+    async (proofs, tried) => {
+      const { run, counters } = await spareFor(partWith('a0', ...proofs.map((one) => [one])), partWith('b0'));
+      await run();
+      expect(await counters.read(slotOf())).toMatchObject({ tried });
+    },
+  );
 
   const lost = (generation: number, wrongGuesses = 0, slot = slotOf()) => ({
     lost: { slot, generation, wrongGuesses },

@@ -75,4 +75,6 @@ test.each<[string, Contest, string]>([
     { candidate: noEarlierKeys, ...afterHold, account: [earlierDeletion] },
     'wins',
   ],
-])('precedenceOf ranks a record against the restored state: %s', (_, contest, precedence) => expect(precedenceOf(contest)).toBe(precedence));
+])('precedenceOf ranks a record against the restored state: %s', (_, contest, precedence) =>
+  expect(precedenceOf(contest)).toBe(precedence),
+);

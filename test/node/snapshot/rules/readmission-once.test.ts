@@ -54,15 +54,18 @@ test.each([
   [0, 7],
   [6, 0],
   [7, 0],
-])('after %i wrong guesses, a readmission and a database rebuild, %i attempt numbers are marked as skipped', async (tried, skipped) => {
-  const member = await readmitted(passcode);
-  const { counters, driver } = member;
-  await counters.commit(slotOf(), { ...(await counters.read(slotOf())), tried });
-  await guessesLeft(member);
-  await heal(member, passcode);
-  expect(await guessesLeft(member)).toBe(3);
-  expect(skippedIn((await driver.load(slotOf()))!, await counters.read(slotOf()))).toBe(skipped);
-});
+])(
+  'after %i wrong guesses, a readmission and a database rebuild, %i attempt numbers are marked as skipped',
+  async (tried, skipped) => {
+    const member = await readmitted(passcode);
+    const { counters, driver } = member;
+    await counters.commit(slotOf(), { ...(await counters.read(slotOf())), tried });
+    await guessesLeft(member);
+    await heal(member, passcode);
+    expect(await guessesLeft(member)).toBe(3);
+    expect(skippedIn((await driver.load(slotOf()))!, await counters.read(slotOf()))).toBe(skipped);
+  },
+);
 
 test.each(['unnamed', 'named'])(
   'hiding a record while a readmission is applied gains a compromised server no guess (%s slot)',

@@ -122,16 +122,19 @@ test.each<[string, Certified[], Certified[], Certified[], number, number]>([
   ['the same after a lock', [lockedThird, oldCode], [locked(first)], [lockedThird, oldCode], 0, 0],
   ['the removal of the only method', [removal], [oldCode], [oldCode], 1, 1],
   ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
-])('a node that missed a restore keeps or drops its own record correctly: %s', async (_, own, peers, left, dropped, toRaise) => {
-  const { stale, lists, holds, parts, driver } = await returning(own, peers);
-  for (const merged of lists) await stale.dropIfOverwritten(merged);
-  expect(await stale.dropInChangedAccounts(running)).toEqual(lists.slice(0, toRaise));
-  for (const proof of [...own, ...peers]) expect(await holds(proof)).toBe(left.includes(proof));
-  expect(parts.logEvent.mock.calls).toEqual(
-    Array(dropped).fill(['record-dropped', { slot: expect.any(String) }]),
-  );
-  expect(await new StaleRecords(parts, driver).dropInChangedAccounts(running)).toEqual([]);
-});
+])(
+  'a node that missed a restore keeps or drops its own record correctly: %s',
+  async (_, own, peers, left, dropped, toRaise) => {
+    const { stale, lists, holds, parts, driver } = await returning(own, peers);
+    for (const merged of lists) await stale.dropIfOverwritten(merged);
+    expect(await stale.dropInChangedAccounts(running)).toEqual(lists.slice(0, toRaise));
+    for (const proof of [...own, ...peers]) expect(await holds(proof)).toBe(left.includes(proof));
+    expect(parts.logEvent.mock.calls).toEqual(
+      Array(dropped).fill(['record-dropped', { slot: expect.any(String) }]),
+    );
+    expect(await new StaleRecords(parts, driver).dropInChangedAccounts(running)).toEqual([]);
+  },
+);
 
 test.each([
   [[], true],

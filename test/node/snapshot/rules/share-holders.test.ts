@@ -24,15 +24,18 @@ test.each<[TokenName[], TokenName[], string]>([
   [['a1', 'b1'], [], 'lost-here'],
   [['a1', 'b1', 'c1'], [], 'lost-by-fleet'],
   [['a1', 'b1'], ['c0'], 'lost-by-fleet'],
-])('with the spares %j active and the nodes %j absent, a share that was never copied is reported as %s', async (spares, absent, loss) => {
-  const { parts, driver, hold } = await restoredMember('a1', { restored: restoreBy(spares), absent });
-  await hold(await record(1, ['a0', 'b0'], { dealtTo: [] }));
-  const pacer = new Pacer({ requests: () => 0 });
-  const turn = copiesTask(parts, driver, {
-    intervalMs: 1,
-    pacer,
-    progress: new RepairProgress('copies', parts),
-  });
-  await turn(new AbortController().signal);
-  expect(driver.lostShares.get(slotOf())).toBe(loss);
-});
+])(
+  'with the spares %j active and the nodes %j absent, a share that was never copied is reported as %s',
+  async (spares, absent, loss) => {
+    const { parts, driver, hold } = await restoredMember('a1', { restored: restoreBy(spares), absent });
+    await hold(await record(1, ['a0', 'b0'], { dealtTo: [] }));
+    const pacer = new Pacer({ requests: () => 0 });
+    const turn = copiesTask(parts, driver, {
+      intervalMs: 1,
+      pacer,
+      progress: new RepairProgress('copies', parts),
+    });
+    await turn(new AbortController().signal);
+    expect(driver.lostShares.get(slotOf())).toBe(loss);
+  },
+);
