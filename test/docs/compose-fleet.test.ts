@@ -174,16 +174,16 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   });
 
   test('apply says to delete the store of a replaced token only while enough other nodes serve', async () => {
-    const applyAfterReplacement = async (node: string) => {
+    const applyAfterReplacement = async (node: string, code: number) => {
       // The host then counts one replacement fewer than the deployment.
       await fleet.type(at(node, 'echo -1 >.installed/replaced'));
-      const screen = await apply(`${node} --wait 1 --discard-edits`, 1);
+      const screen = await apply(`${node} --wait 1 --discard-edits`, code);
       await fleet.type(at(node, 'echo 0 >.installed/replaced'));
       return screen;
     };
     // node-3 is stopped.
-    expect(await applyAfterReplacement('node-2')).not.toContain('down --volumes');
-    expect(await applyAfterReplacement('node-3')).toContain('down --volumes');
+    expect(await applyAfterReplacement('node-2', 6)).toContain('node-2 is left as it is');
+    expect(await applyAfterReplacement('node-3', 1)).toContain('down --volumes');
   });
 
   test('lego gets a certificate from Pebble and renews it, while the core runs on', async ({

@@ -164,9 +164,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await fleet.install(0)).toContain('has its PIN already');
     await fleet.allVote();
     expect(await host.invocations()).not.toBe(before);
-    expect((await operator.try('holdfast doctor')).screen).toMatch(
-      /warning +last snapshot for all spares: none/,
-    );
+    expect((await operator.try('holdfast doctor')).screen).toMatch(/ok +last snapshot for all spares/);
   });
 
   test('no guess is gained or lost when all nodes are killed', async () => {
