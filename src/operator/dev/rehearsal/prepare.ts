@@ -70,7 +70,7 @@ function deploymentFile(folder: Folder, rehearsal: Rehearsal, people: ScriptedPe
     level: 'logged',
     logged: {
       witness: offerOf(TRANSPARENCY_FILES.witness),
-      thirdParties: [offerOf(TRANSPARENCY_FILES.cosigner)],
+      cosigners: [offerOf(TRANSPARENCY_FILES.cosigner)],
     },
     organisation: 'Development',
     release: IMAGE_FOLDER,
