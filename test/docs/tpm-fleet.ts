@@ -127,9 +127,9 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     return publishing;
   }
 
-  const publish = () =>
+  const publish = (command?: string) =>
     eventually(async () => {
-      const { code, screen } = await tryPublish();
+      const { code, screen } = await tryPublish(command);
       expect(code, screen).toBe(0);
     }, 3);
 

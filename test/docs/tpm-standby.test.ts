@@ -16,7 +16,10 @@ import { PROCESSES } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/witness.md';
 const [, nameInRoot = '', ...deliverRoot] = commandsUnder(PAGE, 'Name a standby');
-const [signTakeover = '', generate = '', policy = ''] = commandsAfterLosing('The witness', 'appliance');
+const [signTakeover = '', generate = '', policy = '', publish] = commandsAfterLosing(
+  'The witness',
+  'appliance',
+);
 
 const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, file, operator, room, witness, third, vault } = fleet;
@@ -67,7 +70,7 @@ test('the witness is lost, and the standby continues its log', LONG, async () =>
   expect(await operator.type(generate)).toContain('holdfast appliance policy');
   expect(await operator.type(policy)).toContain('take the standby for their witness');
   expect(await standby.approve()).toContain('standby witness none');
-  await fleet.publish();
+  await fleet.publish(publish);
   const audit = `holdfast log audit --log https://localhost:${port} --root roots/1.root.json --ca ca.pem --json`;
   expect(await operator.type(audit)).toContain('replaced the witness by the standby');
   expect(await fleet.afterWait(policy)).toContain('have sealed the new policy');
