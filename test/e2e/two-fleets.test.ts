@@ -49,8 +49,9 @@ async function withTwoCodes(user: string) {
     await device(user, fleets.profiles.both),
   ];
   const key = generateKey();
-  for (const one of [stale, laptop]) await one.json(['passcode', 'set', '--with-key'], { key, ...passcode });
+  await laptop.json(['passcode', 'set', '--with-key'], { key, ...passcode });
   await makeCode(laptop);
+  await stale.json(['passcode', 'set', '--with-key'], { key, ...passcode });
   return { laptop, code: await makeCode(stale) };
 }
 
@@ -81,9 +82,19 @@ it('move removes a superseded recovery code only with consent', async () => {
   expect(await laptop.run(['key'], code)).toMatchObject({ code: 3 });
 });
 
+it('a new passcode is refused until the account has moved, and the error names the command', async () => {
+  const key = generateKey();
+  const set = async (profile: string) =>
+    (await device('eve', profile)).run(['passcode', 'set', '--with-key'], { key, ...passcode });
+  expect(await set(fleets.profiles.before)).toMatchObject({ code: 0 });
+  expect((await set(fleets.profiles.both)).err).toContain('being retired. Run: holdfast move');
+});
+
 it('`cancel` lists the changes that it cancelled and those that still wait, and the suggested --recovery-code cancels the rest', async () => {
-  const { laptop, code } = await withTwoKeys('bob');
-  expect(await laptop.run(['cancel'])).toMatchObject({
+  const { code } = await withTwoKeys('bob');
+  // Unlike the device that changed the key, this one has never had the old fleet's key.
+  const laptop = await device('bob', fleets.profiles.both);
+  expect(await laptop.run(['cancel'], passcode)).toMatchObject({
     code: 9,
     out: expect.stringMatching(/is cancelled.*STILL WAITS.*--recovery-code/s),
   });

@@ -12,6 +12,8 @@ export const HELD_ELSEWHERE =
 export const HAS_OTHER_KEY =
   'this account has another backup key, which only a rotation or a reset changes. To keep your backups, run holdfast rotate. If nothing opens them any more, run holdfast passcode start-over';
 
+export const MUST_MOVE = 'your key is in a fleet that is being retired. Run: holdfast move';
+
 export const describeHold = (secondsLeft: number): string =>
   `changes are on hold, because the service was restored or this key is being replaced: repeat yours in ${describeSeconds(secondsLeft)}`;
 
@@ -39,8 +41,7 @@ export function expectDone(result: ActionResult): Done {
     fail('cooling-off', result.onHold ? describeHold(secondsLeft) : announced, result.cause.evidence);
   }
   if (result.cause !== undefined) return explainChange(result.cause);
-  if (result.kind === 'refused' && result.reason === 'must-move')
-    return fail('not-allowed', 'your key is in a fleet that is being retired. Run: holdfast move');
+  if (result.kind === 'refused' && result.reason === 'must-move') return fail('not-allowed', MUST_MOVE);
   if (result.kind === 'state-changed') return failAsChanged();
   return fail(result.kind === 'wrong' ? 'wrong-passcode' : 'not-allowed', result.message);
 }

@@ -11,14 +11,14 @@ import {
 import { fileStorage } from '#client/node';
 import { hashWithOpenSsl, multiplyWithOpenSsl } from '#platform/openssl';
 import { useNativeBase64url } from '#platform/system';
-import type { Id } from '#protocol/base';
+import { fail, type Id } from '#protocol/base';
 import { Connector } from '../fleet/connect.ts';
 import { describeSeconds, methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { forgetOldRotation, migrateHome } from './migrate.ts';
-import { describeHold } from './results.ts';
+import { describeHold, MUST_MOVE } from './results.ts';
 
 export interface Session {
   readonly account: BackupAccount;
@@ -110,7 +110,9 @@ export async function resumeChanges({ account, log }: Session): Promise<void> {
 
 /** Checks that the account's fleet takes a new method, before the person is asked for anything. */
 export async function requireWritable({ account }: Session): Promise<void> {
-  await (await account.vault()).account.requireWritable();
+  const vault = await account.vault();
+  if (vault.fleet.state === 'retiring') fail('not-allowed', MUST_MOVE);
+  await vault.account.requireWritable();
 }
 
 function describeResumed({ method, outcome }: Resumed): string {
