@@ -233,7 +233,10 @@ async function guess(
       const before = device.notes.ownGuesses?.run === run ? device.notes.ownGuesses.left : [];
       await device.note({ ownGuesses: { run, left: [...new Set([...before, guessesLeft])] } });
       if (!got.sure)
-        fail('no-quorum', 'too few nodes answered correctly. The same passcode is not counted twice');
+        fail(
+          'no-quorum',
+          'too few nodes answered correctly, so it is not known whether the passcode is right. The same passcode is not counted twice',
+        );
       const message = `Wrong passcode. ${counted(guessesLeft, 'guess is', 'guesses are')} left.`;
       throw new Outcome(
         guessesLeft === 0 ? { ...LOCKED, wasLastGuess: true } : { kind: 'wrong', guessesLeft, message },
