@@ -231,7 +231,7 @@ function exampleRoot(): string {
     log: vkey('log'),
     witness: vkey('witness'),
     operator: vkey('operator'),
-    cosigners: [vkey('cosigner 1')],
+    cosigners: [vkey('thirdPartie 1')],
   });
   return serialiseRoot(bytes, []);
 }
@@ -360,5 +360,5 @@ const VKEYS: Readonly<Record<string, string>> = {
   witness: 'example.org/witness+2f0876a4+BDfDwowYdz7HttKVX7VXeCeyCMa6Ve3PlHVXkN5snzyH',
   operator: 'example.org/operator+aa8f5824+BNlOnUSUX1D3qbbUIsjrn2Gel3tklFRTFNafZsLcBidt',
   // Looked up by the name of the parameter `thirdParties`, without its last letter.
-  'cosigner 1': 'example.net/third+c6c736bd+BJkOuTxZ/dqN1r4zXAMA0IzOSjazwccu1FyPjjeaBrHd',
+  'thirdPartie 1': 'example.net/third+c6c736bd+BJkOuTxZ/dqN1r4zXAMA0IzOSjazwccu1FyPjjeaBrHd',
 };
