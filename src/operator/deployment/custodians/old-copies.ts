@@ -66,7 +66,8 @@ export function oldCopySteps(folder: Folder): string[] {
     const isVendors = filesOf(ceremonies.locationOf(active)) !== undefined;
     const delivered =
       isVendors && deliveredTokens(deployment).includes(active) ? nodeCopies(folder, site) : [];
-    const own = !isVendors && wasChangedElsewhere(ceremonies, active) ? nodeCopies(folder, site) : [];
+    const own =
+      delivered.length === 0 && wasChangedElsewhere(ceremonies, active) ? nodeCopies(folder, site) : [];
     const former = leftBehind(ceremonies, site);
     return [
       ...(delivered.length > 0
