@@ -21,7 +21,10 @@ describe.each(newestUnlessLong(releasesWith('fleet', '0.2')))('a fleet of $versi
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
     const next = await stored.holdfast('backup files --to new.next --home new');
-    expect(next).toMatchObject({ code: 1, err: expect.stringContaining('may be out of date') });
+    expect(next).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/out of date.*untrusted-bundle: .*New ones are paused/s),
+    });
   });
 
   test('after a year without renewal, a device that has its key keeps making backups, and nobody can register', async () => {

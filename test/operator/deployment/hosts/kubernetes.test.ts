@@ -46,8 +46,12 @@ describe.runIf(existsSync(KUBECTL))("a site's kustomization", () => {
     expect(kinds.join()).not.toMatch(/Monitor|Prometheus|Issuer|Role|Account/);
   });
 
-  test('by default asks no more of a cluster than release 0.5 did', () => {
-    const objects = build([]);
+  test('has the site guard by default', () => {
+    expect(build([])).toHaveProperty('ValidatingAdmissionPolicyBinding');
+  });
+
+  test('without the site guard needs no rights beyond its namespace', () => {
+    const objects = build([{ kubernetes: { siteGuard: false } }]);
     expect(Object.keys(objects).sort().join(' ')).toBe(
       'ConfigMap Namespace NetworkPolicy Secret Service StatefulSet',
     );
