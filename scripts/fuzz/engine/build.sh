@@ -30,7 +30,8 @@ if [ "$(cat "$built/stamp" 2>/dev/null)" != "$wanted" ]; then
   (cd "$built" && npm ci --ignore-scripts --no-audit --no-fund) >&2
   sources=$built/node_modules/@jazzer.js/fuzzer
   mkdir -p "$sources/build/Release"
-  g++ -shared -fPIC -std=c++23 -O1 -DNAPI_VERSION=4 \
+  # Jazzer.js initialises structs in a way that C++20 and later refuse.
+  g++ -shared -fPIC -std=c++17 -O1 -DNAPI_VERSION=4 \
     -I"$here" -I"$sources" -I"$(dirname "$(readlink -f node_modules/.bin/node)")/../include/node" -I"$built/node_modules/node-addon-api" \
     "$sources"/*.cpp "$sources"/shared/*.cpp "$here/libfuzzer.cc" \
     -Wl,--whole-archive "$library" -Wl,--no-whole-archive -lpthread -o "$sources/build/Release/jazzerjs.node"
