@@ -256,3 +256,20 @@ describe('an unfinished restore', () => {
     expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(1), []]);
   });
 });
+
+it.each([
+  ['an empty device', 0],
+  ['a device with data', 5],
+])('a killed restore on %s is not taken for finished if its download has vanished', async (_, messages) => {
+  for (let steps = 0, isKilled = true; isKilled && steps < 8; steps += 1) {
+    const world = new World();
+    await world.device('old');
+    const phone = await world.phone();
+    if (messages > 0) phone.say('own', messages);
+    isKilled = await phone.killedAfterClosing(steps, () => phone.restore());
+    phone.remove('.holdfast-backups/temporary');
+    await phone.backups.status();
+    expect(await phone.restore(), `step ${steps}`).toMatchObject({ kind: 'done' });
+    expect([phone.count('old'), phone.photos.length], `step ${steps}`).toEqual([100, 2]);
+  }
+});

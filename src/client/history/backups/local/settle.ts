@@ -30,12 +30,16 @@ async function settleCommit(call: Call): Promise<void> {
   if (commit === undefined) return;
   const { staged, asideId } = commit;
   const isStaged = (): boolean => staged !== undefined && files.find(staged) !== undefined;
+  const isAside = asideId !== undefined && files.find(asideMainOf(call, asideId)) !== undefined;
   // If the app has made a new database since, the old one stays aside, and the restore must ask again.
-  const isHalfDone = asideId && files.find(asideMainOf(call, asideId)) && !files.find(layout.main.path);
-  if (staged && isStaged() && isHalfDone) await swapMainFile(call, staged, commit);
-  if (isStaged() && asideId && !files.find(asideMainOf(call, asideId))) await handKeyBack(call, asideId);
+  if (staged && isStaged() && isAside && !files.find(layout.main.path))
+    await swapMainFile(call, staged, commit);
+  // Check the destination too, because another account's folder may share the temporary folder, and empty it.
+  const hasArrived = files.find(layout.main.path) !== undefined && (isAside || asideId === undefined);
+  const isReplaced = staged === undefined || (!isStaged() && hasArrived);
+  if (!isReplaced && asideId && !isAside) await handKeyBack(call, asideId);
   await call.update((record) =>
-    isStaged() ? { commit: undefined } : afterCommit(record, commit, undefined, call.clock()),
+    isReplaced ? afterCommit(record, commit, undefined, call.clock()) : { commit: undefined },
   );
 }
 
