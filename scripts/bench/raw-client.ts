@@ -10,6 +10,7 @@ import type { Dispatcher } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { ACCEPTS_CHAINS } from '../../src/protocol/codec/client-api.ts';
 import { dealRegistration } from '../../src/protocol/device/make-registration.ts';
 import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';
@@ -86,6 +87,7 @@ export function rawClients(
           method: 'POST',
           path: `/v1/${operation}`,
           headers: {
+            accept: ACCEPTS_CHAINS,
             authorization: `Bearer ${(await accessToken()).reveal()}`,
             'content-type': 'application/json',
           },
