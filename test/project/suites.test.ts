@@ -13,7 +13,7 @@ test('each attack has a test in CI', () => {
 
 test.for([
   ['CI', 5_650, IN_CI],
-  ['all suites', 28_100, filesOf(['quick', 'full', 'nightly', 'vm'])],
+  ['all suites', 27_000, filesOf(['quick', 'full', 'nightly', 'vm'])],
 ] as const)('the files of %s take at most %i CPU seconds', ([, budget, files]) => {
   const rows = readTable().filter(({ file }) => files.includes(file));
   expect(rows.reduce((sum, { cpuSeconds = 0 }) => sum + cpuSeconds, 0)).toBeLessThanOrEqual(budget);
