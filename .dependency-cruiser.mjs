@@ -43,12 +43,15 @@ const OPERATOR_ORDER = [
 ].map((name) => `operator/${name}`);
 
 /** Rules and formats that lie beside their only user. Like the protocol, they reach no I/O. */
-const PURE = ['client/passcode', 'client/attachments', 'transparency/rules', 'transparency/tiles'];
+const PURE = [
+  'client/vault/passcode',
+  'client/vault/attachments',
+  'transparency/rules',
+  'transparency/tiles',
+];
 
-/** The lower layer of src/client/account. */
-const VAULT_FOLDERS = ['vault', 'reading', 'changes', 'rotation', 'deletion', 'move'].map(
-  (name) => `client/account/${name}`,
-);
+/** The folders of src/client, from the lowest up. Each may import those before it. */
+const CLIENT_ORDER = ['vault', 'history', 'account', 'backups', 'platforms'].map((name) => `client/${name}`);
 
 /** npm packages that only these folders may import. */
 const IMPORTERS = {
@@ -57,8 +60,8 @@ const IMPORTERS = {
   'shamir-secret-sharing': ['hsm/pin', 'operator/ceremony/cards'],
   '@noble': ['backup/format', 'client/history/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
-  aws4fetch: ['client/history/server'],
-  fflate: ['client/react-native'],
+  aws4fetch: ['client/platforms/backend/history'],
+  fflate: ['client/platforms/react-native'],
   pg: ['node/server/store'],
   '@exodus': ['protocol/base/text'],
   'text-table': ['platform/terminal'],
@@ -84,12 +87,11 @@ const packages = (names) => ({
   pathNot: '^src/',
 });
 
-/** The entry points of the client are those that apps get. */
-const CLIENT_ENTRIES = ['', '/node', '/browser', '/history', '/history/node', '/history/server', '/notices'];
-const entryPoints = (name) =>
-  name === 'client'
-    ? files(CLIENT_ENTRIES.map((entry) => `client${entry}/index`))
-    : folders([`${name}/exports`]);
+/** The client has no folder `exports`, because apps get most of its entry points too. */
+const CLIENT_ENTRIES = Object.entries(manifest.imports)
+  .filter(([name]) => name.startsWith('#client'))
+  .map(([, file]) => file.slice('./src/'.length, -'.ts'.length));
+const entryPoints = (name) => (name === 'client' ? files(CLIENT_ENTRIES) : folders([`${name}/exports`]));
 
 const rule = (name, comment, from, to) => ({ name, comment, severity: 'error', from, to });
 
@@ -103,7 +105,7 @@ const browser = {
     'transparency/evidence',
     '\\w+/web',
   ]),
-  pathNot: folders(['client/node', 'client/history/node']),
+  pathNot: folders(['client/platforms/node']),
 };
 const launcher = files([
   ...['launch', 'check', 'permissions', 'node-flags', 'tree', 'note', 'manifest'].map(
@@ -131,11 +133,13 @@ export default {
         pathNot: files(['base', 'schema', 'fingerprints', 'proxy'].map((name) => `protocol/exports/${name}`)),
       },
     ),
-    rule(
-      'vault-below-backup-account',
-      'BackupAccount calls the Vault and its operations, and never the other way round',
-      { path: folders(VAULT_FOLDERS) },
-      { path: folders(['client/account']), pathNot: folders(VAULT_FOLDERS) },
+    ...CLIENT_ORDER.slice(0, -1).map((layer, at) =>
+      rule(
+        `imports-of-${layer.replace('/', '-')}`,
+        `of its own package, src/${layer} may import only the folders before it in CLIENT_ORDER, for types too`,
+        { path: folders([layer]) },
+        { path: folders(['client']), pathNot: folders(CLIENT_ORDER.slice(0, at + 1)) },
+      ),
     ),
     rule(
       'entry-by-name',
@@ -182,6 +186,12 @@ export default {
       {},
     ),
     rule(
+      'known-client-folder',
+      'put this code into one of the folders in CLIENT_ORDER',
+      { path: folders(['client/[^/]+']), pathNot: folders(CLIENT_ORDER) },
+      {},
+    ),
+    rule(
       'no-member-rules',
       'what members share with clients and coordinators belongs in src/protocol/quorum',
       {
@@ -192,7 +202,7 @@ export default {
           'protocol/quorum/client',
           'protocol/quorum/coordinator',
         ]),
-        pathNot: folders(['client/testing']),
+        pathNot: folders(['client/platforms/testing']),
       },
       { path: [folders(['protocol/quorum/member']), files(['protocol/exports/member'])] },
     ),
@@ -204,7 +214,7 @@ export default {
     ),
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),
     rule('browser-no-node-code', 'this code runs in browsers', browser, {
-      path: folders(['client/node', 'client/history/node', 'platform', 'hsm']),
+      path: folders(['client/platforms/node', 'platform', 'hsm']),
       pathNot: [folders(['platform/web-ui']), files(['platform/exports/web-ui'])],
     }),
     rule(

@@ -10,6 +10,8 @@ export async function bundledProgram(): Promise<Plugin[]> {
   const redirected = (text: string, path: string) =>
     sources.has(path) ? redirect(linked(text, path), path, 'process.env.HOLDFAST_BUNDLE') : undefined;
   // It also caches by the names of plugins. A link changes with an entry point, and not with its importer.
-  const entryPoints = [...sources].filter(([path]) => /\/exports\/|\/index\.ts$/.test(path));
+  const entryPoints = [...sources].filter(([path]) =>
+    /\/exports\/|\/index\.ts$|\/src\/client\/\w+\.ts$/.test(path),
+  );
   return [{ name: `start-bundles-${digestOf(entryPoints)}`, enforce: 'pre', transform: redirected }];
 }

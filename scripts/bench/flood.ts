@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
 import { Agent } from 'undici';
-import type { Web } from '../../src/client/node/fetch.ts';
+import type { Web } from '../../src/client/platforms/node/fetch.ts';
 
 /** What the default configuration allows one address at one node. */
 const PER_SECOND = 10;

@@ -12,7 +12,7 @@ import {
   Secret,
   VaultClient,
 } from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';

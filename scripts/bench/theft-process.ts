@@ -1,6 +1,6 @@
 /** Runs the owner of an account, and a thief who floods the fleet with the same login. */
 import { memoryPendingStore, PASSCODE, parseEntry, VaultClient } from '../../src/client/index.ts';
-import { fetchWith } from '../../src/client/node/index.ts';
+import { fetchWith } from '../../src/client/platforms/node/index.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';
 import { type BenchClient, logIn } from './accounts.ts';
 import { serve } from './child.ts';

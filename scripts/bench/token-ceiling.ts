@@ -9,7 +9,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { normalisePasscode, PASSCODE } from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import { POOL_DEFAULTS } from '../../src/hsm/pkcs11/token.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

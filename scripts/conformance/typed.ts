@@ -1,5 +1,5 @@
 /** From a person's input to the bytes that enter the OPRF. */
-import { normalisePasscode } from '../../src/client/passcode/passcode.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { generateRecoveryCode, readRecoveryCode } from '../../src/protocol/registration/recovery-code.ts';
 import { run, type Vectors } from './cases.ts';
 

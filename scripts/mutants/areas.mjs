@@ -23,9 +23,9 @@ export const AREAS = {
   },
   'client-state': {
     mutate: [
-      'src/client/device-state/{pending-store,trust-store,versioned-json,kept-registration}.ts',
+      'src/client/vault/device-state/{pending-store,trust-store,versioned-json,kept-registration}.ts',
       'src/protocol/codec/pending-operations.ts',
-      'src/client/fleet-keys/{learn,compare-bundles}.ts',
+      'src/client/vault/fleet-keys/{learn,compare-bundles}.ts',
     ],
     tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],
   },

@@ -1,5 +1,5 @@
 /** How the described types, and their conversions, are written in Kotlin. */
-import type { Fields, Type } from '../../src/client/embedded/api/describe.ts';
+import type { Fields, Type } from '../../src/client/platforms/embedded/api/describe.ts';
 
 /** Leaves room for two levels of indentation in a line of 120. */
 const WIDTH = 112;

@@ -1,6 +1,6 @@
 /** Generates the types and methods of the Kotlin library. */
-import type { Fields, Method, Type } from '../../src/client/embedded/api/describe.ts';
-import { API, type Target } from '../../src/client/embedded/api/index.ts';
+import type { Fields, Method, Type } from '../../src/client/platforms/embedded/api/describe.ts';
+import { API, type Target } from '../../src/client/platforms/embedded/api/index.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
 import {
   block,

@@ -1,6 +1,6 @@
 /** What the generators of the Kotlin and Swift packages share. */
-import type { Cases, Fields, Type } from '../../src/client/embedded/api/describe.ts';
-import { API } from '../../src/client/embedded/api/index.ts';
+import type { Cases, Fields, Type } from '../../src/client/platforms/embedded/api/describe.ts';
+import { API } from '../../src/client/platforms/embedded/api/index.ts';
 
 export type NamedType = Extract<Type, { name: string }>;
 

@@ -1,5 +1,5 @@
 /** Swift's spelling of names, types, comments and lists, as swift-format lays them out. */
-import type { Fields, Type } from '../../src/client/embedded/api/describe.ts';
+import type { Fields, Type } from '../../src/client/platforms/embedded/api/describe.ts';
 import { camelCase } from './model.ts';
 
 /** Leaves room for two levels of indentation. */

@@ -6,7 +6,7 @@ export const EMBEDDED = 'embedded.js';
 /** @param project the folder with `src` and its packages */
 export function bundleEmbedded(project: string): string {
   const { outputFiles } = buildSync({
-    entryPoints: ['src/client/embedded/main.ts'],
+    entryPoints: ['src/client/platforms/embedded/main.ts'],
     absWorkingDir: project,
     bundle: true,
     format: 'iife',

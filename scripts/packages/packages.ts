@@ -34,10 +34,10 @@ export const CONDITIONAL: Readonly<Record<string, Readonly<Record<string, string
   'src/client/index.ts': {
     // First, because Metro may assert `browser` too.
     'react-native': 'src/client/index.ts',
-    node: 'src/client/node/main.ts',
-    browser: 'src/client/browser/main.ts',
+    node: 'src/client/platforms/node/main.ts',
+    browser: 'src/client/platforms/browser/main.ts',
   },
-  'src/client/history/index.ts': { node: 'src/client/node/history.ts' },
+  'src/client/history.ts': { node: 'src/client/platforms/node/history/main.ts' },
 };
 
 export const packages: readonly PackagePlan[] = [
@@ -47,14 +47,14 @@ export const packages: readonly PackagePlan[] = [
       'Deposits the key of an end-to-end encrypted backup in a Holdfast fleet, and gets it back with a passcode',
     entries: {
       '.': 'src/client/index.ts',
-      './node': 'src/client/node/index.ts',
-      './browser': 'src/client/browser/index.ts',
-      './history': 'src/client/history/index.ts',
-      './history/node': 'src/client/history/node/index.ts',
-      './history/server': 'src/client/history/server/index.ts',
-      './notices': 'src/client/notices/index.ts',
-      './react-native': 'src/client/react-native/index.ts',
-      './testing': 'src/client/testing/index.ts',
+      './node': 'src/client/platforms/node/index.ts',
+      './browser': 'src/client/platforms/browser/index.ts',
+      './history': 'src/client/history.ts',
+      './history/node': 'src/client/platforms/node/history/index.ts',
+      './history/server': 'src/client/platforms/backend/history/index.ts',
+      './notices': 'src/client/platforms/backend/notices/index.ts',
+      './react-native': 'src/client/platforms/react-native/index.ts',
+      './testing': 'src/client/platforms/testing/index.ts',
     },
     files: [],
     hasEmbedded: true,
@@ -94,8 +94,8 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'The holdfast command: back up and restore, run a node, a witness or a fleet, perform ceremonies, verify',
     entries: {
       './client': 'src/client/index.ts',
-      './client/node': 'src/client/node/index.ts',
-      './client/browser': 'src/client/browser/index.ts',
+      './client/node': 'src/client/platforms/node/index.ts',
+      './client/browser': 'src/client/platforms/browser/index.ts',
     },
     program: { main: 'src/cli/main.ts', bin: { holdfast: 'bin/holdfast.cjs' } },
     others: ['src/appliance/main.ts'],

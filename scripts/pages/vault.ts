@@ -50,7 +50,7 @@ function build(project: string, out: string): void {
     absWorkingDir: project,
     entryPoints: {
       vault: join(room, 'app.tsx'),
-      'argon2id-worker': join(project, 'src/client/browser/argon2id-worker.ts'),
+      'argon2id-worker': join(project, 'src/client/platforms/browser/argon2id-worker.ts'),
       'sha256-worker': join(room, 'files/sha256-worker.ts'),
       style: join(room, 'vault.css'),
     },

@@ -12,7 +12,7 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
-import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
+import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';

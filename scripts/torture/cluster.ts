@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetEntry, parseEntry } from '../../src/client/index.ts';
-import { fetchWith, type Web } from '../../src/client/node/index.ts';
+import { fetchWith, type Web } from '../../src/client/platforms/node/index.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
 import { newerThan, nextEntry } from '../../test/backup/device/two-fleets.ts';
 import { LAST_RELEASE } from '../../test/compat/releases.ts';

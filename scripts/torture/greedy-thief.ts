@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PASSCODE, type PasskeyClient, type PendingStore, type Recovered } from '../../src/client/index.ts';
-import type { Fetch } from '../../src/client/transport/fleet-http.ts';
+import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { blindInput, type Input } from '../../src/protocol/device/open-secret.ts';
 import { DELAYS_MS } from './cluster.ts';

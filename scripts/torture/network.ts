@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Fetch } from '../../src/client/transport/fleet-http.ts';
+import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import type { Chance } from '../../test/simulation/random.ts';
 
 /** The network conditions in one direction. */

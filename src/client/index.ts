@@ -66,14 +66,6 @@ export type { OwnerKey } from './account/actions/owner-keys.ts';
 export type { PreparedBackup } from './account/actions/prepare-backup.ts';
 export type { AccountOverview } from './account/advanced-actions.ts';
 export { BackupAccount, openBackupAccount } from './account/backup-account.ts';
-export type { CancelOptions, CancelResult, SkippedChange } from './account/changes/announcements.ts';
-export type { ContactRules, Contacts, RecoveredByContacts } from './account/changes/contacts.ts';
-export type { Interrupted } from './account/changes/interrupted.ts';
-export type { Resumed } from './account/changes/resume.ts';
-export type { AnnouncedDeletion, DeletionState } from './account/deletion/by-handle.ts';
-export type { DeleteOptions, Deletion } from './account/deletion/delete.ts';
-export type { Moved } from './account/move/move.ts';
-export type { MovePlan } from './account/move/move-plan.ts';
 export type {
   BackupAccountOptions,
   ConfirmOptions,
@@ -92,21 +84,7 @@ export type {
   UnlockInput,
   UnlockMethod,
 } from './account/options.ts';
-export type { AccountHealth, KeyAccess } from './account/reading/health.ts';
-export type { AccountItem } from './account/reading/items.ts';
-export type { Overview, RecoveryMethod } from './account/reading/overview.ts';
-export type { ReadOptions } from './account/reading/read-options.ts';
-export type {
-  AccountMethod,
-  AccountReading,
-  ContactRecovery,
-  MethodKind,
-  MethodSlot,
-  PasscodeReading,
-  RequestReading,
-} from './account/reading/reading.ts';
 export type { ActionResult, Loss, ResultDetails } from './account/results.ts';
-export type { Rotated } from './account/rotation/rotate.ts';
 export { accountState } from './account/state/account-state.ts';
 export type {
   AccountAction,
@@ -119,10 +97,90 @@ export type {
   DeviceKey,
   MethodChange,
 } from './account/state/types.ts';
-export type { Key, VaultPolicy } from './account/vault/account.ts';
-export { AccountManager } from './account/vault/account-manager.ts';
-export { checkPlatform } from './account/vault/check-platform.ts';
-export { type ConnectOptions, connect } from './account/vault/connect.ts';
+export type { Key, VaultPolicy } from './vault/account.ts';
+export { AccountManager } from './vault/account-manager.ts';
+export type { CancelOptions, CancelResult, SkippedChange } from './vault/changes/announcements.ts';
+export type { ContactRules, Contacts, RecoveredByContacts } from './vault/changes/contacts.ts';
+export type { Interrupted } from './vault/changes/interrupted.ts';
+export type { Resumed } from './vault/changes/resume.ts';
+export { checkPlatform } from './vault/check-platform.ts';
+export { type ConnectOptions, connect } from './vault/connect.ts';
+export type { AnnouncedDeletion, DeletionState } from './vault/deletion/by-handle.ts';
+export type { DeleteOptions, Deletion } from './vault/deletion/delete.ts';
+export {
+  memoryPendingStore,
+  type PendingStore,
+  parsePending,
+  serialisePending,
+} from './vault/device-state/pending-store.ts';
+export type { DeviceStores } from './vault/device-state/stores.ts';
+export {
+  memoryTrustStore,
+  parseTrustState,
+  serialiseTrustState,
+  type TrustState,
+  type TrustStore,
+} from './vault/device-state/trust-store.ts';
+export { memoryTexts, type TextStorage } from './vault/device-state/versioned-json.ts';
+export {
+  LearnedFleet,
+  type LearnFleetOptions,
+  learnFleet,
+  type RefusedBundle,
+} from './vault/fleet-keys/learn.ts';
+export {
+  type FleetKeys,
+  type FleetKeysOptions,
+  loadFleetKeys,
+  type Profile,
+} from './vault/fleet-keys/profile.ts';
+export type { LoginRequest } from './vault/login/app-login.ts';
+export { type ClientKey, clientKeyOf, generateClientKey } from './vault/login/client-key.ts';
+export { countGuesses, type GuessCounts } from './vault/low-level/count-guesses.ts';
+export { findFleet } from './vault/low-level/find-fleet.ts';
+export { groupChanges, type PendingRequest } from './vault/low-level/group-changes.ts';
+export {
+  type ClientSessionOptions,
+  DEFAULT_POLICY,
+  type DepositOptions,
+  type RecoverOptions,
+  type RemoveOptions,
+  type SwapOptions,
+  type VaultClientOptions,
+} from './vault/low-level/options.ts';
+export type { OwnerOrKey, WithOwnerOrKey } from './vault/low-level/owner-or-key.ts';
+export { cancelChanges, pendingChanges } from './vault/low-level/pending-calls.ts';
+export type { Cancellation, PendingChange, PendingKind } from './vault/low-level/pending-changes.ts';
+export { VaultClient } from './vault/low-level/vault-client.ts';
+export type { Moved } from './vault/move/move.ts';
+export type { MovePlan } from './vault/move/move-plan.ts';
+export { canonicalPasscode } from './vault/passcode/canonical.ts';
+export { isStandIn, passcodeInputs } from './vault/passcode/encoding.ts';
+export { choosePasscode, normalisePasscode } from './vault/passcode/passcode.ts';
+export { nextReminder, type Reminder } from './vault/passcode/reminders.ts';
+export { guessesNeeded } from './vault/passcode/strength.ts';
+export { type JsonAuthenticators, jsonAuthenticators } from './vault/passkeys/json-authenticators.ts';
+export {
+  type ActiveMethod,
+  type NewPasskey,
+  type Passkey,
+  PasskeyClient,
+  type PasskeyOptions,
+} from './vault/passkeys/passkey-client.ts';
+export type { Authenticators } from './vault/passkeys/webauthn.ts';
+export type { AccountHealth, KeyAccess } from './vault/reading/health.ts';
+export type { AccountItem } from './vault/reading/items.ts';
+export type { Overview, RecoveryMethod } from './vault/reading/overview.ts';
+export type { ReadOptions } from './vault/reading/read-options.ts';
+export type {
+  AccountMethod,
+  AccountReading,
+  ContactRecovery,
+  MethodKind,
+  MethodSlot,
+  PasscodeReading,
+  RequestReading,
+} from './vault/reading/reading.ts';
 export type {
   CallOptions,
   CheckKeyOptions,
@@ -142,56 +200,8 @@ export type {
   UnfinishedFleet,
   VaultStatus,
   WithKey,
-} from './account/vault/results.ts';
-export { generateKey, Vault } from './account/vault/vault.ts';
-export {
-  memoryPendingStore,
-  type PendingStore,
-  parsePending,
-  serialisePending,
-} from './device-state/pending-store.ts';
-export type { DeviceStores } from './device-state/stores.ts';
-export {
-  memoryTrustStore,
-  parseTrustState,
-  serialiseTrustState,
-  type TrustState,
-  type TrustStore,
-} from './device-state/trust-store.ts';
-export { memoryTexts, type TextStorage } from './device-state/versioned-json.ts';
-export { LearnedFleet, type LearnFleetOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
-export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './fleet-keys/profile.ts';
-export type { LoginRequest } from './login/app-login.ts';
-export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';
-export { countGuesses, type GuessCounts } from './low-level/count-guesses.ts';
-export { findFleet } from './low-level/find-fleet.ts';
-export { groupChanges, type PendingRequest } from './low-level/group-changes.ts';
-export {
-  type ClientSessionOptions,
-  DEFAULT_POLICY,
-  type DepositOptions,
-  type RecoverOptions,
-  type RemoveOptions,
-  type SwapOptions,
-  type VaultClientOptions,
-} from './low-level/options.ts';
-export type { OwnerOrKey, WithOwnerOrKey } from './low-level/owner-or-key.ts';
-export { cancelChanges, pendingChanges } from './low-level/pending-calls.ts';
-export type { Cancellation, PendingChange, PendingKind } from './low-level/pending-changes.ts';
-export { VaultClient } from './low-level/vault-client.ts';
-export { canonicalPasscode } from './passcode/canonical.ts';
-export { isStandIn, passcodeInputs } from './passcode/encoding.ts';
-export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
-export { nextReminder, type Reminder } from './passcode/reminders.ts';
-export { guessesNeeded } from './passcode/strength.ts';
-export { type JsonAuthenticators, jsonAuthenticators } from './passkeys/json-authenticators.ts';
-export {
-  type ActiveMethod,
-  type NewPasskey,
-  type Passkey,
-  PasskeyClient,
-  type PasskeyOptions,
-} from './passkeys/passkey-client.ts';
-export type { Authenticators } from './passkeys/webauthn.ts';
-export type { Fetch, FetchResponse } from './transport/fleet-http.ts';
-export { isRetryable } from './transport/retryable.ts';
+} from './vault/results.ts';
+export type { Rotated } from './vault/rotation/rotate.ts';
+export type { Fetch, FetchResponse } from './vault/transport/fleet-http.ts';
+export { isRetryable } from './vault/transport/retryable.ts';
+export { generateKey, Vault } from './vault/vault.ts';

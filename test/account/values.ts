@@ -1,7 +1,7 @@
 /** The keys, passcodes and codes that scenarios name by numbers. */
 import { createHash } from 'node:crypto';
-import { secretOf } from '../../src/client/account/vault/account.ts';
 import { ownerOf } from '../../src/client/index.ts';
+import { secretOf } from '../../src/client/vault/account.ts';
 import { generateRecoveryCode, type Owner } from '../../src/protocol/exports/client.ts';
 
 const bytesOf = (id: number): Buffer => createHash('sha256').update(`${id}`).digest();

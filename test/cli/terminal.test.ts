@@ -104,7 +104,7 @@ it('a recovery code pasted at a terminal through --recovery-code-fd 0 may have a
 });
 
 const CHOOSE = `
-  import { choosePasscode } from '${join(SOURCES, 'client/passcode/passcode.ts')}';
+  import { choosePasscode } from '${join(SOURCES, 'client/vault/passcode/passcode.ts')}';
   const ask = prompt.askForNew('New passcode', undefined, '--passcode-fd');
   const chosen = await ask((typed) => choosePasscode(typed, ['alice'])).catch((error) => 'gave up: ' + error.message);
   report.print('chosen: ' + chosen);`;

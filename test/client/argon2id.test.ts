@@ -21,7 +21,7 @@ let script: string;
 
 beforeAll(async () => {
   buildVaultPage(PROJECT, folder);
-  const contents = `import { browserArgon2id } from './src/client/browser/index.ts'; globalThis.hash = browserArgon2id;`;
+  const contents = `import { browserArgon2id } from './src/client/platforms/browser/index.ts'; globalThis.hash = browserArgon2id;`;
   const { outputFiles } = buildSync({
     stdin: { contents, resolveDir: PROJECT },
     bundle: true,

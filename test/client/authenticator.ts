@@ -3,7 +3,7 @@
  * as a test wants.
  */
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
-import type { Authenticators } from '../../src/client/passkeys/webauthn.ts';
+import type { Authenticators } from '../../src/client/vault/passkeys/webauthn.ts';
 import { toBase64url, toHex } from '../../src/protocol/base/bytes.ts';
 import type { PasskeyCredential } from '../../src/protocol/registration/passkey-credential.ts';
 

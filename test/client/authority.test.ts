@@ -2,8 +2,8 @@
  * Tests that a profile's certificate authority applies only to the nodes, and that errors name their cause.
  */
 import { expect, test } from 'vitest';
-import { fetchUnder } from '../../src/client/account/vault/authority.ts';
-import { filesOf } from '../../src/client/react-native/expo-files.ts';
+import { filesOf } from '../../src/client/platforms/react-native/expo-files.ts';
+import { fetchUnder } from '../../src/client/vault/authority.ts';
 import { whyFetchFailed } from '../../src/protocol/base/fetch.ts';
 
 const ca = '-----BEGIN CERTIFICATE-----';

@@ -1,9 +1,9 @@
 /** Tests that the open votes of an interrupted change block no reset or deletion of an account with two keys. */
 import './fast-signatures.ts';
 import { describe, expect, test } from 'vitest';
-import { requireDeposited } from '../../src/client/account/vault/account.ts';
 import { type Deposited, generateKey, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { requireDeposited } from '../../src/client/vault/account.ts';
 import { stride } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

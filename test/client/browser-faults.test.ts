@@ -8,14 +8,14 @@ import { buildSync } from 'esbuild';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { launchBrowsers } from '../../scripts/pages/browser.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const BUSY_MS = 300_000;
 const STORE = `vault.store('830947', '${'ab'.repeat(32)}')`;
 const fleet = new MemoryFleet();
 
-const PROGRAM = `import { connect, isRetryable } from './src/client/browser/main.ts';
+const PROGRAM = `import { connect, isRetryable } from './src/client/platforms/browser/main.ts';
   const post = (path, value) => fetch(path, { method: 'POST', body: JSON.stringify(value) });
   globalThis.join = () => connect({
     profile: ${JSON.stringify(fleet.optionsFor('').profile)},

@@ -9,7 +9,7 @@ import {
   Secret,
   VaultClient,
 } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
 /**

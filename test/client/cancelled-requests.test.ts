@@ -3,7 +3,7 @@ import './fast-signatures.ts';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generateKey } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, PIN } from './device.ts';
 

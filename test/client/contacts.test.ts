@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { CONTACTS, type ContactRules, generateKey } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 

@@ -2,7 +2,7 @@
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, type Vault } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { rulesOf, tenants } from '../../src/node/core/config/tenants.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { DAY_MS, PIN } from './device.ts';

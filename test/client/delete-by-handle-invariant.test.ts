@@ -7,7 +7,7 @@ import '../seed.ts';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, generateKey, type Vault } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { PASSCODE, RECOVERY_CODE, SECRETS } from '../../src/protocol/registration/slot.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';

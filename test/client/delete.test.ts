@@ -12,7 +12,7 @@ import {
   RECOVERY_CODE,
   type Vault,
 } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { isLong } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

@@ -2,7 +2,7 @@
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
 import { replaceKey } from './replace-key.ts';

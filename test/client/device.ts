@@ -1,6 +1,6 @@
 /** Provides a device of the in-memory fleet whose network and storage fail when a test wants it. */
 import { type ConnectOptions, connect, type Vault } from '../../src/client/index.ts';
-import type { MemoryFleet } from '../../src/client/testing/index.ts';
+import type { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 
 multiplyWithOpenSsl();

@@ -10,9 +10,9 @@ import {
   RECOVERY_CODE,
   readRecoveryCode,
 } from '../../src/client/index.ts';
-import { generateClientScalar } from '../../src/client/login/client-key.ts';
-import { nonceFor } from '../../src/client/login/id-token.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { generateClientScalar } from '../../src/client/vault/login/client-key.ts';
+import { nonceFor } from '../../src/client/vault/login/id-token.ts';
 import { decodeJson, encodeText, envelope, requests } from '../../src/protocol/exports/api.ts';
 import { clientKeyId } from '../../src/protocol/exports/registration.ts';
 import {

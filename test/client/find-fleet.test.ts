@@ -3,10 +3,10 @@
  * holds the nodes' keys, and answers for them.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { memoryPendingStore } from '../../src/client/device-state/pending-store.ts';
-import { generateClientKey } from '../../src/client/login/client-key.ts';
-import { findFleet } from '../../src/client/low-level/find-fleet.ts';
-import type { Fetch } from '../../src/client/transport/fleet-http.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { findFleet } from '../../src/client/vault/low-level/find-fleet.ts';
+import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import { type Id, NO_ID, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parse } from '../../src/protocol/base/schema.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

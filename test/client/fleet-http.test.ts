@@ -3,8 +3,8 @@
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
-import { fetchWith } from '../../src/client/node/index.ts';
-import { FleetHttp } from '../../src/client/transport/fleet-http.ts';
+import { fetchWith } from '../../src/client/platforms/node/index.ts';
+import { FleetHttp } from '../../src/client/vault/transport/fleet-http.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { PASSCODE } from '../../src/protocol/registration/slot.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { ConnectOptions, Vault } from '../../src/client/index.ts';
-import type { MemoryFleet } from '../../src/client/testing/index.ts';
+import type { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 
 /**
  * Runs a change on a device that cannot send one kind of request. By default that is the activation, so the

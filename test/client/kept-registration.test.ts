@@ -4,11 +4,11 @@
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { loadKept, saveKept } from '../../src/client/device-state/kept-registration.ts';
-import { memoryPendingStore, type PendingStore } from '../../src/client/device-state/pending-store.ts';
-import { loadReconciled } from '../../src/client/fleet-restore/conflicts.ts';
-import { keepRecord } from '../../src/client/fleet-restore/records.ts';
-import { statusWithRepair } from '../../src/client/low-level/read-slot.ts';
+import { loadKept, saveKept } from '../../src/client/vault/device-state/kept-registration.ts';
+import { memoryPendingStore, type PendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { loadReconciled } from '../../src/client/vault/fleet-restore/conflicts.ts';
+import { keepRecord } from '../../src/client/vault/fleet-restore/records.ts';
+import { statusWithRepair } from '../../src/client/vault/low-level/read-slot.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
 import { fetchStatus } from '../../src/protocol/quorum/client/status.ts';

@@ -3,14 +3,18 @@
  * attack on the bundle.
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { storesIn } from '../../src/client/device-state/stores.ts';
-import type { TrustState, TrustStore } from '../../src/client/device-state/trust-store.ts';
-import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
-import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
-import { type LearnFleetOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
 import { connect, VaultClient } from '../../src/client/index.ts';
-import { fetchWith } from '../../src/client/node/index.ts';
-import type { Fetch } from '../../src/client/transport/fleet-http.ts';
+import { fetchWith } from '../../src/client/platforms/node/index.ts';
+import { storesIn } from '../../src/client/vault/device-state/stores.ts';
+import type { TrustState, TrustStore } from '../../src/client/vault/device-state/trust-store.ts';
+import { memoryTrustStore } from '../../src/client/vault/device-state/trust-store.ts';
+import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
+import {
+  type LearnFleetOptions,
+  learnFleet,
+  type RefusedBundle,
+} from '../../src/client/vault/fleet-keys/learn.ts';
+import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 import { type BundleServer, serveBundle } from './nodes.ts';

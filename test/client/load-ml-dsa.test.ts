@@ -4,8 +4,8 @@
  */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
-import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
-import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
+import { memoryTrustStore } from '../../src/client/vault/device-state/trust-store.ts';
+import { learnFleet } from '../../src/client/vault/fleet-keys/learn.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';
 import { u64 } from '../../src/protocol/tlog/cosignature-format.ts';

@@ -10,16 +10,16 @@ import { buildSync } from 'esbuild';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planOf } from '../../scripts/packages/packages.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { verifyP256 } from '../../src/protocol/exports/statements.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const contents = `
-  export * as browser from './src/client/browser/main.ts';
+  export * as browser from './src/client/platforms/browser/main.ts';
   export * as portable from './src/client/index.ts';
-  export * as histories from './src/client/history/index.ts';
-  export * as notices from './src/client/notices/index.ts';
-  export * as testing from './src/client/testing/index.ts';
+  export * as histories from './src/client/history.ts';
+  export * as notices from './src/client/platforms/backend/notices/index.ts';
+  export * as testing from './src/client/platforms/testing/index.ts';
   export { utf8 } from './src/protocol/base/bytes.ts';`;
 const { outputFiles } = buildSync({
   stdin: { contents, resolveDir: PROJECT },

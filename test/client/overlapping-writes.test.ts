@@ -11,7 +11,7 @@ import {
   RECOVERY_CODE,
   type Vault,
 } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';

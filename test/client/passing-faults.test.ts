@@ -4,8 +4,6 @@
  */
 import './fast-signatures.ts';
 import { describe, expect, it, vi } from 'vitest';
-import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
-import { memoryStorage } from '../../src/client/history/node/main.ts';
 import {
   type ConnectOptions,
   connect,
@@ -15,8 +13,10 @@ import {
   PASSCODE,
   type Vault,
 } from '../../src/client/index.ts';
-import { nonceFor } from '../../src/client/login/id-token.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { memoryStorage } from '../../src/client/platforms/node/history/main.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
+import { nonceFor } from '../../src/client/vault/login/id-token.ts';
 import { sample, stride } from '../sweep.ts';
 import { openMarking } from './history/site.ts';
 

@@ -9,8 +9,11 @@ import {
   type PendingChange,
   RECOVERY_CODE,
 } from '../../src/client/index.ts';
-import { describeAnnouncement, pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import {
+  describeAnnouncement,
+  pendingAnnouncements,
+} from '../../src/client/vault/low-level/pending-changes.ts';
 import { type Id, NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Fleet } from '../../src/protocol/fleet/fleet.ts';
 import * as calls from '../../src/protocol/quorum/client/calls.ts';

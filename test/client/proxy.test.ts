@@ -14,8 +14,8 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { requestHandler } from '../../src/backup/storage/s3/http.ts';
-import { fetchWith } from '../../src/client/node/fetch.ts';
-import { httpStorage, serverStorage } from '../../src/client/node/history.ts';
+import { fetchWith } from '../../src/client/platforms/node/fetch.ts';
+import { httpStorage, serverStorage } from '../../src/client/platforms/node/history/main.ts';
 import { makeTlsCertificates } from '../../src/operator/local/certificates.ts';
 import { whyFetchFailed } from '../../src/protocol/base/fetch.ts';
 import { proxyFor } from '../../src/protocol/base/proxy.ts';
@@ -164,7 +164,7 @@ it.each(['/silent', '/half'])('a signal and close end a request to %s', async (p
 
 it("a bundled ES module trusts a fleet's authority, and hashes a passcode where crypto.argon2 throws", async () => {
   const contents = `import { checkPlatform } from './src/client/index.ts';
-    import { fetchWith, nativeArgon2id } from './src/client/node/index.ts';
+    import { fetchWith, nativeArgon2id } from './src/client/platforms/node/index.ts';
     await checkPlatform(nativeArgon2id);
     console.log(await (await fetchWith(process.env.CA).fetch('${SECURE}', {})).text());`;
   const stdin = { contents, resolveDir: join(import.meta.dirname, '../..') };

@@ -1,6 +1,5 @@
 /** Puts another key under the passcode with the low-level client, as `store` did up to release 0.8. */
 
-import { requireDeposited } from '../../src/client/account/vault/account.ts';
 import {
   type DepositOptions,
   type Key,
@@ -9,6 +8,7 @@ import {
   PASSCODE,
   type Vault,
 } from '../../src/client/index.ts';
+import { requireDeposited } from '../../src/client/vault/account.ts';
 
 /**
  * Replaces the passcode's key, and leaves the other recovery methods with the old key.

@@ -5,7 +5,7 @@
 import './fast-signatures.ts';
 import { describe, expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

@@ -6,7 +6,7 @@ import './fast-signatures.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';
-import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/testing/index.ts';
+import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/platforms/testing/index.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { runs } from '../sweep.ts';

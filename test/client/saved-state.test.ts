@@ -9,15 +9,15 @@ import {
   keepSeen,
   loadKept,
   saveKept,
-} from '../../src/client/device-state/kept-registration.ts';
+} from '../../src/client/vault/device-state/kept-registration.ts';
 import {
   memoryPendingStore,
   type PendingStore,
   parsePending,
   pendingStoreIn,
   serialisePending,
-} from '../../src/client/device-state/pending-store.ts';
-import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
+} from '../../src/client/vault/device-state/pending-store.ts';
+import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
 import { utf8 } from '../../src/protocol/base/bytes.ts';
 import type { Fleet } from '../../src/protocol/fleet/fleet.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';

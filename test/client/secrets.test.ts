@@ -1,7 +1,7 @@
 /** Tests the app's own secrets, with the fleet in memory. */
 import { expect, it } from 'vitest';
 import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { sample } from '../sweep.ts';
 import { PIN } from './device.ts';

@@ -1,6 +1,6 @@
 /** Checks the retries while another program holds a file. Windows is imitated by its name and its error codes. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { whenUnlocked, whenUnlockedSync } from '../../src/client/node/short-locks.ts';
+import { whenUnlocked, whenUnlockedSync } from '../../src/client/platforms/node/short-locks.ts';
 
 it.each([
   ['win32', 'EPERM', true],

@@ -17,7 +17,7 @@ import {
   readRecoveryCode,
   Secret,
 } from '../../src/client/index.ts';
-import { passcodeSalt } from '../../src/client/passcode/encoding.ts';
+import { passcodeSalt } from '../../src/client/vault/passcode/encoding.ts';
 import { systemRandom, utf8 } from '../../src/protocol/exports/base.ts';
 import { PIN } from './device.ts';
 import { invite, plainAccount, refused } from './rotation/account.ts';

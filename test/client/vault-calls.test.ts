@@ -3,7 +3,7 @@ import { argon2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type Argon2id, connect, HoldfastError, type LoginRequest, Secret } from '../../src/client/index.ts';
-import { RenewingAccessToken } from '../../src/client/login/access-token.ts';
+import { RenewingAccessToken } from '../../src/client/vault/login/access-token.ts';
 import { refused } from '../refusal.ts';
 
 const entry = readFileSync(new URL('../protocol/fleet/golden/entry.golden.json', import.meta.url), 'utf8');

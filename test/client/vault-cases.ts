@@ -4,10 +4,10 @@
  */
 import './fast-signatures.ts';
 import { expect } from 'vitest';
-import { pendingStoreIn } from '../../src/client/device-state/pending-store.ts';
-import { reconciledKeyOf } from '../../src/client/fleet-restore/conflicts.ts';
 import { type AccountManager, generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { pendingStoreIn } from '../../src/client/vault/device-state/pending-store.ts';
+import { reconciledKeyOf } from '../../src/client/vault/fleet-restore/conflicts.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { SEED, secret } from './rotation/account.ts';

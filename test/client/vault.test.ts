@@ -14,7 +14,7 @@ import {
   Secret,
   type Vault,
 } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { replaceKey } from './replace-key.ts';

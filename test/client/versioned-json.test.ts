@@ -6,9 +6,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { parsePending, serialisePending } from '../../src/client/device-state/pending-store.ts';
-import { parseTrustState, serialiseTrustState } from '../../src/client/device-state/trust-store.ts';
-import { filePendingStore } from '../../src/client/node/index.ts';
+import { filePendingStore } from '../../src/client/platforms/node/index.ts';
+import { parsePending, serialisePending } from '../../src/client/vault/device-state/pending-store.ts';
+import { parseTrustState, serialiseTrustState } from '../../src/client/vault/device-state/trust-store.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { refused } from '../refusal.ts';
 

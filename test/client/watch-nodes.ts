@@ -1,5 +1,5 @@
 import { onTestFinished, vi } from 'vitest';
-import { MemoryNode } from '../../src/client/testing/node.ts';
+import { MemoryNode } from '../../src/client/platforms/testing/node.ts';
 import type { SlotState } from '../../src/protocol/quorum/effects.ts';
 
 /**

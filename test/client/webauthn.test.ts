@@ -1,9 +1,9 @@
 /** Tests which passkeys are created, and how a browser's refusals are reported. */
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { createPasskey } from '../../src/client/passkeys/create-passkey.ts';
-import { jsonAuthenticators } from '../../src/client/passkeys/json-authenticators.ts';
-import { type Authenticators, getAssertion } from '../../src/client/passkeys/webauthn.ts';
+import { createPasskey } from '../../src/client/vault/passkeys/create-passkey.ts';
+import { jsonAuthenticators } from '../../src/client/vault/passkeys/json-authenticators.ts';
+import { type Authenticators, getAssertion } from '../../src/client/vault/passkeys/webauthn.ts';
 import { refused } from '../refusal.ts';
 import { type Forged, SoftwareAuthenticator } from './authenticator.ts';
 import { reactNativePasskeys } from './react-native/passkeys.ts';

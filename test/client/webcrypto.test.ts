@@ -4,9 +4,9 @@
  */
 import { canonicalize } from '@tufjs/canonical-json';
 import { afterEach, expect, test, vi } from 'vitest';
-import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
-import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
-import { algorithmsFor } from '../../src/client/fleet-keys/webcrypto.ts';
+import { memoryTrustStore } from '../../src/client/vault/device-state/trust-store.ts';
+import { learnFleet } from '../../src/client/vault/fleet-keys/learn.ts';
+import { algorithmsFor } from '../../src/client/vault/fleet-keys/webcrypto.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { requireTrusted, verifyBundleWith } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';

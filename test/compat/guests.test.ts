@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { generateKey, type Vault } from '../../src/client/index.ts';
-import { connect, fileStorage } from '../../src/client/node/index.ts';
+import { connect, fileStorage } from '../../src/client/platforms/node/index.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
 import { MAIN } from '../cli/holdfast.ts';

@@ -1,5 +1,5 @@
 /** Reads all of a history, so that what two releases find in it can be compared. */
-import type { History, ItemInfo, SnapshotInfo } from '../../src/client/history/index.ts';
+import type { History, ItemInfo, SnapshotInfo } from '../../src/client/history.ts';
 import { sha256 } from './stored-secrets.ts';
 
 interface ItemContent extends ItemInfo {

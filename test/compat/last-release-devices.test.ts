@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { openHistory } from '../../src/client/history/index.ts';
+import type { openHistory } from '../../src/client/history.ts';
 import { DAY_MS, HOUR_MS, World } from '../client/backups/world.ts';
 import { LAST_RELEASE } from './releases.ts';
 

@@ -1,8 +1,8 @@
 /** The app of the fixture `marked-histories`, for its writer and its test. Frozen data depends on these items. */
 import { join } from 'node:path';
-import type { History, Item, openHistory } from '../../src/client/history/index.ts';
-import type { folderStorage } from '../../src/client/history/node/index.ts';
-import type { fileStorage } from '../../src/client/node/index.ts';
+import type { History, Item, openHistory } from '../../src/client/history.ts';
+import type { folderStorage } from '../../src/client/platforms/node/history/index.ts';
+import type { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { keyOf } from './stored-secrets.ts';
 
 interface Sdk {

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import type { AppDatabase } from '../../src/client/history/index.ts';
+import type { AppDatabase } from '../../src/client/history.ts';
 
 export class Messenger {
   readonly folder: string;

@@ -5,10 +5,11 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type * as Sdk from '../../src/client/index.ts';
-import type * as NodeSdk from '../../src/client/node/index.ts';
-import type * as ReactNativeSdk from '../../src/client/react-native/index.ts';
+import type * as NodeSdk from '../../src/client/platforms/node/index.ts';
+import type * as ReactNativeSdk from '../../src/client/platforms/react-native/index.ts';
 import type * as Embedded from '../client/embedded/host.ts';
 import type * as Doubles from '../native/react-native/libraries.ts';
+import { sdkEntry } from '../sdk-entry.ts';
 
 export const PLATFORMS = ['node', 'react-native', 'embedded'] as const;
 export type Platform = (typeof PLATFORMS)[number];
@@ -63,13 +64,13 @@ class Items extends Map<string, string> {
 
 /** Uses the default stores, so it sets `XDG_STATE_HOME` of this process to the device's folder. */
 export async function openInNode({ checkout, folder, ...options }: Device): Promise<Sdk.BackupAccount> {
-  const sdk: typeof NodeSdk = await import(join(checkout, 'src/client/node/index.ts'));
+  const sdk: typeof NodeSdk = await import(sdkEntry('/node', checkout));
   process.env['XDG_STATE_HOME'] = folder;
   return sdk.openBackupAccount({ ...options, userId: 'node', patienceMs, verifyPerson });
 }
 
 async function openInReactNative({ checkout, folder, fetch, ...options }: Device): Promise<Account> {
-  const sdk: typeof ReactNativeSdk = await import(join(checkout, 'src/client/react-native/index.ts'));
+  const sdk: typeof ReactNativeSdk = await import(sdkEntry('/react-native', checkout));
   const doubles: typeof Doubles = await import(join(checkout, 'test/native/react-native/libraries.ts'));
   const libraries = doubles.librariesWith(folder, fetch);
   libraries.secureStore.memory = new Items(folder);

@@ -1,7 +1,8 @@
 /** Writes and reads what a `BackupAccount` keeps in a browser's default stores. */
-import { openBackupAccount } from '../../src/client/browser/index.ts';
+
 import type { Profile } from '../../src/client/index.ts';
-import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { openBackupAccount } from '../../src/client/platforms/browser/index.ts';
+import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 
 const userId = 'browser';
 

@@ -7,9 +7,9 @@
 import '../client/fast-signatures.ts';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { openHistory } from '../../src/client/history/index.ts';
-import { folderStorage } from '../../src/client/history/node/index.ts';
-import { fileStorage } from '../../src/client/node/index.ts';
+import { openHistory } from '../../src/client/history.ts';
+import { folderStorage } from '../../src/client/platforms/node/history/index.ts';
+import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
 import { Host } from '../client/embedded/host.ts';
 import { contentsOf, withoutDefault } from './history-contents.ts';

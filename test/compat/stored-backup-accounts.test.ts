@@ -7,9 +7,9 @@
 import '../client/fast-signatures.ts';
 import { readFileSync, renameSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { openHistory } from '../../src/client/history/index.ts';
-import { folderStorage, openBackups } from '../../src/client/history/node/index.ts';
+import { openHistory } from '../../src/client/history.ts';
 import type { BackupAccount } from '../../src/client/index.ts';
+import { folderStorage, openBackups } from '../../src/client/platforms/node/history/index.ts';
 import { PROJECT } from '../../src/operator/local/layout.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
 import { Messenger } from './messenger.ts';

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync } from 'node:fs';
 import { Agent, fetch } from 'undici';
 import { expect } from 'vitest';
 import type { Fetch, Vault } from '../../src/client/index.ts';
-import { connect, fileStorage } from '../../src/client/node/index.ts';
+import { connect, fileStorage } from '../../src/client/platforms/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { loginAt } from './login.ts';
 import type { StoredFleet } from './stored-fleet.ts';

@@ -2,14 +2,14 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { HistoryOptions, Item } from '../../src/client/history/index.ts';
+import type { HistoryOptions, Item } from '../../src/client/history.ts';
 import {
   folderStorage,
   hasUnfinishedRestore,
   nodePrimitives,
   restoreToFolder,
-} from '../../src/client/history/node/index.ts';
-import { fileStorage } from '../../src/client/node/index.ts';
+} from '../../src/client/platforms/node/history/index.ts';
+import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { Device } from '../cli/person.ts';
 import { openMarking } from '../client/history/site.ts';
 import { contentsOf, type SnapshotContents, withoutDefault } from './history-contents.ts';

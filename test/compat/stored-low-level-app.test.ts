@@ -13,10 +13,10 @@ import {
 } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
-import { openHistory } from '../../src/client/history/index.ts';
-import { fileItem, openBackups, restoreToFolder } from '../../src/client/history/node/index.ts';
+import { openHistory } from '../../src/client/history.ts';
 import { HoldfastError } from '../../src/client/index.ts';
-import { fileStorage } from '../../src/client/node/index.ts';
+import { fileItem, openBackups, restoreToFolder } from '../../src/client/platforms/node/history/index.ts';
+import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { countIn } from '../client/backups/phone.ts';
 import { World } from '../client/backups/world.ts';
 import { newFolder } from '../client/history/samples.ts';

@@ -2,9 +2,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type BackupOptions, openHistory } from '../../src/client/history/index.ts';
-import { folderStorage } from '../../src/client/history/node/index.ts';
-import { fileStorage } from '../../src/client/node/index.ts';
+import { type BackupOptions, openHistory } from '../../src/client/history.ts';
+import { folderStorage } from '../../src/client/platforms/node/history/index.ts';
+import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { contentsOf, type SnapshotContents, withoutDefault } from './history-contents.ts';
 import { databaseOf, markedHistory, photo } from './marked-history.ts';

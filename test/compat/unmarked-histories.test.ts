@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
+import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
 import { agreeing } from '../client/backups/phone.ts';
 import { World } from '../client/backups/world.ts';
 import type { openMarking } from '../client/history/site.ts';

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import { launchBrowser } from '../../scripts/pages/browser.ts';
 import { buildVerifyPage } from '../../scripts/pages/build.ts';
-import { normalisePasscode } from '../../src/client/passcode/passcode.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

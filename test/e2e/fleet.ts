@@ -19,7 +19,7 @@ import {
   Secret,
   type VaultClientOptions,
 } from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
+import { fetchWith, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
 import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { flood, type Recorded, recording } from '../../scripts/bench/flood.ts';
 import { connect, generateKey, type LoginRequest, memoryTexts } from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
+import { fetchWith, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
 import { NEW_PIN, PIN } from '../client/device.ts';
 import { type Config, TestFleet, withTenant } from './fleet.ts';

@@ -15,7 +15,7 @@ import {
   Secret,
   type Vault,
 } from '../../src/client/index.ts';
-import { connect, fileStorage, nativeArgon2id } from '../../src/client/node/index.ts';
+import { connect, fileStorage, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';

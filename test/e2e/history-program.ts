@@ -1,6 +1,12 @@
 /** A messenger in a page. Its server signs the URLs of the storage, and relays to the fleet, whose certificates are private. */
-import { connect, generateKey, type LoginRequest, type Vault } from '../../src/client/browser/main.ts';
-import { type History, httpStorage, openHistory } from '../../src/client/history/index.ts';
+
+import { type History, httpStorage, openHistory } from '../../src/client/history.ts';
+import {
+  connect,
+  generateKey,
+  type LoginRequest,
+  type Vault,
+} from '../../src/client/platforms/browser/main.ts';
 
 const relayed = (url: string, init: RequestInit): Promise<Response> =>
   fetch(`/relay?to=${encodeURIComponent(url)}`, init);

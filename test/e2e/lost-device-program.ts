@@ -6,13 +6,13 @@
  * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE fill NEW_PASSCODE
  */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
+import { sdkEntry } from '../sdk-entry.ts';
 
 const [checkout = '', file = '', storage = '', user, passcode = '', action, value = '', ...unwritable] =
   process.argv.slice(2);
-const sdk: typeof import('../../src/client/node/index.ts') = await import(
-  join(checkout, 'src/client/node/index.ts')
+const sdk: typeof import('../../src/client/platforms/node/index.ts') = await import(
+  sdkEntry('/node', checkout)
 );
 const profile = JSON.parse(readFileSync(file, 'utf8'));
 setDefaultCACertificates(

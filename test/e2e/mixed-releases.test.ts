@@ -21,7 +21,13 @@ import {
   Secret,
   VaultClient,
 } from '../../src/client/index.ts';
-import { connect, fetchWith, fileStorage, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
+import {
+  connect,
+  fetchWith,
+  fileStorage,
+  nativeArgon2id,
+  type Web,
+} from '../../src/client/platforms/node/index.ts';
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';

@@ -1,8 +1,9 @@
 /**
  * What a page does with the client SDK, bundled for browser.test.ts: a login, and one deposit or one guess.
  */
-import { openBrowserStores } from '../../src/client/browser/index.ts';
+
 import * as sdk from '../../src/client/index.ts';
+import { openBrowserStores } from '../../src/client/platforms/browser/index.ts';
 
 export interface Order {
   readonly accounts: string;

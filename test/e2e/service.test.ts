@@ -15,7 +15,7 @@ import {
   Secret,
   VaultClient,
 } from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
+import { fetchWith, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 

@@ -11,7 +11,7 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
-import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
+import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';

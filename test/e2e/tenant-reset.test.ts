@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import { generateKey, type LoginRequest, memoryTexts } from '../../src/client/index.ts';
-import { connect } from '../../src/client/node/index.ts';
+import { connect } from '../../src/client/platforms/node/index.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
 import { importPage } from '../client/history/samples.ts';

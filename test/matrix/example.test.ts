@@ -21,7 +21,10 @@ let synapse: Awaited<ReturnType<typeof startSynapse>>;
 let fleet: TestFleet;
 
 function saveApp(name: string, code: string): void {
-  writeFileSync(join(folder, name), code.replace('@holdfast/client', join(ROOT, 'src/client/node/main.ts')));
+  writeFileSync(
+    join(folder, name),
+    code.replace('@holdfast/client', join(ROOT, 'src/client/platforms/node/main.ts')),
+  );
 }
 
 beforeAll(async () => {

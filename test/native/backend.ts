@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { HistoryHandler } from '../../src/client/history/server/index.ts';
+import type { HistoryHandler } from '../../src/client/platforms/backend/history/index.ts';
 import { type ObjectStore, startStore } from '../backup/s3/object-store.ts';
 import { handlerFor } from '../client/history/metered.ts';
 import { passkeyCallbacks } from '../compat/embedded/passkeys.ts';

@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { openBackupAccount } from '../../src/client/react-native/index.ts';
+import { openBackupAccount } from '../../src/client/platforms/react-native/index.ts';
 import { writeAppProfile } from '../../src/operator/dev/fleet/apps.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
 import { importPage } from '../client/history/samples.ts';

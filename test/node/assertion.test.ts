@@ -4,8 +4,8 @@
  */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { createPasskey } from '../../src/client/passkeys/create-passkey.ts';
-import { getAssertion } from '../../src/client/passkeys/webauthn.ts';
+import { createPasskey } from '../../src/client/vault/passkeys/create-passkey.ts';
+import { getAssertion } from '../../src/client/vault/passkeys/webauthn.ts';
 import { verifyAssertion } from '../../src/node/core/login/passkey-assertion.ts';
 import {
   decodeCredential,

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
+import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';
 

@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
-import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
+import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
 import { dueTask } from '../../src/node/core/tasks/due.ts';
 import { type Id, NO_ID } from '../../src/protocol/base/bytes.ts';
 import { parseEvents } from '../../src/protocol/codec/events.ts';

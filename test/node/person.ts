@@ -3,8 +3,8 @@
  * messages.
  */
 import { createHash } from 'node:crypto';
-import { memoryPendingStore } from '../../src/client/device-state/pending-store.ts';
-import { type ClientKey, generateClientKey } from '../../src/client/login/client-key.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { type ClientKey, generateClientKey } from '../../src/client/vault/login/client-key.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';

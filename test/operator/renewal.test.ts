@@ -3,8 +3,8 @@
  * company's fleet.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
-import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
+import { memoryTrustStore } from '../../src/client/vault/device-state/trust-store.ts';
+import { learnFleet } from '../../src/client/vault/fleet-keys/learn.ts';
 import { withAttestations } from '../../src/operator/publish/attestations.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import { spkiOf } from '../../src/platform/x509.ts';

@@ -64,7 +64,7 @@ it('every example in a docstring compiles', async () => {
 
   const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
   expect(files).toEqual(
-    expect.arrayContaining(['src/client/low-level/vault-client.ts', 'src/protocol/trust/verify.ts']),
+    expect.arrayContaining(['src/client/vault/low-level/vault-client.ts', 'src/protocol/trust/verify.ts']),
   );
   for (const file of files) {
     const given = /^src\/(transparency|protocol\/trust)\//.test(file) ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;

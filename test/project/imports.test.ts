@@ -8,11 +8,11 @@ import { expect, onTestFinished, test } from 'vitest';
 const root = join(import.meta.dirname, '../..');
 const CONFIG = '.dependency-cruiser.mjs';
 
-/** The rule that must object, a file, and what it imports. */
+/** The rule that must object, a file, what it imports, and which names. */
 const IMPORTS = [
   ['', 'src/protocol/base/a.ts', '@noble/hashes/sha2.js'],
   ['', 'src/hsm/pkcs11/a.ts', 'pkcs11js'],
-  ['', 'src/client/node/a.ts', 'node:fs'],
+  ['', 'src/client/platforms/node/a.ts', 'node:fs'],
   ['', 'src/protocol/quorum/member/a.ts', '../../base/a.ts'],
   ['', 'test/a.ts', 'node:fs'],
   ['imports-of-protocol-base', 'src/protocol/base/b.ts', '../quorum/member/a.ts'],
@@ -29,9 +29,21 @@ const IMPORTS = [
   ['no-member-rules', 'src/protocol/quorum/coordinator/b.ts', '../member/a.ts'],
   ['', 'src/transparency/rules/a.ts', '#protocol/statements'],
   ['pure', 'src/transparency/rules/b.ts', 'node:fs'],
-  ['pure', 'src/client/passcode/a.ts', '../e.ts'],
+  ['pure', 'src/client/vault/passcode/a.ts', '../a.ts'],
+  ['', 'src/client/vault/a.ts', '#protocol/statements'],
+  ['', 'src/client/history/a.ts', '../vault/a.ts'],
+  ['', 'src/client/account/a.ts', '../history/a.ts'],
+  ['', 'src/client/backups/a.ts', '../account/a.ts'],
+  ['', 'src/client/platforms/a.ts', '../backups/a.ts'],
+  ['imports-of-client-vault', 'src/client/vault/b.ts', '../history/a.ts'],
+  ['imports-of-client-history', 'src/client/history/b.ts', '../account/a.ts'],
+  ['imports-of-client-account', 'src/client/account/b.ts', '../backups/a.ts'],
+  ['imports-of-client-backups', 'src/client/backups/b.ts', '../platforms/a.ts'],
+  ['imports-of-client-backups', 'src/client/backups/entry-point.ts', '../b.ts'],
+  ['imports-of-client-vault', 'src/client/vault/types.ts', '../account/a.ts', 'type { A } from '],
+  ['known-client-folder', 'src/client/utils/a.ts', '../vault/a.ts'],
   ['browser-no-node', 'src/client/c.ts', 'node:fs'],
-  ['browser-no-node-code', 'src/client/d.ts', './node/a.ts'],
+  ['browser-no-node-code', 'src/client/d.ts', './platforms/node/a.ts'],
   ['browser-no-node-package', 'src/client/e.ts', 'pino'],
   ['launcher-alone', 'src/node/release/launch.ts', 'pino'],
   ['resolves', 'src/node/server/c.ts', './nowhere.ts'],
@@ -63,9 +75,9 @@ test.each([
 test('each import rule detects the imports that it forbids', () => {
   const folder = newProject();
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  for (const [, path, imported] of IMPORTS) {
+  for (const [, path, imported, names = ''] of IMPORTS) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), `import '${imported}';`);
+    writeFileSync(join(folder, path), `import ${names}'${imported}';`);
   }
   const cruiser = join(root, 'node_modules/dependency-cruiser/bin/dependency-cruiser.mjs');
   const command = [cruiser, '--config', join(root, CONFIG), '--output-type', 'json', 'src'];

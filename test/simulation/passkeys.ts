@@ -84,7 +84,7 @@ export class Passkeys {
     return isRight ? { signCount: 0 } : { why: 'another key signed, or another challenge' };
   }
 
-  /** Does what `recoverByPasskey` does (src/client/passkeys/passkey-client.ts), with one passkey. */
+  /** Does what `recoverByPasskey` does (src/client/vault/passkeys/passkey-client.ts), with one passkey. */
   *open(client: Client, owner: string, clientKey: Id, value: string): ClientMachine<RecoveredByPasskey> {
     const { registration } = yield* fetchProvenStatus(client);
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };

@@ -5,8 +5,12 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { DatabaseSync } from 'node:sqlite';
-import { folderStorage, openBackups, sqliteDatabase } from '../../../src/client/history/node/index.ts';
-import { fileStorage, openBackupAccount } from '../../../src/client/node/index.ts';
+import {
+  folderStorage,
+  openBackups,
+  sqliteDatabase,
+} from '../../../src/client/platforms/node/history/index.ts';
+import { fileStorage, openBackupAccount } from '../../../src/client/platforms/node/index.ts';
 
 export interface Usage {
   readonly requests: number;

@@ -5,8 +5,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
-import { fileStorage } from '../../../src/client/node/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { fileStorage } from '../../../src/client/platforms/node/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { temporaryFolder } from '../cleanup.ts';
 import { logProgress, percentile, report, round } from '../report.ts';
 import type { Usage } from './app.ts';

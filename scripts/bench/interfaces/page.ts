@@ -1,6 +1,7 @@
 /** Runs in Chromium: times a backup into memory, and its restore. */
-import { memoryStorage, openHistory } from '../../../src/client/history/index.ts';
+
 import type { Item } from '../../../src/client/history/types.ts';
+import { memoryStorage, openHistory } from '../../../src/client/history.ts';
 import { type Times, timed } from './job.ts';
 
 async function measure(names: readonly string[]): Promise<Times> {

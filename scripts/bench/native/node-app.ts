@@ -1,9 +1,13 @@
 /** The step `history` of the benchmark's apps, with the SDK on Node. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { fileItem, folderStorage, restoreToFolder } from '../../../src/client/history/node/index.ts';
-import { openHistory, serverStorage } from '../../../src/client/history/node/main.ts';
 import { generateKey } from '../../../src/client/index.ts';
-import { connect, fileStorage } from '../../../src/client/node/index.ts';
+import {
+  fileItem,
+  folderStorage,
+  restoreToFolder,
+} from '../../../src/client/platforms/node/history/index.ts';
+import { openHistory, serverStorage } from '../../../src/client/platforms/node/history/main.ts';
+import { connect, fileStorage } from '../../../src/client/platforms/node/index.ts';
 import type { Settings } from '../../../test/native/backend.ts';
 import { timed } from '../interfaces/job.ts';
 

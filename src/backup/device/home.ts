@@ -9,7 +9,7 @@
  *   HOME/key64.json    0600: the recipient of a 64-digit key, for backups without a fleet
  *   HOME/backups.json  0600: when this device last backed up which folder (backups/backup-log.ts)
  *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
- *   HOME/memos/FLEET/  unfinished operations (client/device-state/pending-store.ts); by fleet, because slots share their ids
+ *   HOME/memos/FLEET/  unfinished operations (client/vault/device-state/pending-store.ts); by fleet, because slots share their ids
  */
 
 import { readFile, rm } from 'node:fs/promises';

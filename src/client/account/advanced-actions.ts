@@ -1,5 +1,10 @@
 /** Provides the calls of a `BackupAccount` that few apps need. backup-account.ts adds the common ones. */
 
+import type { Resumed } from '../vault/changes/resume.ts';
+import type { Overview } from '../vault/reading/overview.ts';
+import type { AccountReading } from '../vault/reading/reading.ts';
+import type { CallOptions, MoveOptions } from '../vault/results.ts';
+import type { Vault } from '../vault/vault.ts';
 import { openSealedKey } from './actions/check-passcode.ts';
 import { addContact, listContacts, removeContact } from './actions/contacts.ts';
 import { requireCurrentKey } from './actions/guards.ts';
@@ -15,16 +20,11 @@ import {
 import { resetClaim } from './actions/reset-order.ts';
 import { noteEarlyReport } from './actions/rotate.ts';
 import { readSecrets, setSecret } from './actions/secrets.ts';
-import type { Resumed } from './changes/resume.ts';
 import type { KeyList } from './device/key-list.ts';
 import type { ConfirmOptions, ContactChangeOptions, DeletionOptions, NewContactOptions } from './options.ts';
-import type { Overview } from './reading/overview.ts';
-import type { AccountReading } from './reading/reading.ts';
 import { type Look, refresh } from './refresh.ts';
 import type { ActionResult } from './results.ts';
 import { betweenReadings, type Runner } from './runner.ts';
-import type { CallOptions, MoveOptions } from './vault/results.ts';
-import type { Vault } from './vault/vault.ts';
 
 /** The result of `BackupAccount.overview`. */
 export type AccountOverview = Overview & Pick<Vault, 'fleet' | 'learned' | 'safetyNumber'>;

@@ -4,7 +4,10 @@
  */
 import { fail, systemClock, systemRandom } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
-import { requireRequestGlobals } from '../transport/platform-fetch.ts';
+import { connect } from '../vault/connect.ts';
+import type { CallOptions, ResetHandleOptions } from '../vault/results.ts';
+import { requireRequestGlobals } from '../vault/transport/platform-fetch.ts';
+import type { Vault } from '../vault/vault.ts';
 import { cancelPendingChanges } from './actions/cancel.ts';
 import { checkPasscode, explainUnchecked } from './actions/check-passcode.ts';
 import { dismiss } from './actions/dismiss.ts';
@@ -33,9 +36,6 @@ import { PersonCheck } from './person-check.ts';
 import type { ActionResult } from './results.ts';
 import { betweenReadings, Runner } from './runner.ts';
 import type { AccountState } from './state/types.ts';
-import { connect } from './vault/connect.ts';
-import type { CallOptions, ResetHandleOptions } from './vault/results.ts';
-import type { Vault } from './vault/vault.ts';
 
 /**
  * Opens the account of the person who is signed in. It does nothing until the first call or subscription.

@@ -4,15 +4,15 @@
  */
 import { fail, type Id, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
-import type { TextStorage } from '../device-state/versioned-json.ts';
-import { parseProfile } from '../fleet-keys/profile.ts';
+import type { ConnectOptions } from '../vault/connect.ts';
+import type { TextStorage } from '../vault/device-state/versioned-json.ts';
+import { parseProfile } from '../vault/fleet-keys/profile.ts';
+import type { Vault } from '../vault/vault.ts';
 import { KeyMemory } from './device/key-memory.ts';
 import { KeyRecord, type Notes, NotesRecord, type Records } from './device/records.ts';
 import type { SharedStore, SharedStoreOptions } from './device/shared-store.ts';
 import type { BackupAccountOptions } from './options.ts';
 import type { AccountProblem } from './state/types.ts';
-import type { ConnectOptions } from './vault/connect.ts';
-import type { Vault } from './vault/vault.ts';
 
 /** The defaults and functions that a platform adds to the app's options. */
 export interface AccountPlatform {

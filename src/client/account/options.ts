@@ -1,12 +1,12 @@
 /** Defines the options and arguments that an app passes to a `BackupAccount`. */
 import type { Secret } from '#protocol/base';
 import type { ResetOrder } from '#protocol/registration';
-import type { TextStorage } from '../device-state/versioned-json.ts';
-import type { NewPasskey } from '../passkeys/passkey-client.ts';
-import type { ContactRules } from './changes/contacts.ts';
+import type { ContactRules } from '../vault/changes/contacts.ts';
+import type { ConnectOptions } from '../vault/connect.ts';
+import type { TextStorage } from '../vault/device-state/versioned-json.ts';
+import type { NewPasskey } from '../vault/passkeys/passkey-client.ts';
+import type { CallOptions } from '../vault/results.ts';
 import type { Loss } from './results.ts';
-import type { ConnectOptions } from './vault/connect.ts';
-import type { CallOptions } from './vault/results.ts';
 
 /** Options of `openBackupAccount`. */
 export interface BackupAccountOptions

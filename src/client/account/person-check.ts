@@ -3,7 +3,7 @@
  * the account or destroy the backups.
  */
 import { fail } from '#protocol/base';
-import { abortable } from '../transport/abort.ts';
+import { abortable } from '../vault/transport/abort.ts';
 import type { BackupAccountOptions, GuardedAction } from './options.ts';
 import { type ActionResult, Outcome } from './results.ts';
 

@@ -1,6 +1,9 @@
 /** Reads the account from its fleets, and does the maintenance that needs no decision by the person. */
 import { unlessLost } from '#protocol/base';
-import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import type { ReadOptions } from '../vault/reading/read-options.ts';
+import type { AccountReading } from '../vault/reading/reading.ts';
+import { ignoreFleetFailure } from '../vault/transport/fleet-failure.ts';
+import type { Vault } from '../vault/vault.ts';
 import type { Device } from './device/device.ts';
 import {
   backupKeysIn,
@@ -13,10 +16,7 @@ import {
 } from './device/key-list.ts';
 import { observe } from './device/observe.ts';
 import type { Notes } from './device/records.ts';
-import type { ReadOptions } from './reading/read-options.ts';
-import type { AccountReading } from './reading/reading.ts';
 import { isForDeveloper, problemOf } from './results.ts';
-import type { Vault } from './vault/vault.ts';
 
 /** A fresh read of the account, with the device and connection that made it. It is the context of an action. */
 export interface Look {

@@ -1,15 +1,15 @@
 /** Defines the results of a `BackupAccount`'s actions, and maps the errors of `Vault` to them. Pure. */
 import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
 import { type MissingNodes, RefusedInput } from '#protocol/client';
-import type { CancelResult } from './changes/announcements.ts';
-import type { Contacts } from './changes/contacts.ts';
-import type { Deletion } from './deletion/delete.ts';
-import type { Moved } from './move/move.ts';
-import type { AccountItem } from './reading/items.ts';
+import { waitIn, withoutDoubt } from '../vault/causes.ts';
+import type { CancelResult } from '../vault/changes/announcements.ts';
+import type { Contacts } from '../vault/changes/contacts.ts';
+import type { Deletion } from '../vault/deletion/delete.ts';
+import type { Moved } from '../vault/move/move.ts';
+import type { AccountItem } from '../vault/reading/items.ts';
+import type { UnfinishedFleet } from '../vault/results.ts';
 import { formatTime } from './state/messages.ts';
 import type { AccountProblem } from './state/types.ts';
-import { waitIn, withoutDoubt } from './vault/causes.ts';
-import type { UnfinishedFleet } from './vault/results.ts';
 
 /** The data or access that an action would lose, and that the person must confirm. */
 export type Loss = KeyLoss | DataLoss;

@@ -1,6 +1,7 @@
 /** Runs the calls of a `BackupAccount` one at a time, and publishes the state after each. */
 import { fail, Secret } from '#protocol/base';
-import { isRemoteFault } from '../transport/retryable.ts';
+import { once } from '../vault/call-queue.ts';
+import { isRemoteFault } from '../vault/transport/retryable.ts';
 import type { AccountContext } from './context.ts';
 import { Device } from './device/device.ts';
 import { OpenBackups } from './open-backups.ts';
@@ -11,7 +12,6 @@ import { type ActionResult, isForDeveloper, Outcome, problemOf, resultOf } from 
 import { accountState } from './state/account-state.ts';
 import type { AccountState } from './state/types.ts';
 import { StatePublisher } from './state-publisher.ts';
-import { once } from './vault/call-queue.ts';
 
 /** How often the clock's time is saved, so that the device notices if the clock is set back. */
 const CLOCK_NOTE_MS = 600_000;

@@ -4,9 +4,9 @@
  */
 import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { inTurn } from '../account/vault/call-queue.ts';
-import { inStorage } from '../device-state/checked-stores.ts';
-import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
+import { inTurn } from '../vault/call-queue.ts';
+import { inStorage } from '../vault/device-state/checked-stores.ts';
+import { parseRecord, serialiseRecord, type TextStorage } from '../vault/device-state/versioned-json.ts';
 
 export interface Remembered {
   /** The snapshots that the device has seen, and that no prune has removed. */

@@ -1,7 +1,7 @@
 /** Provides `History` and `openHistory`: the low-level interface for incremental backups. */
 import { fail, systemClock } from '#protocol/base';
-import { secretOf } from '../account/vault/account.ts';
-import { memoryTexts } from '../device-state/versioned-json.ts';
+import { secretOf } from '../vault/account.ts';
+import { memoryTexts } from '../vault/device-state/versioned-json.ts';
 import { Cache } from './cache.ts';
 import { chooseEntry, describeEntry, readCatalogue, rivalsIn } from './catalogue.ts';
 import { check } from './check.ts';

@@ -1,11 +1,11 @@
 /** Checks backup keys with the vault, and keeps a device from writing under a key that was replaced. */
 import { fail, HoldfastError, isoSeconds } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
-import type { KeyAccess } from '../account/reading/health.ts';
-import { secretOf } from '../account/vault/account.ts';
-import type { CheckKeyOptions } from '../account/vault/results.ts';
-import { abortable } from '../transport/abort.ts';
-import { isRetryable } from '../transport/retryable.ts';
+import { secretOf } from '../vault/account.ts';
+import type { KeyAccess } from '../vault/reading/health.ts';
+import type { CheckKeyOptions } from '../vault/results.ts';
+import { abortable } from '../vault/transport/abort.ts';
+import { isRetryable } from '../vault/transport/retryable.ts';
 import { union } from './device-state.ts';
 import type { Entries } from './entry.ts';
 import { Epoch } from './format/epoch.ts';

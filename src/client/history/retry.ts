@@ -1,7 +1,7 @@
 /** Retries work after a transient failure. */
 import { fail, type HoldfastError } from '#protocol/base';
-import { sleep } from '../transport/abort.ts';
-import { isRemoteFault } from '../transport/retryable.ts';
+import { sleep } from '../vault/transport/abort.ts';
+import { isRemoteFault } from '../vault/transport/retryable.ts';
 
 export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
 /**

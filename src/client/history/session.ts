@@ -3,7 +3,7 @@
  * progress.
  */
 import { fail, HoldfastError, type Secret } from '#protocol/base';
-import { abortable, throwIfAborted } from '../transport/abort.ts';
+import { abortable, throwIfAborted } from '../vault/transport/abort.ts';
 import type { Cache } from './cache.ts';
 import type { Activity, DeviceState, Remembered } from './device-state.ts';
 import { ObjectCipher } from './format/cipher.ts';

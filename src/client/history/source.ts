@@ -1,6 +1,6 @@
 /** Splits an item's data into chunks of a fixed size. */
 import { fail, isBytes } from '#protocol/base';
-import { abortable } from '../transport/abort.ts';
+import { abortable } from '../vault/transport/abort.ts';
 import { inBackground } from './concurrency.ts';
 import type { ByteSource } from './types.ts';
 

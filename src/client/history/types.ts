@@ -1,9 +1,9 @@
 /** Defines the options and results of a history's calls. */
 
-import type { Key } from '../account/vault/account.ts';
-import type { CallOptions } from '../account/vault/results.ts';
-import type { Vault } from '../account/vault/vault.ts';
-import type { TextStorage } from '../device-state/versioned-json.ts';
+import type { Key } from '../vault/account.ts';
+import type { TextStorage } from '../vault/device-state/versioned-json.ts';
+import type { CallOptions } from '../vault/results.ts';
+import type { Vault } from '../vault/vault.ts';
 import type { Block, FindChunk } from './format/chunk-table.ts';
 import type { Primitives } from './primitives.ts';
 import type { HistoryStorage } from './storage/storage.ts';

@@ -28,7 +28,7 @@ const commonFields = {
   accounts: v.union([v.url(), openId]),
   /** The address of the web client, which adds and uses passkeys. */
   webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
-  /** For apps that connect with the same file (client/fleet-keys/profile.ts). */
+  /** For apps that connect with the same file (client/vault/fleet-keys/profile.ts). */
   passkeyOrigins: v.exactOptional(v.array(v.string())),
   tenant: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
   /** Accepts software tokens. */

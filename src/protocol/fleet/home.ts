@@ -5,7 +5,7 @@
  *
  *   draw = SHA-256( u8 length | "holdfast/v1/home" | 32 account id | 32 fleet id | u8 number of the draw, from 0 )
  *
- * So if one fleet gets more weight, accounts move only to that fleet. client/low-level/find-fleet.ts then finds an
+ * So if one fleet gets more weight, accounts move only to that fleet. client/vault/low-level/find-fleet.ts then finds an
  * existing account in the fleet where it was created.
  */
 

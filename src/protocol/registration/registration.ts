@@ -24,7 +24,7 @@
  * registration.
  *
  * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts
- * or src/client/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
+ * or src/client/vault/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
  * the key moved. This tells the operator of the old fleet how many accounts have yet to move.
  */
 

@@ -1,7 +1,7 @@
 /** A `MemoryFleet` whose nodes can lag, and whose records a test can read without sending a request. */
 import { vi } from 'vitest';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { MemoryNode } from '../../../src/client/testing/node.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
 import { toBase64url, toHex } from '../../../src/protocol/exports/base.ts';
 import { KEY_HISTORY, parseRegistration } from '../../../src/protocol/exports/registration.ts';
 import type { ActiveSlot } from './history.ts';

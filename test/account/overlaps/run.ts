@@ -1,7 +1,7 @@
 /** Runs one scenario on a fleet of its own, and checks the invariants after each call. */
 import { type ConnectOptions, HoldfastError } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/node/argon2id.ts';
-import { useTimer } from '../../../src/client/transport/abort.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/argon2id.ts';
+import { useTimer } from '../../../src/client/vault/transport/abort.ts';
 import { Connection } from './connection.ts';
 import { LaggingFleet } from './fleet.ts';
 import { type Call, History } from './history.ts';

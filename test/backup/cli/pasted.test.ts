@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { AccountStatus } from '../../../src/backup/device/account/status.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
-import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { PASSCODE } from '../../../src/protocol/registration/slot.ts';

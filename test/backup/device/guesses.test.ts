@@ -3,7 +3,7 @@
  * confirm a lock.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { countGuesses } from '../../../src/client/low-level/count-guesses.ts';
+import { countGuesses } from '../../../src/client/vault/low-level/count-guesses.ts';
 import type { SeenEvent } from '../../../src/protocol/quorum/client/events.ts';
 import { missingForLock } from '../../../src/protocol/quorum/client/missing-nodes.ts';
 import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';

@@ -15,7 +15,7 @@ import { readStatus } from '../../../src/backup/device/account/status.ts';
 import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { updateHeaders } from '../../../src/backup/device/backups/update-headers.ts';
 import type { DeviceHome } from '../../../src/backup/device/home.ts';
-import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import type { ShareCounts } from '../../../src/node/core/member/ports.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

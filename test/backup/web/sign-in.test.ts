@@ -5,7 +5,7 @@
 import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
-import { clientKeyOf, generateClientKeyPair } from '../../../src/client/login/client-key.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../src/client/vault/login/client-key.ts';
 import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';

@@ -8,7 +8,7 @@ import {
   PASSCODE,
   RECOVERY_CODE,
 } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { USER } from './phone.ts';
 import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 

@@ -4,8 +4,8 @@
 import './world.ts';
 import { expect, test, vi } from 'vitest';
 import { type BackupAccount, memoryTexts } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { MemoryNode } from '../../../src/client/testing/node.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
 import { nodeStatement } from '../../../src/protocol/trust/signed-entry.ts';
 import { World as Log, NOW_MS } from '../../protocol/trust/world.ts';
 import { USER } from './phone.ts';

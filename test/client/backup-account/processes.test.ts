@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';
-import { fileStorage } from '../../../src/client/node/files.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { fileStorage } from '../../../src/client/platforms/node/files.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 
 const source = (path: string) => JSON.stringify(join(import.meta.dirname, '../../../src/client', path));
 
@@ -22,9 +22,9 @@ test('two processes that add keys at once lose none, and only the user can read 
   const folder = newFolder();
   // A typed key is saved although the fleet is down. Each process waits until the other has begun.
   const program = `
-    import { fileStorage } from ${source('node/files.ts')};
+    import { fileStorage } from ${source('platforms/node/files.ts')};
     import { generateKey } from ${source('index.ts')};
-    import { MemoryFleet } from ${source('testing/index.ts')};
+    import { MemoryFleet } from ${source('platforms/testing/index.ts')};
     const keyStore = fileStorage(process.argv[1]);
     const login = () => Promise.reject(new TypeError('fetch failed'));
     const account = new MemoryFleet().openBackupAccount('dana', { keyStore, login });
@@ -43,7 +43,7 @@ test('two processes that add keys at once lose none, and only the user can read 
 test('a process waits for the lock until its holder is killed, or the call is aborted', async () => {
   const folder = newFolder();
   const program = `
-    import { fileStorage } from ${source('node/files.ts')};
+    import { fileStorage } from ${source('platforms/node/files.ts')};
     await fileStorage(process.argv[1]).withLock('name', async () => {
       console.log('holding');
       await new Promise((resolve) => setTimeout(resolve, 3_600_000));

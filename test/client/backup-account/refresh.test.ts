@@ -2,8 +2,8 @@
 import './world.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type AccountState, generateKey, memoryTexts, openBackupAccount } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { MemoryNode } from '../../../src/client/testing/node.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
 import { type Phone, USER } from './phone.ts';
 import { DAY_MS, kindsOf, World } from './world.ts';
 

@@ -20,9 +20,9 @@ import {
   type Profile,
   type TextStorage,
 } from '../../../src/client/index.ts';
-import { defaultFolder, fileStorage } from '../../../src/client/node/files.ts';
-import { openBackupAccount } from '../../../src/client/node/main.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { defaultFolder, fileStorage } from '../../../src/client/platforms/node/files.ts';
+import { openBackupAccount } from '../../../src/client/platforms/node/main.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { utf8 } from '../../../src/protocol/exports/base.ts';
 import { hash } from '../../../src/protocol/exports/statements.ts';
 import { replaceKey } from '../replace-key.ts';

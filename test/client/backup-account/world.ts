@@ -12,7 +12,7 @@ import {
   type UnlockMethod,
   type Vault,
 } from '../../../src/client/index.ts';
-import { useTimer } from '../../../src/client/transport/abort.ts';
+import { useTimer } from '../../../src/client/vault/transport/abort.ts';
 import { LaggingFleet } from '../../account/overlaps/fleet.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { Phone, USER } from './phone.ts';

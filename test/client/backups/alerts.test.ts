@@ -2,7 +2,7 @@
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import type { BackupsState } from '../../../src/client/history/index.ts';
+import type { BackupsState } from '../../../src/client/history.ts';
 import { stride } from '../../sweep.ts';
 import { Phone, RESTORED } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';

@@ -1,5 +1,5 @@
 /** A storage in memory, with the quota of the app's server, counters, and a hook before each call. */
-import { type HistoryStorage, memoryStorage } from '../../../src/client/history/index.ts';
+import { type HistoryStorage, memoryStorage } from '../../../src/client/history.ts';
 import { HoldfastError } from '../../../src/client/index.ts';
 
 export type Hook = (verb: keyof HistoryStorage, name: string) => unknown;

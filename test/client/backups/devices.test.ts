@@ -1,6 +1,6 @@
 /** Tests that every device has its own backup, and that a restore never guesses. */
 import { describe, expect, it } from 'vitest';
-import type { BackupsProgress } from '../../../src/client/history/index.ts';
+import type { BackupsProgress } from '../../../src/client/history.ts';
 import { agreeing, type Phone, RESTORED } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 

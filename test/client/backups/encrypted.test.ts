@@ -8,7 +8,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished } from 'vitest';
-import type { BackupsOptions } from '../../../src/client/history/index.ts';
+import type { BackupsOptions } from '../../../src/client/history.ts';
 import { stride } from '../../sweep.ts';
 import { RESTORED } from './phone.ts';
 import { World } from './world.ts';

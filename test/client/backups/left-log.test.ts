@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
-import type { AppDatabase } from '../../../src/client/history/index.ts';
+import type { AppDatabase } from '../../../src/client/history.ts';
 import { type Phone, RESTORED } from './phone.ts';
 import { World } from './world.ts';
 

@@ -12,17 +12,15 @@ import {
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished } from 'vitest';
-import { Backups } from '../../../src/client/history/backups/backups.ts';
-import { RecordStore } from '../../../src/client/history/backups/local/record-store.ts';
+import { Backups } from '../../../src/client/backups/backups.ts';
+import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
 import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
 import {
   type AnswerId,
   type BackupAlert,
   type BackupsOptions,
   memoryStorage,
-} from '../../../src/client/history/index.ts';
-import { nodePlatform } from '../../../src/client/history/node/backups.ts';
-import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
+} from '../../../src/client/history.ts';
 import {
   type ActionResult,
   type BackupAccount,
@@ -30,6 +28,8 @@ import {
   HoldfastError,
   memoryTexts,
 } from '../../../src/client/index.ts';
+import { nodePlatform } from '../../../src/client/platforms/node/history/backups.ts';
+import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { newFolder } from '../history/samples.ts';
 import { digestOf, noise } from '../history/site.ts';
 import type { World } from './world.ts';

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openHistory } from '../../../src/client/history/node/main.ts';
+import { openHistory } from '../../../src/client/platforms/node/history/main.ts';
 import { stride } from '../../sweep.ts';
 import { agreeing, Phone, RESTORED } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';

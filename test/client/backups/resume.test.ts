@@ -2,8 +2,8 @@
 import { appendFileSync, copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { RecordStore } from '../../../src/client/history/backups/local/record-store.ts';
-import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
+import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
+import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { newFolder } from '../history/samples.ts';
 import { agreeing, RESTORED } from './phone.ts';
 import { DAY_MS, World } from './world.ts';

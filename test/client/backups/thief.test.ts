@@ -1,7 +1,7 @@
 /** Tests that what a thief has stored under the old key misleads no device after a rotation. */
 import { describe, expect, it } from 'vitest';
-import { type BackupOptions, type Item, openHistory } from '../../../src/client/history/index.ts';
 import type { BackupPolicy } from '../../../src/client/history/writer/policy.ts';
+import { type BackupOptions, type Item, openHistory } from '../../../src/client/history.ts';
 import { noise } from '../history/site.ts';
 import type { Phone } from './phone.ts';
 import { World } from './world.ts';

@@ -3,15 +3,15 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, vi } from 'vitest';
+import { HoldfastError } from '../../../src/client/index.ts';
 import {
   type BackupsOptions,
   type History,
   openHistory,
   type Snapshot,
   type SnapshotInfo,
-} from '../../../src/client/history/node/main.ts';
-import { HoldfastError } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+} from '../../../src/client/platforms/node/history/main.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { newFolder } from '../history/samples.ts';
 import { Bucket } from './bucket.ts';
 import { countIn, Phone } from './phone.ts';

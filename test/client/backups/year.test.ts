@@ -1,7 +1,7 @@
 /** Simulates generated years of one person's three devices, with mishaps, kills at any step, and random or no answers. */
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import type { AnswerId, BackupAlert } from '../../../src/client/history/index.ts';
+import type { AnswerId, BackupAlert } from '../../../src/client/history.ts';
 import type { ActionResult, ConfirmOptions } from '../../../src/client/index.ts';
 import { isLong, runs } from '../../sweep.ts';
 import { Dice } from '../history/network.ts';

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { API } from '../../../src/client/embedded/api/index.ts';
+import { API } from '../../../src/client/platforms/embedded/api/index.ts';
 import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { newFolder } from '../history/samples.ts';
 import { fits } from './fits.ts';

@@ -5,9 +5,9 @@
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { type DeviceFiles, fileSystemOf } from '../../../src/client/mobile/files.ts';
-import { textsIn } from '../../../src/client/mobile/state-folder.ts';
-import { filesOf } from '../../../src/client/react-native/expo-files.ts';
+import { type DeviceFiles, fileSystemOf } from '../../../src/client/platforms/mobile/files.ts';
+import { textsIn } from '../../../src/client/platforms/mobile/state-folder.ts';
+import { filesOf } from '../../../src/client/platforms/react-native/expo-files.ts';
 import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
 import { digestsOf } from '../../native/scenario.ts';
 import { newFolder } from '../history/samples.ts';

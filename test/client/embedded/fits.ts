@@ -1,4 +1,4 @@
-import type { Fields, Type } from '../../../src/client/embedded/api/describe.ts';
+import type { Fields, Type } from '../../../src/client/platforms/embedded/api/describe.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
 

@@ -3,8 +3,8 @@
  * phone.
  */
 import { expect, it } from 'vitest';
-import { API } from '../../../src/client/embedded/api/index.ts';
 import { generateKey } from '../../../src/client/index.ts';
+import { API } from '../../../src/client/platforms/embedded/api/index.ts';
 import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { digestsOf } from '../../native/scenario.ts';
 import { Dice } from '../history/network.ts';

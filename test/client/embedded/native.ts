@@ -2,8 +2,8 @@
 import { createECDH, createPublicKey, hash, verify } from 'node:crypto';
 import * as fs from 'node:fs';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { nodePrimitives } from '../../../src/client/history/node/index.ts';
-import type { NativePrimitives } from '../../../src/client/mobile/platform.ts';
+import type { NativePrimitives } from '../../../src/client/platforms/mobile/platform.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
 
 function ecdhOf(scalar: Uint8Array) {
   const ecdh = createECDH('prime256v1');

@@ -8,8 +8,8 @@ import {
   type HistoryStorage,
   type Item,
   openHistory,
-} from '../../../src/client/history/index.ts';
-import { nodePrimitives } from '../../../src/client/history/node/index.ts';
+} from '../../../src/client/history.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
 import {
   absent,
   contentOf,

@@ -1,8 +1,8 @@
 /** Tests a history against a storage that changes, swaps, loses or hides objects. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { HistoryStorage } from '../../../src/client/history/index.ts';
-import { nodePrimitives } from '../../../src/client/history/node/primitives.ts';
+import type { HistoryStorage } from '../../../src/client/history.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { contentOf, photo, Site } from './site.ts';
 
 const UNFAITHFUL = { code: 'storage-unfaithful' };

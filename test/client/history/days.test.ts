@@ -1,7 +1,7 @@
 /** Tests `keepDays` against the rules of docs/spec/history.md, "Retention". */
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { type Item, memoryStorage } from '../../../src/client/history/index.ts';
+import { type Item, memoryStorage } from '../../../src/client/history.ts';
 import { runs } from '../../sweep.ts';
 import { idsOf, Phone } from './marked.ts';
 import { database, NEW_KEY, photo, photos, Site } from './site.ts';

@@ -3,13 +3,13 @@ import '../fast-signatures.ts';
 import '../../seed.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
+import { generateKey } from '../../../src/client/index.ts';
 import {
   type DeletionBackend,
   type DeletionRequest,
   deleteAccount,
-} from '../../../src/client/history/server/index.ts';
-import { generateKey } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+} from '../../../src/client/platforms/backend/history/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { runs } from '../../sweep.ts';
 import { DAY_MS, PIN } from '../device.ts';
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ListedFile } from '../../../src/client/history/files/file-item.ts';
 import { restoreFiles } from '../../../src/client/history/files/restore-files.ts';
-import type { HistoryProgress } from '../../../src/client/history/index.ts';
-import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
-import { fileItem, restoreToFolder } from '../../../src/client/history/node/index.ts';
+import type { HistoryProgress } from '../../../src/client/history.ts';
+import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
+import { fileItem, restoreToFolder } from '../../../src/client/platforms/node/history/index.ts';
 import { newFolder } from './samples.ts';
 import { contentOf, database, digestOf, MIB, noise, photos, Site } from './site.ts';
 

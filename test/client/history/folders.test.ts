@@ -19,13 +19,13 @@ import {
   type HistoryStorage,
   memoryStorage,
   testStorage,
-} from '../../../src/client/history/index.ts';
-import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
+} from '../../../src/client/history.ts';
+import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import {
   folderStorage,
   hasUnfinishedRestore,
   restoreToFolder,
-} from '../../../src/client/history/node/index.ts';
+} from '../../../src/client/platforms/node/history/index.ts';
 import { database, digestOf, type Given, MIB, photo, Site } from './site.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));

@@ -1,5 +1,5 @@
 /** An app of React Native that makes every call of a history. It runs inside Hermes. */
-import { memoryStorage, openHistory } from '../../../src/client/history/index.ts';
+import { memoryStorage, openHistory } from '../../../src/client/history.ts';
 import { fromBase64url, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { native } from '../react-native/globals.ts';
 

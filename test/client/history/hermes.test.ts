@@ -1,7 +1,7 @@
 /** Tests a history on React Native's engine, which has neither WebCrypto nor streams. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Primitives } from '../../../src/client/history/index.ts';
+import type { Primitives } from '../../../src/client/history.ts';
 import { primitives } from '../embedded/native.ts';
 import { HAS_HERMES, runOnHermes } from '../react-native/hermes.ts';
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { type HistoryStorage, httpStorage } from '../../../src/client/history/index.ts';
-import { isRetryable } from '../../../src/client/transport/retryable.ts';
+import { type HistoryStorage, httpStorage } from '../../../src/client/history.ts';
+import { isRetryable } from '../../../src/client/vault/transport/retryable.ts';
 
 /** Returns a storage whose server gives these answers in order, and then an empty 200. */
 async function answering(answers: (number | 'lost' | 'never')[], body = ''): Promise<HistoryStorage> {

@@ -5,10 +5,10 @@
 import { randomUUID } from 'node:crypto';
 import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
-import { secretOf } from '../../../src/client/account/vault/account.ts';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { Epoch, Keyring } from '../../../src/client/history/format/epoch.ts';
-import type { History, HistoryStorage, StoredObject } from '../../../src/client/history/index.ts';
+import type { History, HistoryStorage, StoredObject } from '../../../src/client/history.ts';
+import { secretOf } from '../../../src/client/vault/account.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { primitives } from '../embedded/native.ts';
 import { Dice, Network } from './network.ts';
 import { contentOf, digestOf, type Given, noise, photo, restored, Site } from './site.ts';

@@ -1,7 +1,7 @@
 /** A phone whose app passes marks. */
 import { randomUUID } from 'node:crypto';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import type { BackedUp, BackupOptions, HistoryOptions, Item } from '../../../src/client/history/index.ts';
+import type { BackedUp, BackupOptions, HistoryOptions, Item } from '../../../src/client/history.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { database, type MarkingHistory, photos, Site } from './site.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 /** Tests backups with marks against the rules of docs/spec/history.md, "Lineage". */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { openHistory } from '../../../src/client/history/index.ts';
+import { openHistory } from '../../../src/client/history.ts';
 import { runs } from '../../sweep.ts';
 import { ALL, ALONE, databaseAfter, FEWER, idsOf, PHOTOS, Phone, usedPhone } from './marked.ts';
 import { interruptAfter, interruptibleDevice } from './scenarios.ts';

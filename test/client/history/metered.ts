@@ -1,10 +1,10 @@
 /** Connects a device to a real store through the handler, and counts the traffic. */
-import { serverStorage } from '../../../src/client/history/index.ts';
+import { serverStorage } from '../../../src/client/history.ts';
 import {
   type BucketOptions,
   type HistoryHandler,
   historyHandler,
-} from '../../../src/client/history/server/index.ts';
+} from '../../../src/client/platforms/backend/history/index.ts';
 import type { ObjectStore } from '../../backup/s3/object-store.ts';
 
 const SERVER = 'https://app.invalid/history';

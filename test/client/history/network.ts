@@ -3,7 +3,7 @@
  * interrupted.
  */
 import { setImmediate } from 'node:timers/promises';
-import type { HistoryStorage } from '../../../src/client/history/index.ts';
+import type { HistoryStorage } from '../../../src/client/history.ts';
 import { noise } from './site.ts';
 
 export class Dice {

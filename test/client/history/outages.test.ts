@@ -1,7 +1,7 @@
 /** Tests histories over HTTP, on a network that is unavailable or stalls. The timers are fake. */
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { type HistoryProgress, serverStorage } from '../../../src/client/history/index.ts';
+import { type HistoryProgress, serverStorage } from '../../../src/client/history.ts';
 import { isRetryable } from '../../../src/client/index.ts';
 import { type Fault, MemoryBucket, SERVER } from './memory-bucket.ts';
 import { contentOf, photos, restored, Site } from './site.ts';

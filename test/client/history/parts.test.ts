@@ -1,7 +1,7 @@
 /** Tests the parts of manifests, and the cache. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type HistoryProgress, memoryStorage } from '../../../src/client/history/index.ts';
+import { type HistoryProgress, memoryStorage } from '../../../src/client/history.ts';
 import { absent, contentOf, database, photos, restored, Site } from './site.ts';
 
 const PHOTOS = photos(600, 10);

@@ -4,9 +4,9 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import { type HistoryStorage, memoryStorage } from '../../../src/client/history/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { type HistoryStorage, memoryStorage } from '../../../src/client/history.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { useCheapKdf } from '../../cheap-kdf.ts';
 import {
   absent,

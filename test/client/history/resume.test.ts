@@ -1,6 +1,6 @@
 /** Tests what an interrupted backup leaves for the next one. */
 import { expect, it } from 'vitest';
-import type { Item } from '../../../src/client/history/index.ts';
+import type { Item } from '../../../src/client/history.ts';
 import { absent, contentOf, MIB, noise, photo, Site } from './site.ts';
 
 const PHOTOS = Array.from({ length: 24 }, (_, seed) => photo(seed, MIB));

@@ -1,17 +1,17 @@
 /** Tests histories across a rotation, with a thief who has the old key and may write to the storage. */
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { secretOf } from '../../../src/client/account/vault/account.ts';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { chooseEntry, readCatalogue } from '../../../src/client/history/catalogue.ts';
 import { ObjectCipher } from '../../../src/client/history/format/cipher.ts';
 import { Epoch } from '../../../src/client/history/format/epoch.ts';
 import { encodeManifest } from '../../../src/client/history/format/manifest.ts';
 import { begin, setupsOf } from '../../../src/client/history/history.ts';
-import type { HistoryStorage } from '../../../src/client/history/index.ts';
 import { ManifestReader } from '../../../src/client/history/manifest-reader.ts';
-import { nodePrimitives } from '../../../src/client/history/node/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import type { HistoryStorage } from '../../../src/client/history.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { secretOf } from '../../../src/client/vault/account.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { useCheapKdf } from '../../cheap-kdf.ts';
 import { absent, contentOf, KEY, NEW_KEY, photo, restored, Site } from './site.ts';
 

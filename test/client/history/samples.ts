@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { codeBlocks } from '../../docs/pages.ts';
+import { sdkEntry } from '../../sdk-entry.ts';
 
 const PROJECT = join(import.meta.dirname, '../../..');
 
@@ -15,12 +16,10 @@ export function newFolder(): string {
 
 export function importSample(code: string) {
   const folder = newFolder();
-  const fileOf = (entry: string) =>
-    `${PROJECT}/src/client${entry}/${entry === '/history' ? 'node/main' : 'index'}.ts`;
   symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(
     join(folder, 'sample.ts'),
-    code.replace(/@holdfast\/client([\w/-]*)/g, (_, entry) => fileOf(entry)),
+    code.replace(/@holdfast\/client([\w/-]*)/g, (_, entry) => sdkEntry(entry)),
   );
   return import(join(folder, 'sample.ts'));
 }

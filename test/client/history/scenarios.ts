@@ -1,7 +1,7 @@
 /** Helpers for the scenarios about which snapshot a backup descends from. */
 import { expect } from 'vitest';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import type { BackupOptions, HistoryStorage, Item } from '../../../src/client/history/index.ts';
+import type { BackupOptions, HistoryStorage, Item } from '../../../src/client/history.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import { digestOf, type Given, noise, type Site } from './site.ts';
 

@@ -5,12 +5,12 @@ import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStorage, testStorage } from '../../../src/client/history/index.ts';
+import { memoryStorage, testStorage } from '../../../src/client/history.ts';
 import {
   type BucketOptions,
   type HistoryHandler,
   historyHandler,
-} from '../../../src/client/history/server/index.ts';
+} from '../../../src/client/platforms/backend/history/index.ts';
 import { garageInstalled, type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
 import { Phone } from './marked.ts';
 import { handlerFor, makeBucket, meteredStorage, setVersioning } from './metered.ts';

@@ -1,7 +1,6 @@
 /** A person's storage and devices, for tests of histories. */
 import { createCipheriv, createHash, randomUUID } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
   type BackedUp,
   type BackupOptions,
@@ -13,7 +12,8 @@ import {
   memoryStorage,
   openHistory,
   type Snapshot,
-} from '../../../src/client/history/node/main.ts';
+} from '../../../src/client/platforms/node/history/main.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 
 export const KEY = '01'.repeat(32);

@@ -1,6 +1,6 @@
 /** Tests that a backup which skips an item replaces no snapshot that may have it. */
 import { describe, expect, it } from 'vitest';
-import type { Item } from '../../../src/client/history/index.ts';
+import type { Item } from '../../../src/client/history.ts';
 import { day, isKept, killed } from './scenarios.ts';
 import { absent, photo, photos, Site } from './site.ts';
 

@@ -2,9 +2,9 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { nodePrimitives } from '../../../src/client/history/node/primitives.ts';
-import { deflate, inflate } from '../../../src/client/history/node/zlib.ts';
 import { compressIfSmaller, looksRandom } from '../../../src/client/history/writer/compress.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
+import { deflate, inflate } from '../../../src/client/platforms/node/history/zlib.ts';
 import { digestOf, noise } from './site.ts';
 
 async function outcomeOf(work: () => Uint8Array | Promise<Uint8Array>): Promise<string> {

@@ -11,8 +11,8 @@ import {
   GATHER_MS,
   type Notice,
   type NoticeMessage,
-} from '../../../src/client/notices/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+} from '../../../src/client/platforms/backend/notices/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { refused } from '../../refusal.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { replaceKey } from '../replace-key.ts';

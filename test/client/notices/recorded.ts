@@ -1,7 +1,7 @@
 /** Records the notices that the nodes of a `MemoryFleet` would post. They come from the nodes' own rules and code. */
 import { vi } from 'vitest';
-import type { Notice } from '../../../src/client/notices/index.ts';
-import { MemoryNode } from '../../../src/client/testing/node.ts';
+import type { Notice } from '../../../src/client/platforms/backend/notices/index.ts';
+import { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
 import { noticeOf } from '../../../src/node/core/accounts/notices.ts';
 import type { Effect } from '../../../src/protocol/quorum/effects.ts';
 import { parseRegistration } from '../../../src/protocol/registration/registration.ts';

@@ -11,8 +11,12 @@ import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { generateKey, type Id, type LoginRequest, memoryTexts, PASSCODE } from '../../../src/client/index.ts';
-import { connect } from '../../../src/client/node/index.ts';
-import { accountIdOf, GATHER_MS, type NoticeMessage } from '../../../src/client/notices/index.ts';
+import {
+  accountIdOf,
+  GATHER_MS,
+  type NoticeMessage,
+} from '../../../src/client/platforms/backend/notices/index.ts';
+import { connect } from '../../../src/client/platforms/node/index.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
 import { importPage } from '../history/samples.ts';
 

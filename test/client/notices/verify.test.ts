@@ -1,7 +1,7 @@
 /** Tests that `verifyNotices` accepts only what a node of the fleet entry has signed for this tenant. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { accountIdOf, verifyNotices } from '../../../src/client/notices/index.ts';
+import { accountIdOf, verifyNotices } from '../../../src/client/platforms/backend/notices/index.ts';
 import { signedHeaders } from '../../../src/platform/http/message-signatures.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { makeEntry } from '../../../src/protocol/fleet/entry.ts';

@@ -1,7 +1,7 @@
 /** Tests that `dueMessages` warns once of five wrong guesses in a row, whatever one node claims. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { dueMessages, GATHER_MS, type Notice } from '../../../src/client/notices/index.ts';
+import { dueMessages, GATHER_MS, type Notice } from '../../../src/client/platforms/backend/notices/index.ts';
 
 const HOUR_MS = 3_600_000;
 const NODES = ['a', 'b', 'c'];

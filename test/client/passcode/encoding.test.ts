@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { passcodeInputs, passcodeSalt } from '../../../src/client/passcode/encoding.ts';
-import { choosePasscode, normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { passcodeInputs, passcodeSalt } from '../../../src/client/vault/passcode/encoding.ts';
+import { choosePasscode, normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { fromUtf8, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { choosePasscode, normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { choosePasscode, normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { refused } from '../../refusal.ts';
 
 const text = (typed: string) => new TextDecoder().decode(normalisePasscode(typed).reveal());

@@ -9,7 +9,7 @@ import {
   Secret,
   type Vault,
 } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { PIN } from '../device.ts';

@@ -15,8 +15,8 @@ import {
   SECRETS,
   type Vault,
 } from '../../../src/client/index.ts';
-import { Coordinator } from '../../../src/client/testing/coordinator.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { isSettled } from '../../../src/protocol/quorum/client/settled.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';

@@ -5,8 +5,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf } from '../../../src/client/index.ts';
-import type { MemoryFleet } from '../../../src/client/testing/index.ts';
-import type { MemoryNode } from '../../../src/client/testing/node.ts';
+import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import type { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
 import { envelope } from '../../../src/protocol/codec/client-api.ts';
 import { encodeJson } from '../../../src/protocol/codec/json.ts';
 import { runs } from '../../sweep.ts';

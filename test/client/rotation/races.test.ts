@@ -6,7 +6,6 @@
 import '../fast-signatures.ts';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { isMadeWith } from '../../../src/client/account/reading/slots.ts';
 import {
   ALL_METHODS,
   CONTACTS,
@@ -21,8 +20,9 @@ import {
   SECRETS,
   type Vault,
 } from '../../../src/client/index.ts';
-import { Coordinator } from '../../../src/client/testing/coordinator.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { isMadeWith } from '../../../src/client/vault/reading/slots.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
@@ -37,7 +37,7 @@ import {
 } from './account.ts';
 
 // Skip all pauses, so that no node can catch up during one.
-vi.mock('../../../src/client/transport/abort.ts', async (original) => ({
+vi.mock('../../../src/client/vault/transport/abort.ts', async (original) => ({
   ...(await original<object>()),
   sleep: async () => {},
 }));

@@ -5,7 +5,6 @@ import { SoftwareAuthenticator } from '../authenticator.ts';
 import { replaceKey } from '../replace-key.ts';
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { isMadeWith } from '../../../src/client/account/reading/slots.ts';
 import {
   ALL_METHODS,
   CONTACTS,
@@ -15,6 +14,7 @@ import {
   PASSCODE,
   RECOVERY_CODE,
 } from '../../../src/client/index.ts';
+import { isMadeWith } from '../../../src/client/vault/reading/slots.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { openKept, sealKept } from '../../../src/protocol/registration/kept-keys.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';

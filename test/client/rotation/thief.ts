@@ -1,6 +1,5 @@
 /** Simulates a thief who has a login, a stolen key, and the codes and votes collected with it. */
 
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
   ALL_METHODS,
   generateKey,
@@ -12,7 +11,8 @@ import {
   readRecoveryCode,
   type Vault,
 } from '../../../src/client/index.ts';
-import type { MemoryFleet } from '../../../src/client/testing/index.ts';
+import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';

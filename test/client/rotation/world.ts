@@ -1,9 +1,9 @@
 /** Simulates an owner with two devices and a thief, and checks the invariants of docs/spec/rotation.md. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { generateKey, HoldfastError, ownerOf, type Rotated, type Vault } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { DAY_MS, PIN } from '../device.ts';
 import {

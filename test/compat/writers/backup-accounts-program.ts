@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type * as History from '../../../src/client/history/node/index.ts';
 import type { ActionResult, BackupAccount, ConfirmOptions } from '../../../src/client/index.ts';
+import type * as History from '../../../src/client/platforms/node/history/index.ts';
 import { loginAt } from '../login.ts';
 import { Messenger } from '../messenger.ts';
 import { type Account, type Device, OPEN_ON, openInNode, type Platform } from '../platform-accounts.ts';

@@ -3,7 +3,7 @@
  * `tablet`, and in `kept.json` the phone's marks, the snapshots' ids and what the release itself read back.
  */
 import assert from 'node:assert/strict';
-import type { BackupOptions } from '../../../src/client/history/index.ts';
+import type { BackupOptions } from '../../../src/client/history.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { contentsOf } from '../history-contents.ts';
 import { databaseOf, markedHistory, photo } from '../marked-history.ts';

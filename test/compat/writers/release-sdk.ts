@@ -4,10 +4,10 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type * as History from '../../../src/client/history/index.ts';
-import type * as HistoryFiles from '../../../src/client/history/node/index.ts';
+import type * as History from '../../../src/client/history.ts';
 import type { ConnectOptions, Vault } from '../../../src/client/index.ts';
-import type * as Sdk from '../../../src/client/node/index.ts';
+import type * as HistoryFiles from '../../../src/client/platforms/node/history/index.ts';
+import type * as Sdk from '../../../src/client/platforms/node/index.ts';
 import type { MarkingHistory } from '../../client/history/site.ts';
 import { loginAt } from '../login.ts';
 

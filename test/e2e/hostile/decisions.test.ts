@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { memoryPendingStore, PASSCODE, Secret } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/node/index.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
 import { fromBase64url, type Id, toBase64url, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';

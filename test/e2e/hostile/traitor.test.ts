@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { PASSCODE, Secret } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/node/index.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
 import { fromBase64url, type Id } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';

@@ -1,7 +1,7 @@
 /** JSON that travels between clients, nodes and operators, or is stored. */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { parsePending, serialisePending } from '../../../src/client/device-state/pending-store.ts';
+import { parsePending, serialisePending } from '../../../src/client/vault/device-state/pending-store.ts';
 import { decodeRow, encodeRow } from '../../../src/node/core/store/row.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import type { Schema } from '../../../src/protocol/base/schema.ts';

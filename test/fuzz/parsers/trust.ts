@@ -1,6 +1,6 @@
 /** What decides whom clients believe: entries, bundles, roots, and what a client remembers of them. */
 import { readFileSync } from 'node:fs';
-import { parseTrustState, serialiseTrustState } from '../../../src/client/device-state/trust-store.ts';
+import { parseTrustState, serialiseTrustState } from '../../../src/client/vault/device-state/trust-store.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { parseBundle } from '../../../src/protocol/trust/bundle.ts';

@@ -1,6 +1,6 @@
 /** The app of scenario.ts in React Native. The Kotlin and Swift apps do the same. */
 import { generateKey, jsonAuthenticators, ownerOf, Secret } from '../../../src/client/index.ts';
-import { connect, type Libraries } from '../../../src/client/react-native/index.ts';
+import { connect, type Libraries } from '../../../src/client/platforms/react-native/index.ts';
 import type { Settings } from '../backend.ts';
 
 const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);

@@ -2,13 +2,13 @@
 import { mkdirSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { onTestFinished } from 'vitest';
-import type { BackupAlert, Backups } from '../../../src/client/history/index.ts';
+import type { BackupAlert, Backups } from '../../../src/client/history.ts';
 import type { LoginRequest } from '../../../src/client/index.ts';
 import {
   expoDatabase,
   type MobileBackupAccount,
   openBackupAccount,
-} from '../../../src/client/react-native/index.ts';
+} from '../../../src/client/platforms/react-native/index.ts';
 import { importPage } from '../../client/history/samples.ts';
 import type { Settings } from '../backend.ts';
 import { expoSqlite } from './expo-sqlite.ts';

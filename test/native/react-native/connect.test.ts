@@ -2,8 +2,8 @@
 import '../../client/fast-signatures.ts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';
-import { connect, openBackupAccount } from '../../../src/client/react-native/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { connect, openBackupAccount } from '../../../src/client/platforms/react-native/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { SERVER as HISTORY_URL, MemoryBucket } from '../../client/history/memory-bucket.ts';
 import { newFolder } from '../../client/history/samples.ts';
 import { digestsOf, writeData } from '../scenario.ts';

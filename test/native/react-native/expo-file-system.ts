@@ -2,7 +2,7 @@
  * A double of expo-file-system 57.0.7 and 59.0.3, written from FileSystemPath, FileSystemFile, FileSystemDirectory and
  * FileSystemFileHandle, in Kotlin and Swift. Where the two differ, it is the less helpful one. Untried on a phone.
  */
-import type { Libraries } from '../../../src/client/react-native/index.ts';
+import type { Libraries } from '../../../src/client/platforms/react-native/index.ts';
 import type { files } from '../../client/embedded/native.ts';
 
 /** Stands for the system's calls. */

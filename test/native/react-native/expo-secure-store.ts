@@ -1,5 +1,5 @@
 /** A double of expo-secure-store, written from its sources for JavaScript and Android. It refuses what they warn of. */
-import type { ExpoSecureStore } from '../../../src/client/react-native/secure-store.ts';
+import type { ExpoSecureStore } from '../../../src/client/platforms/react-native/secure-store.ts';
 
 type Options = Parameters<ExpoSecureStore['getItemAsync']>[1];
 

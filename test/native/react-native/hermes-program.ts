@@ -10,7 +10,7 @@ import {
   type Libraries,
   type MobileBackupAccount,
   openBackupAccount,
-} from '../../../src/client/react-native/index.ts';
+} from '../../../src/client/platforms/react-native/index.ts';
 import { native } from '../../client/react-native/globals.ts';
 import type { Settings } from '../backend.ts';
 import { openApp, ownerOfKey } from './app.ts';

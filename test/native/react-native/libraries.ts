@@ -2,8 +2,8 @@
 import { argon2, randomFillSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { fetchWith, fileStorage } from '../../../src/client/node/index.ts';
-import type { Libraries } from '../../../src/client/react-native/index.ts';
+import { fetchWith, fileStorage } from '../../../src/client/platforms/node/index.ts';
+import type { Libraries } from '../../../src/client/platforms/react-native/index.ts';
 import { files, primitives } from '../../client/embedded/native.ts';
 import type { Settings } from '../backend.ts';
 import { expoFileSystem } from './expo-file-system.ts';

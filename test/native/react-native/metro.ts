@@ -36,7 +36,10 @@ export async function bundleWithMetro(program: string): Promise<string> {
     const file = join(app, 'native/react-native', name);
     writeFileSync(
       file,
-      readFileSync(file, 'utf8').replace(/[./]+src\/client(.*)\/index\.ts/g, '@holdfast/client$1'),
+      readFileSync(file, 'utf8').replace(
+        /[./]+src\/client(?:\/platforms)?(.*?)(?:\/index)?\.ts/g,
+        '@holdfast/client$1',
+      ),
     );
   }
   // The resolver's settings are those of @react-native/metro-config.

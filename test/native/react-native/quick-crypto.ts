@@ -2,7 +2,7 @@
  * A double of react-native-quick-crypto 1.1.7, written from its ecdh.ts, cipher.ts, keys/signVerify.ts and argon2.ts.
  * Untried against the real module.
  */
-import type { Libraries } from '../../../src/client/react-native/index.ts';
+import type { Libraries } from '../../../src/client/platforms/react-native/index.ts';
 
 type Bytes = Uint8Array;
 type QuickCrypto = Libraries['crypto'];

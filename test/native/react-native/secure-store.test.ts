@@ -2,7 +2,7 @@
  * Tests that the key store on expo-secure-store never returns a partial record, and never hides a stored one.
  */
 import { expect, it } from 'vitest';
-import { secureKeyStore } from '../../../src/client/react-native/secure-store.ts';
+import { secureKeyStore } from '../../../src/client/platforms/react-native/secure-store.ts';
 import { Dice } from '../../client/history/network.ts';
 import { SecureStore } from './expo-secure-store.ts';
 

@@ -1,8 +1,8 @@
 /** The manual's recipes for Keycloak, and its change of provider, on the real Keycloak. */
 import { decodeJwt } from 'jose';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { generateClientKey } from '../../../src/client/login/client-key.ts';
-import { accessTokenFor } from '../../../src/client/login/id-token.ts';
+import { generateClientKey } from '../../../src/client/vault/login/client-key.ts';
+import { accessTokenFor } from '../../../src/client/vault/login/id-token.ts';
 import { byCommand, type Changes, deployBlock } from './blocks.ts';
 import { agreeAt, PASSWORD, send, signInAt, startKeycloak, tokensFrom } from './keycloak.ts';
 

@@ -6,8 +6,8 @@
 import { decodeJwt, type JWTPayload, SignJWT } from 'jose';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { signIn } from '../../../src/backup/device/login/device-flow.ts';
-import { type ClientKey, generateClientKey } from '../../../src/client/login/client-key.ts';
-import { accessTokenFor, nonceFor } from '../../../src/client/login/id-token.ts';
+import { type ClientKey, generateClientKey } from '../../../src/client/vault/login/client-key.ts';
+import { accessTokenFor, nonceFor } from '../../../src/client/vault/login/id-token.ts';
 import { accountId } from '../../../src/protocol/registration/slot.ts';
 import { startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
 import { BLOCKS, byCommand, type Changes, deployBlock } from './blocks.ts';

@@ -6,7 +6,7 @@ import {
   type TextStorage,
   type Vault,
 } from '../../../src/client/index.ts';
-import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { performerOf } from '../../../src/node/server/http/public-routes.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import {

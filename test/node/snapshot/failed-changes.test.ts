@@ -1,8 +1,8 @@
 /** A read makes no change that was never active, also where devices send their records to new tokens. */
 import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { storesIn } from '../../../src/client/device-state/stores.ts';
 import { generateKey, type Vault } from '../../../src/client/index.ts';
+import { storesIn } from '../../../src/client/vault/device-state/stores.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { ALL_METHODS } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';

@@ -7,9 +7,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openHistory, serverStorage } from '../../../src/client/history/index.ts';
+import { openHistory, serverStorage } from '../../../src/client/history.ts';
 import { generateKey, type LoginRequest, memoryTexts } from '../../../src/client/index.ts';
-import { connect } from '../../../src/client/node/index.ts';
+import { connect } from '../../../src/client/platforms/node/index.ts';
 import type { FleetStatus, MemberStatus } from '../../../src/operator/dev/fleet/status.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
 import { importPage } from '../../client/history/samples.ts';

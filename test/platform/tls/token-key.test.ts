@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import * as x509 from '@peculiar/x509';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { fetchWith } from '../../../src/client/node/fetch.ts';
+import { fetchWith } from '../../../src/client/platforms/node/fetch.ts';
 import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import type { Listener } from '../../../src/platform/http/listen.ts';

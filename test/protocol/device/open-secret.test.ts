@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { nativeArgon2id } from '../../../src/client/node/index.ts';
-import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

@@ -4,7 +4,7 @@
  * test/simulation.
  */
 
-import { MemoryMember, type TokenEffect } from '../../../src/client/testing/member.ts';
+import { MemoryMember, type TokenEffect } from '../../../src/client/platforms/testing/member.ts';
 import { decrease } from '../../../src/hsm/counters/entry.ts';
 import { type Id, idToBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

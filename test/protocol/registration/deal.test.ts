@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { expect, test } from 'vitest';
-import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { blind, evaluate, finalize } from '../../../src/protocol/oprf/oprf.ts';

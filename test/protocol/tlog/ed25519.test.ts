@@ -11,7 +11,7 @@ import { buildSync } from 'esbuild';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { launchBrowsers } from '../../../scripts/pages/browser.ts';
-import { verifyByWebCrypto } from '../../../src/client/fleet-keys/webcrypto.ts';
+import { verifyByWebCrypto } from '../../../src/client/vault/fleet-keys/webcrypto.ts';
 import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { setEd25519Equation, verifyEd25519 } from '../../../src/protocol/tlog/ed25519.ts';
@@ -122,7 +122,7 @@ test('an Ed25519 point counts as strong if it decodes strictly and does not have
 });
 
 describe('WebCrypto gives the same answers', () => {
-  const contents = `import { ${verifyByWebCrypto.name} as verify } from './src/client/fleet-keys/webcrypto.ts';
+  const contents = `import { ${verifyByWebCrypto.name} as verify } from './src/client/vault/fleet-keys/webcrypto.ts';
     const cases = ${JSON.stringify(CASES.map(([name, , parts]) => [name, parts.map((bytes) => [...bytes])]))};
     const answer = async ([name, parts]) => [name, await verify(...parts.map((bytes) => Uint8Array.from(bytes)))];
     // Without Ed25519 in WebCrypto, the answers would come from JavaScript.

@@ -3,9 +3,9 @@
 import { canonicalize } from '@tufjs/canonical-json';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { storesIn } from '../../../src/client/device-state/stores.ts';
-import { parseProfile } from '../../../src/client/fleet-keys/profile.ts';
 import { loadFleetKeys, memoryTexts } from '../../../src/client/index.ts';
+import { storesIn } from '../../../src/client/vault/device-state/stores.ts';
+import { parseProfile } from '../../../src/client/vault/fleet-keys/profile.ts';
 import { checkBundle } from '../../../src/node/core/fleet/bundle-check.ts';
 import { Publication, type PublicationDependencies } from '../../../src/node/core/fleet/publication.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';

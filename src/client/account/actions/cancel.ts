@@ -1,5 +1,5 @@
 /** Cancels changes that were requested without the backup key. `BackupAccount` documents this action. */
-import type { CancelResult } from '../changes/announcements.ts';
+import type { CancelResult } from '../../vault/changes/announcements.ts';
 import { type KeyName, ownerIn } from '../device/key-list.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';

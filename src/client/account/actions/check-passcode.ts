@@ -1,13 +1,13 @@
 /** Asks for the passcode as a reminder. `BackupAccount` documents this action. */
 import { DAY_MS } from '#protocol/base';
-import { nextReminder } from '../../passcode/reminders.ts';
+import { textOf } from '../../vault/account.ts';
+import { nextReminder } from '../../vault/passcode/reminders.ts';
+import type { MethodKind } from '../../vault/reading/reading.ts';
 import type { Device } from '../device/device.ts';
 import { ownerKeyOf, withKey } from '../device/key-list.ts';
-import type { MethodKind } from '../reading/reading.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
 import { isReminderDue } from '../state/facts.ts';
-import { textOf } from '../vault/account.ts';
 import { requireCurrentKey } from './guards.ts';
 
 /**

@@ -1,13 +1,13 @@
 /** Checks and preparations that the actions share before they change an account. */
 import { HoldfastError } from '#protocol/base';
 import { InDoubt, RefusedInput } from '#protocol/client';
+import type { MethodKind } from '../../vault/reading/reading.ts';
+import { ConsentNeeded } from '../../vault/rotation/consent.ts';
+import { generateKey } from '../../vault/vault.ts';
 import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
 import type { Notes } from '../device/records.ts';
-import type { MethodKind } from '../reading/reading.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, Outcome, STATE_CHANGED } from '../results.ts';
-import { ConsentNeeded } from '../rotation/consent.ts';
-import { generateKey } from '../vault/vault.ts';
 
 const NEEDS_UNLOCK: ActionResult = {
   kind: 'refused',

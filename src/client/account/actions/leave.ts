@@ -1,5 +1,5 @@
 /** Turns backups off for all devices, or signs this one out. `BackupAccount` documents these actions. */
-import type { Deletion } from '../deletion/delete.ts';
+import type { Deletion } from '../../vault/deletion/delete.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isUnused, ownerIn, withKey } from '../device/key-list.ts';
 import type { ConfirmOptions, DeletionOptions } from '../options.ts';

@@ -1,14 +1,14 @@
 /** Adds, changes and removes recovery methods. `BackupAccount` documents these actions. */
 import { fail, propertiesOf } from '#protocol/base';
 import { readRecoveryCode, refuseInput } from '#protocol/client';
-import type { NewPasskey } from '../../passkeys/passkey-client.ts';
+import { textOf } from '../../vault/account.ts';
+import type { NewPasskey } from '../../vault/passkeys/passkey-client.ts';
+import type { MethodKind } from '../../vault/reading/reading.ts';
 import { ownerIn } from '../device/key-list.ts';
 import type { ConfirmOptions, ExtraMethod, NewMethod } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import type { MethodKind } from '../reading/reading.ts';
 import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted, STATE_CHANGED } from '../results.ts';
-import { textOf } from '../vault/account.ts';
 import { noteProof } from './check-passcode.ts';
 import { changing, requireCurrent, requireCurrentKey, requireMoved } from './guards.ts';
 

@@ -1,7 +1,7 @@
 /** Manages the keys of a device that saves only owner keys. `BackupAccount` documents these calls. */
 import { PASSCODE, type RecoveryMethodId } from '#protocol/registration';
-import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
-import type { Resumed } from '../changes/resume.ts';
+import type { Resumed } from '../../vault/changes/resume.ts';
+import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
 import type { Device } from '../device/device.ts';
 import {
   isSameKey,

@@ -4,10 +4,10 @@ import type { Owner } from '#protocol/client';
 import { refuseInput } from '#protocol/client';
 import { claimOf, type ResetOrder } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
+import { generateKey } from '../../vault/vault.ts';
 import type { Device } from '../device/device.ts';
 import { ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
 import type { Look } from '../refresh.ts';
-import { generateKey } from '../vault/vault.ts';
 
 /**
  * Returns this device's claim: the owner key for a reset order to name. The claim uses a separate key, because a

@@ -1,6 +1,11 @@
 /** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
 import { HoldfastError } from '#protocol/base';
 import { RefusedInput } from '#protocol/client';
+import { textOf } from '../../vault/account.ts';
+import type { AccountItem } from '../../vault/reading/items.ts';
+import type { UnfinishedFleet } from '../../vault/results.ts';
+import { ConsentNeeded } from '../../vault/rotation/consent.ts';
+import { generateKey } from '../../vault/vault.ts';
 import type { Device } from '../device/device.ts';
 import {
   backupKeysIn,
@@ -15,14 +20,9 @@ import {
   withKey,
 } from '../device/key-list.ts';
 import type { LostDeviceOptions, RotationOptions } from '../options.ts';
-import type { AccountItem } from '../reading/items.ts';
 import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, askFor, Outcome, resultOf, STATE_CHANGED, waitUntil } from '../results.ts';
-import { ConsentNeeded } from '../rotation/consent.ts';
 import { accountState } from '../state/account-state.ts';
-import { textOf } from '../vault/account.ts';
-import type { UnfinishedFleet } from '../vault/results.ts';
-import { generateKey } from '../vault/vault.ts';
 import { isCurrentPasscode, noteProof, openSealedKey } from './check-passcode.ts';
 import { isRefusedInput, nextKey, requireCurrent, requireCurrentKey, safeFromReport } from './guards.ts';
 

@@ -3,15 +3,15 @@
  * actions.
  */
 import { fail, propertiesOf } from '#protocol/base';
+import { textOf } from '../../vault/account.ts';
+import type { StoreOptions } from '../../vault/results.ts';
+import { generateKey } from '../../vault/vault.ts';
 import { isSameKey, ownerIn, ownerKeyOf, restored, withKey } from '../device/key-list.ts';
 import type { FinishResetOptions, FirstMethod, NewMethod, TurnOnOptions } from '../options.ts';
 import type { Holder } from '../person-check.ts';
 import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, Outcome, requireAccepted, STATE_CHANGED, waitUntil } from '../results.ts';
 import { isPasscodeLocked } from '../state/facts.ts';
-import { textOf } from '../vault/account.ts';
-import type { StoreOptions } from '../vault/results.ts';
-import { generateKey } from '../vault/vault.ts';
 import { isCurrentPasscode } from './check-passcode.ts';
 import { changing, isRefusedInput, nextKey, requireCurrent, requireMoved, safeFromReport } from './guards.ts';
 import { kindOf, noteChosen, passkeyOptions, storeMethod } from './methods.ts';

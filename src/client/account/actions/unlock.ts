@@ -11,13 +11,13 @@ import {
 } from '#protocol/base';
 import { failWithCause } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
-import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
+import { contactRecoveriesIn, recoveryIdOf } from '../../vault/reading/method-reading.ts';
+import type { MethodKind } from '../../vault/reading/reading.ts';
+import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isSameKey, ownerKeyOf, withKey } from '../device/key-list.ts';
 import { withRecoveries } from '../device/observe.ts';
 import type { UnlockInput } from '../options.ts';
-import { contactRecoveriesIn, recoveryIdOf } from '../reading/method-reading.ts';
-import type { MethodKind } from '../reading/reading.ts';
 import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, isForDeveloper, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
 import { counted } from '../state/messages.ts';

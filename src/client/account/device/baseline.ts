@@ -1,6 +1,6 @@
 /** Compares each read of the account with the previous one (the baseline), to find other devices' changes. Pure. */
 import type { Id } from '#protocol/base';
-import type { AccountMethod, AccountReading, MethodKind } from '../reading/reading.ts';
+import type { AccountMethod, AccountReading, MethodKind } from '../../vault/reading/reading.ts';
 import type { MethodChange } from '../state/types.ts';
 
 /** The maximum number of undismissed changes that are kept. Beyond it, the oldest is dropped. */

@@ -3,8 +3,8 @@
  * because other tabs share them.
  */
 import { fail } from '#protocol/base';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import type { AccountContext } from '../context.ts';
-import type { AccountReading } from '../reading/reading.ts';
 import { isForDeveloper, problemOf } from '../results.ts';
 import { accountState } from '../state/account-state.ts';
 import { isReadingOld } from '../state/refresh-due.ts';

@@ -1,10 +1,10 @@
 /** The keys that a device keeps for one account, and the rules by which their status changes. Pure. */
 import { type Id, idToBytes, Secret, toHex } from '#protocol/base';
 import { type Owner, ownerFrom, ownerOf, ownerScalar } from '#protocol/client';
-import type { AccountReading } from '../reading/reading.ts';
+import { secretOf } from '../../vault/account.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import { isPasscodeLocked } from '../state/facts.ts';
 import type { DeviceKey } from '../state/types.ts';
-import { secretOf } from '../vault/account.ts';
 
 /** Identifies a backup key. At least one member is set. */
 export interface KeyName {

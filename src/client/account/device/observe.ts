@@ -1,6 +1,6 @@
 /** Updates a device's notes after a read of the account, for the person's alerts and reminders. Pure. */
-import { nextReminder } from '../../passcode/reminders.ts';
-import type { AccountReading } from '../reading/reading.ts';
+import { nextReminder } from '../../vault/passcode/reminders.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import { baselineOf, compare, type FoundChange } from './baseline.ts';
 import type { Notes } from './records.ts';
 

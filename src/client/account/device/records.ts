@@ -1,10 +1,10 @@
 /** The two records that a device keeps for one account: its keys in the key store, and its notes in the storage. */
 import { fail, HoldfastError, type Id, propertiesOf } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { parseRecord, serialiseRecord, type TextStorage } from '../../device-state/versioned-json.ts';
-import type { Reminder } from '../../passcode/reminders.ts';
-import type { AccountReading, MethodKind } from '../reading/reading.ts';
-import { inTurn } from '../vault/call-queue.ts';
+import { inTurn } from '../../vault/call-queue.ts';
+import { parseRecord, serialiseRecord, type TextStorage } from '../../vault/device-state/versioned-json.ts';
+import type { Reminder } from '../../vault/passcode/reminders.ts';
+import type { AccountReading, MethodKind } from '../../vault/reading/reading.ts';
 import type { Baseline } from './baseline.ts';
 import type { KeyList, LossReport } from './key-list.ts';
 

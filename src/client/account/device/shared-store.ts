@@ -13,9 +13,9 @@ import { fail, HoldfastError, type Id, isId, utf8 } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import { hash } from '#protocol/statements';
 import { parseRoot } from '#protocol/trust';
-import type { TextStorage } from '../../device-state/versioned-json.ts';
-import { lineOf, type Profile } from '../../fleet-keys/profile.ts';
-import type { AccountReading } from '../reading/reading.ts';
+import type { TextStorage } from '../../vault/device-state/versioned-json.ts';
+import { lineOf, type Profile } from '../../vault/fleet-keys/profile.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import {
   backupKeysIn,
   isCandidate,

@@ -1,5 +1,5 @@
 /** Computes the screen and its actions from an `AccountReading`, and from what the device knows. Pure. */
-import type { AccountReading } from '../reading/reading.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import { alertsOf } from './alerts.ts';
 import { currentKeyOf, isPasscodeLocked, usedKeyOf } from './facts.ts';
 import type {

@@ -1,6 +1,6 @@
 /** Lists the alerts that need the person's attention, the most urgent first. Pure. */
 import { DAY_MS, HOUR_MS } from '#protocol/base';
-import type { AccountReading, RequestReading } from '../reading/reading.ts';
+import type { AccountReading, RequestReading } from '../../vault/reading/reading.ts';
 import { currentKeyOf, isPasscodeLocked, isRecent, isReminderDue, usedKeyOf } from './facts.ts';
 import { describeAlert } from './messages.ts';
 import type {

@@ -1,7 +1,7 @@
 /** Helpers that both the screen and the alerts use to interpret a reading. Pure. */
 import { DAY_MS } from '#protocol/base';
-import type { Reminder } from '../../passcode/reminders.ts';
-import type { AccountReading } from '../reading/reading.ts';
+import type { Reminder } from '../../vault/passcode/reminders.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 import type { AccountScreen, DeviceFacts, DeviceKey } from './types.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** The English texts of alerts. Each names the thing, gives the date, and offers the action. Pure. */
-import type { MethodKind } from '../reading/reading.ts';
+import type { MethodKind } from '../../vault/reading/reading.ts';
 import type { AccountScreen, AlertDetails } from './types.ts';
 
 type Details<Kind> = Extract<AlertDetails, { kind: Kind }>;

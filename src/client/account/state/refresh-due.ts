@@ -1,6 +1,6 @@
 /** Decides when a device asks the fleet again. Pure. */
 import { DAY_MS } from '#protocol/base';
-import type { AccountReading } from '../reading/reading.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
 
 const INTERVAL_MAX_MS = 2 * DAY_MS;
 /** The refresh interval after a last guess. The nodes decide within minutes whether it was right. */

@@ -1,9 +1,9 @@
 /** The state that tells an app which screen to show. A later release may add kinds of alerts, and members. */
 import type { Code, HoldfastError } from '#protocol/base';
 import type { Conflict, FromSnapshot } from '#protocol/client';
-import type { PendingKind } from '../../low-level/pending-changes.ts';
-import type { Reminder } from '../../passcode/reminders.ts';
-import type { AccountMethod, MethodKind } from '../reading/reading.ts';
+import type { PendingKind } from '../../vault/low-level/pending-changes.ts';
+import type { Reminder } from '../../vault/passcode/reminders.ts';
+import type { AccountMethod, MethodKind } from '../../vault/reading/reading.ts';
 
 /** The screen that the app should show. */
 export type AccountScreen =

@@ -1,5 +1,5 @@
 /** Provides `Batches`, which gathers values, and works on one batch while the next is gathered. */
-import { sleep } from '../../transport/abort.ts';
+import { sleep } from '../../vault/transport/abort.ts';
 
 const VALUES_MAX = 2048;
 /** How long a batch waits for more values. */

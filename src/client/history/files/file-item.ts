@@ -1,6 +1,6 @@
 /** Turns a file into a backup item, on any platform. */
 import { toBase64url } from '#protocol/base';
-import { sleep } from '../../transport/abort.ts';
+import { sleep } from '../../vault/transport/abort.ts';
 import type { Item } from '../types.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
 

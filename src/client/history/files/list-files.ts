@@ -1,6 +1,6 @@
 /** Turns the files and folders that an app names into the items of a backup. */
 import { fail, HoldfastError, isWellFormed } from '#protocol/base';
-import { throwIfAborted } from '../../transport/abort.ts';
+import { throwIfAborted } from '../../vault/transport/abort.ts';
 import { checkLabels, isName } from '../format/manifest.ts';
 import type { BackupOptions, Item, SkippedItem } from '../types.ts';
 import { ListedFile, type Origin } from './file-item.ts';

@@ -3,8 +3,8 @@
  * overwritten.
  */
 import { fail, HoldfastError, toHex } from '#protocol/base';
-import { inTurn } from '../../account/vault/call-queue.ts';
-import { throwIfAborted } from '../../transport/abort.ts';
+import { inTurn } from '../../vault/call-queue.ts';
+import { throwIfAborted } from '../../vault/transport/abort.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
 import type { FailedItem, ItemInfo, Restored } from '../types.ts';

@@ -6,7 +6,7 @@
 import { decodeText, id } from '#protocol/api';
 import { concatBytes, DAY_MS, fromUtf8, type Id, idFromBytes, idToBytes, NO_ID, utf8 } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { parseRecord, serialiseRecord } from '../../device-state/versioned-json.ts';
+import { parseRecord, serialiseRecord } from '../../vault/device-state/versioned-json.ts';
 import { TAG_BYTES } from '../primitives.ts';
 import { paddedSize, roundUp } from './cipher.ts';
 import { ID_LENGTH } from './epoch.ts';

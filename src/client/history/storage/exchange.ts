@@ -1,8 +1,8 @@
 /** Sends one HTTP request to a storage, and maps its failure to an error code. */
 import { type Code, fail, HoldfastError, isBytes, readAtMost, whyFetchFailed } from '#protocol/base';
-import type { CallOptions } from '../../account/vault/results.ts';
-import { abortable } from '../../transport/abort.ts';
-import { fetchOf } from '../../transport/platform-fetch.ts';
+import type { CallOptions } from '../../vault/results.ts';
+import { abortable } from '../../vault/transport/abort.ts';
+import { fetchOf } from '../../vault/transport/platform-fetch.ts';
 import { SilenceWatch, Traffic } from './silence.ts';
 import { element } from './xml.ts';
 

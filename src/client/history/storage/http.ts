@@ -1,5 +1,5 @@
 /** A storage in an S3-compatible store, through URLs that the app's server signs. */
-import type { CallOptions } from '../../account/vault/results.ts';
+import type { CallOptions } from '../../vault/results.ts';
 import type { TransportOptions } from './exchange.ts';
 import { presignedStorage, type StorageRequest } from './presigned.ts';
 import type { HistoryStorage } from './storage.ts';

@@ -1,5 +1,5 @@
 /** Defines the interface of the storage that keeps a history. contract.ts tests an implementation. */
-import type { CallOptions } from '../../account/vault/results.ts';
+import type { CallOptions } from '../../vault/results.ts';
 
 /** An object in a listing. */
 export interface StoredObject {

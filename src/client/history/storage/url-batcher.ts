@@ -1,5 +1,5 @@
 /** Gets signed URLs with few calls: it batches concurrent requests, prefetches likely URLs, and reuses URLs. */
-import { sleep } from '../../transport/abort.ts';
+import { sleep } from '../../vault/transport/abort.ts';
 import { BATCH_MAX, type SigningRequest, URL_LIFETIME_MS } from './signing-api.ts';
 
 type SignAll = (

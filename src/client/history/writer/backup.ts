@@ -3,8 +3,8 @@
  * in between (docs/spec/history.md).
  */
 import { fail, systemRandom, toHex } from '#protocol/base';
-import { inTurn } from '../../account/vault/call-queue.ts';
-import { abortable } from '../../transport/abort.ts';
+import { inTurn } from '../../vault/call-queue.ts';
+import { abortable } from '../../vault/transport/abort.ts';
 import { type Catalogue, missingIn, readCurrentCatalogue, rivalsIn, sweepCache } from '../catalogue.ts';
 import { isCheckDue } from '../check-progress.ts';
 import { isObjectId } from '../format/epoch.ts';

@@ -1,7 +1,7 @@
 /** Validates and reads the items that an app passes to a backup. */
 import { fail, HoldfastError, isBytes } from '#protocol/base';
-import { abortable } from '../../transport/abort.ts';
-import { isRemoteFault } from '../../transport/retryable.ts';
+import { abortable } from '../../vault/transport/abort.ts';
+import { isRemoteFault } from '../../vault/transport/retryable.ts';
 import type { Block } from '../format/chunk-table.ts';
 import {
   checkLabel,

@@ -4,7 +4,7 @@
  * of a success.
  *
  * The guess goes to one node (coordinator/attempt.ts), which has all members count and answer it
- * (member/attempt.ts). src/client/low-level/run-machine.ts performs this machine's effects.
+ * (member/attempt.ts). src/client/vault/low-level/run-machine.ts performs this machine's effects.
  */
 
 import { equalBytes, type Id } from '../../base/bytes.ts';

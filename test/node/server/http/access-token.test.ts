@@ -1,7 +1,7 @@
 /** Which passes are accepted. A refused pass is never repeated in an error. */
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { describe, expect, test } from 'vitest';
-import { claimsOf } from '../../../../src/client/login/access-token.ts';
+import { claimsOf } from '../../../../src/client/vault/login/access-token.ts';
 import { accessTokenVerifier } from '../../../../src/node/core/login/access-token.ts';
 import { Secret } from '../../../../src/protocol/base/secret.ts';
 import { clientKeyJwk } from '../../../../src/protocol/registration/client-key.ts';

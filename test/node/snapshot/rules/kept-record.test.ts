@@ -1,7 +1,7 @@
 /** A device gives up the record that it keeps only for one that follows it (docs/spec/restore.md, "Devices"). */
 import { expect, test } from 'vitest';
-import { memoryPendingStore } from '../../../../src/client/device-state/pending-store.ts';
-import { keepRecord, loadRecord, type Reader } from '../../../../src/client/fleet-restore/records.ts';
+import { memoryPendingStore } from '../../../../src/client/vault/device-state/pending-store.ts';
+import { keepRecord, loadRecord, type Reader } from '../../../../src/client/vault/fleet-restore/records.ts';
 import type { SlotStatus } from '../../../../src/protocol/quorum/client/status.ts';
 import { inEra } from '../../../../src/protocol/quorum/eras.ts';
 import { registrationOf } from '../../../../src/protocol/quorum/proofs.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLocalJWKSet, jwtVerify } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { generateClientKey } from '../../../../src/client/login/client-key.ts';
+import { generateClientKey } from '../../../../src/client/vault/login/client-key.ts';
 import {
   publicKeys,
   type RunningAccounts,

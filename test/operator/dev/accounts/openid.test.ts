@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { loginJson } from '../../../../src/backup/device/login/login-json.ts';
 import { type Provider, refreshLogin } from '../../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../../src/backup/web/sign-in.ts';
-import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/login/client-key.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/vault/login/client-key.ts';
 import {
   publicKeys,
   type RunningAccounts,

@@ -1,0 +1,136 @@
+/**
+ * Runs a scheduled backup with its maintenance. It never prompts, and notes whatever needs the person's
+ * decision.
+ */
+import { HoldfastError } from '#protocol/base';
+import { Outcome } from '../../account/results.ts';
+import { explainFileError } from '../../history/files/file-system.ts';
+import { unlessFailed } from '../../history/session.ts';
+import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
+import { isRetryable } from '../../vault/transport/retryable.ts';
+import type { Call } from '../call.ts';
+import { hasData, withPreparedData } from '../local/app-data.ts';
+import { claimData } from '../local/owner.ts';
+import { namesOfSkipped } from '../local/skipped.ts';
+import { filesOf } from '../state/messages.ts';
+import { backupProblemOf, hasCode, OTHER_ACCOUNT, unlessUnavailable } from '../state/problems.ts';
+import { isForeign } from '../state/record.ts';
+import type { BackupResult } from '../state/types.ts';
+import { deliverAwaited, expectAwaited } from './deliver.ts';
+import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
+import { adoptOldNote } from './old-restore-note.ts';
+import { saveWithinQuota } from './quota.ts';
+import { expectReplaced, saveReplaced } from './replaced-data.ts';
+import type { Saved } from './snapshot.ts';
+
+export type RunResult = Omit<BackupResult, 'urgentAlerts'>;
+
+const INTERRUPTED = backupProblemOf(new HoldfastError('aborted', 'the process ended during a backup'));
+
+const TOO_LARGE = backupProblemOf(new HoldfastError('too-large', BEYOND_LIMITS));
+
+export const FOREIGN_RESULT: RunResult = {
+  kind: 'skipped',
+  message: OTHER_ACCOUNT,
+  problem: {
+    code: 'not-allowed',
+    message: OTHER_ACCOUNT,
+    detail: 'the folder’s record, or the database, names another "userId"',
+  },
+  isRetryable: false,
+};
+
+const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'aborted');
+
+/**
+ * Saves a snapshot.
+ * @param onSaved gets each snapshot as soon as it is complete
+ * @param maintains whether to prune and check afterwards
+ */
+async function save(call: Call, onSaved: (saved: Saved) => void, maintains: boolean): Promise<void> {
+  // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
+  const remote = await call.remoteForBackup('always').catch(async (error) => {
+    // Note the database's owner even without a key, because the next account on this device may have one. In a folder
+    // of release 0.8, only a key can show who that is.
+    if (call.record.owner !== undefined) await claimData(call).catch(unlessUnavailable);
+    throw error;
+  });
+  await markKey(call, remote);
+  await adoptOldNote(call);
+  await claimData(call);
+  // Note the backup as interrupted until it ends.
+  if (await hasData(call)) await call.update(({ problem = INTERRUPTED }) => ({ problem }));
+  const snapshot = async (): Promise<Saved> => {
+    const saved = await withPreparedData(call, (data) => saveWithinQuota(call, remote, data));
+    onSaved(saved);
+    return saved;
+  };
+  const { id, hasMetDamage } = await snapshot();
+  if (!maintains) return;
+  await prune(call, remote);
+  // If the check finds the new snapshot damaged, back up again. That replaces the damage, so the person need
+  // not wait a day for a usable backup.
+  if ((await checkIfDue(call, remote, hasMetDamage)).includes(id)) await snapshot();
+}
+
+/** Describes a backup that has ended with these errors. @throws `configuration` */
+export function resultOf(saved: Saved | undefined, errors: readonly unknown[], hasAside = false): RunResult {
+  for (const error of errors) if (hasCode(error, 'configuration')) throw error;
+  const [error] = errors;
+  const problem = errors.length > 0 ? backupProblemOf(error) : undefined;
+  const failure = { ...(problem && { problem }), isRetryable: errors.some(mayPass) };
+  if (saved === undefined) {
+    const isSkipped = hasCode(error, 'missing', 'not-found', 'superseded') && !mayPass(error);
+    return { kind: isSkipped ? 'skipped' : 'failed', message: problem?.message ?? '', ...failure };
+  }
+  const names = namesOfSkipped(saved);
+  const lacking = [
+    ...(names.length > 0 ? [filesOf(names)] : []),
+    ...(hasAside ? ['what a restore has replaced'] : []),
+  ];
+  const rest = {
+    ...(saved.isTooLarge && { problem: TOO_LARGE }),
+    ...failure,
+    ...(saved.findings.length > 0 && { databaseFindings: saved.findings }),
+  };
+  if (lacking.length === 0) return { kind: 'done', message: 'Your data is backed up.', ...rest };
+  return {
+    kind: 'partial',
+    message: `Your data is backed up, except for ${lacking.join(', and ')}.`,
+    ...rest,
+  };
+}
+
+/** Rewords a missing key for an account whose backups are off: no other device has a key either. */
+function asTurnedOff(result: RunResult): RunResult {
+  if (result.problem?.code !== 'not-found') return result;
+  const message = 'Backups are off.';
+  return { ...result, message, problem: { ...result.problem, message } };
+}
+
+/** @param isScheduled if not, it only saves what is on the device, so that the person need not wait for more */
+export async function backUp(call: Call, isScheduled = true): Promise<RunResult> {
+  let saved: Saved | undefined;
+  const errors: unknown[] = [];
+  const attempt = (work: Promise<unknown>): Promise<unknown> =>
+    work.catch(explainFileError).catch((error) => error instanceof Outcome || errors.push(error));
+  const onSaved = (latest: Saved): void => {
+    saved = latest;
+  };
+  expectReplaced(call);
+  if (isScheduled) expectAwaited(call);
+  await attempt(save(call, onSaved, isScheduled));
+  const isRefused = call.record.hasForeignDatabase || isForeign(call.record, call.owner);
+  if (isRefused && errors.length === 0) return FOREIGN_RESULT;
+  // Replaced data and awaited files come after the backup, because they must not keep new messages out of the
+  // storage.
+  if (!errors.some(mayPass)) await attempt(saveReplaced(call));
+  call.progress.finish('replaced-data');
+  if (isScheduled && !errors.some(mayPass)) await attempt(deliverAwaited(call));
+  const isOff = call.account.state.screen === 'off';
+  if (isOff) await markTurnedOff(call).catch(unlessFailed);
+  const described = resultOf(saved, errors, call.record.aside.length > 0);
+  const result = isOff ? asTurnedOff(described) : described;
+  await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);
+  return result;
+}

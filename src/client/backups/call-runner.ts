@@ -1,0 +1,157 @@
+/** Runs the calls of `Backups` on one folder one at a time, and follows the account's changes. */
+import { fail } from '#protocol/base';
+import { HAS_SIGNED_OUT } from '../account/actions/leave.ts';
+import { BackupAccount } from '../account/backup-account.ts';
+import type { OpenFolder } from '../account/open-backups.ts';
+import type { ConfirmOptions } from '../account/options.ts';
+import { type ActionResult, Outcome } from '../account/results.ts';
+import type { Runner } from '../account/runner.ts';
+import { inBackground } from '../history/concurrency.ts';
+import { explainFileError } from '../history/files/file-system.ts';
+import { once } from '../vault/call-queue.ts';
+import { markTurnedOff, needsMarker } from './actions/maintenance.ts';
+import { readOldNote } from './actions/old-restore-note.ts';
+import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
+import { Call, type Setup } from './call.ts';
+import { claimFolder } from './local/owner.ts';
+import { settle } from './local/settle.ts';
+import type { BackupsCallOptions } from './options.ts';
+import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuseForeign } from './state/problems.ts';
+import { isForeign } from './state/record.ts';
+import type { BackupsProgress } from './state/types.ts';
+import { BackupsPublisher } from './state-publisher.ts';
+
+type Work<T> = (call: Call) => Promise<T>;
+
+/** Rounds a progress to what a screen shows, so that subscribers are not called for each chunk. */
+const stepOf = ({ phase, bytes, totalBytes }: BackupsProgress): string =>
+  `${phase} ${Math.floor((100 * bytes) / totalBytes)}`;
+
+export class CallRunner implements OpenFolder {
+  readonly path: string;
+  readonly account: Runner;
+  readonly publisher: BackupsPublisher;
+  readonly #setup: Setup;
+  /** The id of the key whose marker this object has written. */
+  #markedKey: string | undefined;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    this.path = setup.layout.folder;
+    this.account = BackupAccount.runnerOf(setup.options.account);
+    this.publisher = new BackupsPublisher(setup, this.account.clock);
+    this.account.publisher.watchers.set(this, () => void inBackground(this.#followAccount()));
+    this.account.backups.all.add(this);
+  }
+
+  /** Stops following the account. */
+  release(): void {
+    this.account.publisher.watchers.delete(this);
+    this.account.backups.all.delete(this);
+  }
+
+  /** Reads the record, and waits for no call. */
+  async load(): Promise<Call> {
+    const call = new Call(this.#setup, {});
+    await call.update(() => ({})).catch(explainFileError);
+    return call;
+  }
+
+  /**
+   * Runs the work after all earlier calls. A sign-out aborts it, because the app then deletes the data and
+   * changes the login.
+   * @param ifForeign runs instead if the folder is another account's
+   */
+  async run<T>(
+    { signal: given, onProgress }: BackupsCallOptions,
+    work: Work<T>,
+    ifForeign: Work<T> = refuseForeign,
+  ): Promise<T> {
+    const { store, platform, options, owner } = this.#setup;
+    const { watchers } = this.account.publisher;
+    await this.account.load();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const abortIfEnded = (): void => {
+      if (given?.aborted || options.account.state.screen === 'signed-out') controller.abort();
+    };
+    const report = (progress: BackupsProgress): void => {
+      if (store.progress === undefined || stepOf(store.progress) !== stepOf(progress))
+        store.progress = progress;
+      onProgress?.(progress);
+    };
+    const call = new Call(this.#setup, { signal, onProgress: report });
+    const turn = async (): Promise<T> => {
+      await claimFolder(call);
+      if (isForeign(call.record, owner)) return ifForeign(call);
+      await settle(call);
+      await this.#readOldNote(call);
+      return work(call).finally(() => this.publisher.oldRestore && this.#readOldNote(call));
+    };
+    const lockedTurn = (): Promise<T> =>
+      (platform.withLock?.(turn, signal) ?? turn()).finally(() => {
+        store.progress = undefined;
+      });
+    abortIfEnded();
+    watchers.set(controller, abortIfEnded);
+    store.calls.add(controller);
+    given?.addEventListener('abort', abortIfEnded);
+    try {
+      return await store.exclusively(lockedTurn, signal).catch(explainFileError);
+    } finally {
+      watchers.delete(controller);
+      store.calls.delete(controller);
+      given?.removeEventListener('abort', abortIfEnded);
+    }
+  }
+
+  async beforeSignOut({ accept, signal }: ConfirmOptions): Promise<ActionResult | undefined> {
+    if (accept?.includes('unsaved-data')) return undefined;
+    // Merge identical calls, so that a double tap does not abort its own backup.
+    const name = JSON.stringify(['sign out', this.path, this.#setup.owner, accept]);
+    return once(name, () => this.#saveForSignOut({ accept, signal }), signal);
+  }
+
+  #saveForSignOut({ accept, signal }: ConfirmOptions): Promise<ActionResult | undefined> {
+    // Do not wait for a long restore or check. Each of them can be resumed.
+    for (const running of this.#setup.store.calls) running.abort();
+    const ifForeign = (): never => askToLoseUnsaved(OTHER_ACCOUNT, accept);
+    return this.run({ signal }, (call) => saveBeforeSignOut(call, accept), ifForeign)
+      .catch((error) => {
+        if (signal?.aborted) fail('aborted', 'the call was aborted', {}, signal.reason);
+        // Another call has signed out, and so has ended this backup.
+        if (this.#setup.options.account.state.screen === 'signed-out') return HAS_SIGNED_OUT;
+        if (error instanceof Outcome) throw error;
+        return askToLoseUnsaved(backupProblemOf(error).message, accept);
+      })
+      .catch(actionResultOf);
+  }
+
+  /** Writes the marker at once. If that fails, the next backup does it. */
+  async afterTurnOff(): Promise<void> {
+    await this.load()
+      .then(markTurnedOff)
+      .catch(() => undefined);
+  }
+
+  async #readOldNote(call: Call): Promise<void> {
+    const note = await readOldNote(call);
+    this.publisher.oldRestore = note && (note.hasDatabase ? 'files' : 'database');
+  }
+
+  /**
+   * Writes the marker of a new key at once. If that fails, the next backup does it. This writes nothing on the
+   * device, because the app cannot wait for it, and may be deleting the folder.
+   */
+  async #followAccount(): Promise<void> {
+    const { screen, canBackUp, isBusy } = this.#setup.options.account.state;
+    if (screen === 'signed-out') return this.#setup.store.forget();
+    const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;
+    if (key === undefined) return;
+    const call = await this.load();
+    const remote = await call.remoteOf(key, false);
+    if (this.#markedKey === remote.keyId || !(await needsMarker(call, remote))) return;
+    await remote.markKey();
+    this.#markedKey = remote.keyId;
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * Provides `Call`, the context of one call of `Backups`: the device's files and record, the account, and the
+ * history under each key.
+ */
+import { fail } from '#protocol/base';
+import { BackupAccount } from '../account/backup-account.ts';
+import { isCandidate, isSameKey, underReport } from '../account/device/key-list.ts';
+import type { FileSystem } from '../history/files/file-system.ts';
+import type { Primitives } from '../history/primitives.ts';
+import { RETRY_DELAYS_MS } from '../history/retry.ts';
+import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
+import type { CallOptions } from '../vault/results.ts';
+import { Database } from './local/database.ts';
+import type { Layout } from './local/layout.ts';
+import type { RecordStore } from './local/record-store.ts';
+import type { BackupsCallOptions, BackupsOptions } from './options.ts';
+import { type Phase, Progress } from './progress.ts';
+import { withRefusals } from './remote/refusals.ts';
+import { Remote } from './remote/remote.ts';
+import { hasCode } from './state/problems.ts';
+import { type BackupRecord, type Change, EMPTY_RECORD, isForeign, matcherOf } from './state/record.ts';
+
+/** The functions and defaults that a platform adds to the app's options. */
+export interface BackupsPlatform {
+  /** Makes a path absolute, with `/` between its parts and none at its end. */
+  locate(path: string, base?: string): string;
+  files(signal?: AbortSignal): FileSystem;
+  /** True if the SDK may be unable to create files beside the database, as with Expo on Android. */
+  readonly isConfined?: boolean | undefined;
+  readonly primitives: Primitives;
+  /** Where this device keeps its name, and the cache of one account's history. */
+  stateOf(accountId: string): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>>;
+  /** Runs the work while no other process uses the folder. */
+  withLock?<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
+}
+
+/** The state that all calls of one `Backups` object share. */
+export interface Setup {
+  readonly options: BackupsOptions;
+  readonly platform: BackupsPlatform;
+  readonly layout: Layout;
+  readonly store: RecordStore;
+  /** A hash that identifies the account in the folder's record. */
+  readonly owner: string;
+}
+
+export class Call implements Setup {
+  readonly options: BackupsOptions;
+  readonly platform: BackupsPlatform;
+  readonly layout: Layout;
+  readonly store: RecordStore;
+  readonly account: BackupAccount;
+  readonly owner: string;
+  /** The call's abort signal. */
+  readonly control: CallOptions;
+  readonly progress: Progress;
+  readonly files: FileSystem;
+  readonly database: Database | undefined;
+  readonly clock: () => number;
+  #deleted = { names: EMPTY_RECORD.deleted, matches: matcherOf([]) };
+
+  constructor(
+    { options, platform, layout, store, owner }: Setup,
+    { signal, onProgress }: BackupsCallOptions,
+  ) {
+    const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
+    this.options = options;
+    this.platform = platform;
+    this.layout = layout;
+    this.store = store;
+    this.account = account;
+    this.owner = owner;
+    this.control = { signal };
+    this.progress = new Progress((progress) => onProgress?.(progress));
+    this.files = platform.files(signal);
+    this.database = database && new Database(database, layout, { files: this.files, signal, pausesMs });
+    this.clock = BackupAccount.runnerOf(account).clock;
+  }
+
+  get record(): BackupRecord {
+    return this.store.record;
+  }
+
+  /** Returns the options for a call of a history that reports its progress as part of this phase. */
+  during(phase: Phase): HistoryCallOptions {
+    return { ...this.control, onProgress: (step) => this.progress.report(phase, step) };
+  }
+
+  /**
+   * Saves a change to the record, even after an abort.
+   * @param isOptional as for `RecordStore.update`
+   */
+  async update(change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
+    await this.#writableStore.update(this.platform.files(), change, isOptional);
+  }
+
+  /** Saves that the app has deleted these files, unless the folder is another account's. */
+  async noteDeleted(names: readonly string[]): Promise<void> {
+    await this.#writableStore.noteDeleted(
+      this.platform.files(),
+      names,
+      (record) => !isForeign(record, this.owner),
+    );
+  }
+
+  /** Returns the record store, and throws after a sign-out, because the app may be deleting the folder. */
+  get #writableStore(): RecordStore {
+    return this.account.state.screen === 'signed-out'
+      ? fail('aborted', 'the person has signed out')
+      : this.store;
+  }
+
+  /** Tells whether the app has deleted this file on purpose, even during this call. */
+  isDeleted(name: string): boolean {
+    const names = this.record.deleted;
+    if (this.#deleted.names !== names) this.#deleted = { names, matches: matcherOf(names) };
+    return this.#deleted.matches(name);
+  }
+
+  /** Refreshes the account if that is due. @returns the current key first, if `hasCurrent` */
+  async keysForRestore(): Promise<{ readonly keys: readonly string[]; readonly hasCurrent: boolean }> {
+    await this.account.refreshIfDue(this.control).catch(unlessLoginFailed);
+    return { keys: await this.account.keysForRestore(), hasCurrent: this.account.state.screen === 'on' };
+  }
+
+  /**
+   * Opens the history of the current key.
+   * @param refreshes when to ask the fleet first. If it is unreachable, the device's last known state is used.
+   * @throws `not-found` unless backups may be made
+   */
+  async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<Remote> {
+    const runner = BackupAccount.runnerOf(this.account);
+    await runner.refresh(this.control.signal, refreshes).catch(unlessLoginFailed);
+    const prepared = await this.account
+      .prepareBackup({ ...this.control, skipRefresh: true })
+      .catch(unlessLoginFailed);
+    const key = prepared ? prepared.key : await runner.keyForBackups();
+    return this.remoteOf(
+      key ?? fail('not-found', `the account gives no key on the screen ${this.account.state.screen}`),
+    );
+  }
+
+  /**
+   * Opens the history under a key.
+   * @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used
+   */
+  async remoteOf(key: string, isCurrent = true): Promise<Remote> {
+    const { remote, device, retryDelaysMs } = this.options;
+    const storage = withRefusals(remote, () => this.#refuseFormerKey(key));
+    const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
+    const options: HistoryOptions = {
+      ...{ storage, key, device, primitives: this.platform.primitives, clock: this.clock },
+      ...(retryDelaysMs && { retryDelaysMs }),
+      ...(isCurrent && reading && this.platform.stateOf(reading.account)),
+    };
+    return new Remote(options, isCurrent ? this.account : undefined, this.control);
+  }
+
+  /** Stops a running backup once this device knows that its key is replaced, deleted or reported lost. */
+  async #refuseFormerKey(key: string): Promise<void> {
+    const device = await BackupAccount.runnerOf(this.account)
+      .peek()
+      .catch(() => undefined);
+    const stored = underReport(device?.keys ?? [], device?.notes.report).find((other) =>
+      isSameKey(other, { key }),
+    );
+    if (stored && (stored.isExposed || !isCandidate(stored)))
+      fail('superseded', 'the key has been given up since this backup began');
+  }
+}
+
+/**
+ * Ignores a failure of the app's login, which must not stop a backup any more than a fleet outage does. Pass
+ * it to `catch`.
+ */
+function unlessLoginFailed(error: unknown): undefined {
+  if (hasCode(error, 'aborted', 'configuration', 'alarm')) throw error;
+}

@@ -1,0 +1,327 @@
+/** Adds a mark (a lineage marker) to the app's database and copies its file, using the app's connections. */
+import { fail } from '#protocol/base';
+import { inBackground } from '../../history/concurrency.ts';
+import { waitForNextTick } from '../../history/files/file-item.ts';
+import type { FileSystem } from '../../history/files/file-system.ts';
+import { withRetries } from '../../history/retry.ts';
+import { throwIfAborted } from '../../vault/transport/abort.ts';
+import { allEnded } from '../../vault/transport/all-settled.ts';
+import type { AppDatabase, Query } from '../options.ts';
+import { unlessUnavailable } from '../state/problems.ts';
+import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
+import { Connection, runSteps, type Steps } from './connection.ts';
+import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
+import type { Layout } from './layout.ts';
+import { lend } from './lend.ts';
+import { addMark, claim, describe, type Marks } from './marks.ts';
+
+/**
+ * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
+ * checkpoint and the lock.
+ */
+const CHECKPOINTS_PER_LOAN = 10;
+
+/** A smaller database is checked and copied while the app waits, which takes less time than starting a thread. */
+const LARGE_BYTES = 8 << 20;
+const PIECE_BYTES = 1 << 20;
+
+export interface MarkedData extends Marks, Integrity {
+  /** True if the database is encrypted with SQLCipher. Other encryption shows only in the file's header. */
+  readonly hasCipher: boolean;
+}
+
+/** A copy of the database. Its stamps (file size and times) show whether the app wrote to it between backups. */
+export interface CopiedData extends Omit<MarkedData, keyof Integrity> {
+  /** The result of the check, which may still be running. */
+  readonly integrity: Promise<Integrity>;
+  readonly stampBeforeMark: string;
+  readonly stamp: string;
+  /** Set if the copy has only the chunks that changed. */
+  readonly changes?: ChangedChunks;
+}
+
+type Copy = Marks & Pick<CopiedData, 'stamp'>;
+type BeforeMark = Pick<CopiedData, 'hasCipher' | 'stampBeforeMark'>;
+
+/** The connections of `withReader`. */
+interface Reader {
+  readonly quick: Connection;
+  readonly slow: Connection;
+}
+
+/** Begins a read transaction. If the write-ahead log is empty now, no checkpoint changes the file until it ends. */
+function* beginReading(reader: Connection): Steps<void> {
+  yield* reader.rows('BEGIN');
+  yield* reader.rows('SELECT count(*) FROM main.sqlite_master');
+}
+
+/** Returns a string that changes if any connection writes. It does not depend on the times of files. */
+function* writesSeenBy(connection: Connection): Steps<string> {
+  const counters = ['SELECT total_changes()', 'PRAGMA main.data_version', 'PRAGMA main.schema_version'];
+  const counts: number[] = [];
+  for (const sql of counters) counts.push(yield* connection.number(sql));
+  return counts.join();
+}
+
+interface Surroundings {
+  readonly files: FileSystem;
+  readonly signal: AbortSignal | undefined;
+  readonly pausesMs: readonly number[];
+}
+
+export class Database {
+  readonly #app: AppDatabase;
+  readonly #files: FileSystem;
+  readonly #layout: Layout;
+  readonly #path: string;
+  readonly #signal: AbortSignal | undefined;
+  readonly #pausesMs: readonly number[];
+  #checking: Promise<unknown> = Promise.resolve();
+
+  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs }: Surroundings) {
+    this.#app = app;
+    this.#layout = layout;
+    this.#path = layout.main.path;
+    this.#files = files;
+    this.#signal = signal;
+    this.#pausesMs = pausesMs;
+  }
+
+  /**
+   * Checks the database, adds a mark, and copies its file page for page. So the copy needs no key,
+   * collation or function of the app. Await `whenChecked` before you remove it.
+   * @throws `store-damaged` if it is too corrupt for a mark; `store-unavailable` if it stays busy, or a statement fails
+   */
+  async markAndCopy(): Promise<CopiedData> {
+    const { readDatabase, queryCopy } = this.#files;
+    if (!readDatabase || !queryCopy || this.#files.stat(this.#path).bytes < LARGE_BYTES) {
+      const { damage, findings, ...beforeMark } = await this.#whenFree((lent) => this.#checkAndMark(lent));
+      return {
+        ...beforeMark,
+        ...(await this.#copyUnderLock()),
+        integrity: Promise.resolve({ damage, findings }),
+      };
+    }
+    if (await this.#hasReader())
+      return this.#markAndCopyChanges(
+        new ChangedChunks(this.#files, readDatabase, this.#layout, this.#signal),
+      );
+    const beforeMark = await this.#whenFree((connection) => this.#mark(connection));
+    const copied = (await this.#copyUnlessWritten(readDatabase)) ?? (await this.#copyUnderLock());
+    const integrity = inBackground(
+      this.#checkCopy(new Connection((sql) => queryCopy(this.#layout.copy, sql))),
+    );
+    this.#checking = integrity;
+    return { ...beforeMark, ...copied, integrity };
+  }
+
+  /** Waits until no check uses the copy or the app's connection. */
+  async whenChecked(): Promise<void> {
+    await allEnded([this.#checking]);
+  }
+
+  /**
+   * Checks the database, and adds a mark.
+   * @throws as `markAndCopy`
+   */
+  async mark(): Promise<MarkedData> {
+    const checked = await this.#whenFree((connection) => this.#checkAndMark(connection));
+    return { ...checked, ...(await this.#whenFree(describe)) };
+  }
+
+  /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
+  claim(owner: string, takesOver: boolean): Promise<boolean> {
+    return this.#whenFree((connection) => claim(connection, owner, takesOver));
+  }
+
+  /** Tells whether the app can read its database. */
+  opens(): Promise<boolean> {
+    return this.#whenFree((connection) => connection.rows('SELECT count(*) FROM main.sqlite_master')).then(
+      () => true,
+      (error) => unlessUnavailable(error) ?? false,
+    );
+  }
+
+  /** Returns a string that changes with each write to the database. */
+  stamp(): string {
+    return this.#stampWith(this.#files.find(`${this.#path}-wal`)?.bytes ?? 0);
+  }
+
+  #stampWith(logBytes: number): string {
+    return `${this.#files.stat(this.#path).stamp} ${logBytes}`;
+  }
+
+  /**
+   * Rebuilds the database file, so that nothing of deleted rows remains.
+   * @returns the pages in use afterwards, as a fraction of those before
+   */
+  vacuum(): Promise<number> {
+    this.#files.remove(this.#layout.chunkList);
+    return this.#whenFree(function* (connection) {
+      const before = yield* describe(connection);
+      yield* connection.rows('VACUUM');
+      return (yield* describe(connection)).usedBytes / before.usedBytes;
+    });
+  }
+
+  /** Borrows the connection for the work, and retries while the database is unavailable. */
+  #whenFree<T>(work: (connection: Connection) => Steps<T>): Promise<T> {
+    return withRetries(() => this.#borrow(work), this.#pausesMs, this.#signal);
+  }
+
+  #borrow<T>(work: (connection: Connection) => Steps<T>): Promise<T> {
+    return lend(
+      'withConnection',
+      (use) => this.#app.withConnection(use),
+      (query: Query) => runSteps(work(new Connection(query))),
+    );
+  }
+
+  #borrowReader<T>(work: (reader: Reader) => Promise<T>): Promise<T> {
+    return lend<Reader, T>(
+      'withReader',
+      (use) =>
+        this.#app.withReader?.((query, slowQuery = query) =>
+          use({ quick: new Connection(query), slow: new Connection(slowQuery) }),
+        ),
+      work,
+    );
+  }
+
+  /** Tells whether the database is in WAL mode, and a second connection can read it. */
+  async #hasReader(): Promise<boolean> {
+    if (!this.#app.withReader) return false;
+    const mode = await this.#borrowReader(async ({ quick }) => {
+      await runSteps(this.#requireOwnFile(quick));
+      return runSteps(quick.column('PRAGMA main.journal_mode'));
+    }).catch(unlessUnavailable);
+    return String(mode) === 'wal';
+  }
+
+  async #markAndCopyChanges(changes: ChangedChunks): Promise<CopiedData> {
+    const beforeMark = await this.#whenFree((connection) => this.#mark(connection));
+    const read = () => this.#borrowReader((reader) => this.#copyChanges(reader, changes));
+    const { integrity, ...copied } = await withRetries(read, this.#pausesMs, this.#signal);
+    // Fall back to the app's connection: the reader lacks the app's functions, collations and tokenizers, which the
+    // check may need.
+    const found = integrity ?? (await this.#whenFree(checkIntegrity));
+    return { ...beforeMark, ...copied, integrity: Promise.resolve(found), changes };
+  }
+
+  /** Copies the changed chunks and checks the database, while the app goes on writing to the log. */
+  async #copyChanges(
+    { quick, slow }: Reader,
+    changes: ChangedChunks,
+  ): Promise<Copy & { integrity: Integrity | undefined }> {
+    const copied = await this.#borrow((connection) => this.#withEmptyLog(connection, beginReading(quick)));
+    const checked = inBackground(runSteps(checkWhole(slow)).catch(unlessUnavailable));
+    try {
+      await changes.copy();
+    } finally {
+      await allEnded([checked]);
+    }
+    // The reader's lock does not stop an app that replaces the file, or opens it with another copy of SQLite.
+    if (copied.stamp !== this.#stampWith(0))
+      fail('store-unavailable', `${this.#path} has changed during a read transaction`);
+    return { ...copied, integrity: await checked };
+  }
+
+  *#requireOwnFile(connection: Connection): Steps<void> {
+    const [opened = ''] = yield* connection.column('PRAGMA database_list', 2);
+    if (opened === this.#path) return;
+    // Compare the files and not their paths, because links and mounts give one file several paths.
+    if (!this.#files.find(opened) || this.#files.stat(opened).stamp !== this.#files.stat(this.#path).stamp)
+      fail(
+        'configuration',
+        `the lent connection has opened ${JSON.stringify(opened)}, and not ${this.#path}`,
+      );
+  }
+
+  *#checkAndMark(connection: Connection): Steps<Integrity & BeforeMark> {
+    const integrity = yield* checkIntegrity(connection);
+    return { ...integrity, ...(yield* this.#mark(connection)) };
+  }
+
+  *#mark(connection: Connection): Steps<BeforeMark> {
+    yield* this.#requireOwnFile(connection);
+    const hasCipher = (yield* connection.rows('PRAGMA cipher_provider')).length > 0;
+    const stampBeforeMark = this.stamp();
+    yield* connection.transaction(addMark(connection));
+    return { hasCipher, stampBeforeMark };
+  }
+
+  /**
+   * Checks the copy, because the app's later repairs to the database do not affect it. Falls back to the app's
+   * connection only if this gives no result, because the platform's SQLite lacks the app's key, functions and
+   * extensions.
+   */
+  async #checkCopy(copy: Connection): Promise<Integrity> {
+    const found = await runSteps(checkWhole(copy)).catch(unlessUnavailable);
+    return found ?? this.#whenFree(checkIntegrity);
+  }
+
+  /**
+   * Copies the file while the app keeps running. Without a read transaction, nothing keeps the file from changing.
+   * @returns undefined if the app has written meanwhile
+   */
+  async #copyUnlessWritten(read: ReadDatabase): Promise<Copy | undefined> {
+    const before = await this.#whenFree((connection) =>
+      this.#withEmptyLog(connection, writesSeenBy(connection)),
+    );
+    await waitForNextTick(this.#files.stat(this.#path).changedMs);
+    await this.#files.removeLarge(this.#layout.copy);
+    await this.#files.write(this.#layout.copy, 0, this.#piecesWhile(before.stamp, read));
+    const { result: writes, ...copied } = before;
+    const isUnchanged = writes === (await this.#whenFree(writesSeenBy)) && this.stamp() === copied.stamp;
+    if (isUnchanged && this.#files.stat(this.#layout.copy).bytes === this.#files.stat(this.#path).bytes)
+      return copied;
+    await this.#files.removeLarge(this.#layout.copy);
+    return undefined;
+  }
+
+  async *#piecesWhile(stamp: string, read: ReadDatabase): AsyncGenerator<Uint8Array> {
+    const { bytes } = this.#files.stat(this.#path);
+    for (let offset = 0; offset < bytes && this.stamp() === stamp; offset += PIECE_BYTES) {
+      throwIfAborted(this.#signal);
+      yield read(this.#path, offset, new Uint8Array(PIECE_BYTES));
+    }
+  }
+
+  #copyUnderLock(): Promise<Copy> {
+    return this.#whenFree((connection) => this.#withEmptyLog(connection, this.#copyFile()));
+  }
+
+  *#copyFile(): Steps<void> {
+    this.#files.remove(this.#layout.copy);
+    yield this.#files.copy(this.#path, this.#layout.copy);
+  }
+
+  /**
+   * Runs the work while the write lock is held and the write-ahead log is empty, so that the file has the whole
+   * database.
+   */
+  *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<Copy & { result: T }> {
+    for (let tries = 0; tries < CHECKPOINTS_PER_LOAN; tries += 1) {
+      const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;
+      if (isBlocked) break;
+      const copied = yield* connection.transaction(this.#locked(connection, work));
+      if (copied !== undefined) return copied;
+    }
+    return fail('store-unavailable', 'a transaction on another connection keeps the write-ahead log in use');
+  }
+
+  /** @returns undefined if the write-ahead log is not empty, and the work has not begun */
+  *#locked<T>(connection: Connection, work: Steps<T>): Steps<(Copy & { result: T }) | undefined> {
+    if (this.#files.find(`${this.#path}-wal`)?.bytes) return undefined;
+    const stamp = this.stamp();
+    const changes = yield* connection.number('SELECT total_changes()');
+    const data = yield* describe(connection);
+    const result = yield* work;
+    if (changes !== (yield* connection.number('SELECT total_changes()')) || stamp !== this.stamp())
+      fail(
+        'store-unavailable',
+        'the app has written to the connection while it was lent: lock it in "withConnection"',
+      );
+    return { ...data, stamp, result };
+  }
+}

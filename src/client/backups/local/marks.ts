@@ -1,0 +1,69 @@
+/** Reads and adds the SDK's rows in the app's database: the lineage markers, and the owner. */
+import { MARK_LENGTH } from '../../history/format/record.ts';
+import type { Connection, Steps } from './connection.ts';
+
+const OWN_TABLE = 'holdfast_marks';
+/**
+ * The table in which the sample apps of release 0.7 kept their marks. Devices with that release read only this
+ * table.
+ */
+const OLD_TABLE = 'marks';
+const OWNER_TABLE = 'holdfast_owner';
+
+export interface Marks {
+  /** The data's marks, oldest first. */
+  readonly marks: readonly string[];
+  /** The size of the pages in use. */
+  readonly usedBytes: number;
+}
+
+const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text.length <= MARK_LENGTH.max;
+
+/** Reads the marks in a table. It returns none if the app has a table of its own with this name. */
+function* marksIn(connection: Connection, table: string): Steps<string[]> {
+  if (String(yield* connection.column(`PRAGMA main.table_info(${table})`, 1)) !== 'id,mark') return [];
+  const marks = yield* connection.column(`SELECT mark FROM main.${table} ORDER BY id`);
+  return marks.every(isMark) ? marks : [];
+}
+
+export function* addMark(connection: Connection): Steps<void> {
+  const table = (yield* marksIn(connection, OLD_TABLE)).length > 0 ? OLD_TABLE : OWN_TABLE;
+  yield* connection.rows(
+    `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
+  );
+  yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
+}
+
+function* ownerIn(connection: Connection): Steps<string | undefined> {
+  const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
+  return hasTable ? (yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`))[0] : undefined;
+}
+
+/**
+ * Records the database's owner, unless another owner is already recorded.
+ * @param owner in hex
+ * @param takesOver whether to replace another owner
+ * @returns whether it names this owner afterwards
+ */
+export function* claim(connection: Connection, owner: string, takesOver: boolean): Steps<boolean> {
+  const found = yield* ownerIn(connection);
+  if (found === owner) return true;
+  if (found !== undefined && !takesOver) return false;
+  yield* connection.transaction(writeOwner(connection, owner));
+  return true;
+}
+
+function* writeOwner(connection: Connection, owner: string): Steps<void> {
+  yield* connection.rows(
+    `CREATE TABLE IF NOT EXISTS main.${OWNER_TABLE} (id INTEGER PRIMARY KEY, owner TEXT NOT NULL)`,
+  );
+  yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
+}
+
+export function* describe(connection: Connection): Steps<Marks> {
+  const marks = [...(yield* marksIn(connection, OWN_TABLE)), ...(yield* marksIn(connection, OLD_TABLE))];
+  const pages = yield* connection.number('PRAGMA main.page_count');
+  const freePages = yield* connection.number('PRAGMA main.freelist_count');
+  const pageBytes = yield* connection.number('PRAGMA main.page_size');
+  return { marks: [...new Set(marks)], usedBytes: (pages - freePages) * pageBytes };
+}

@@ -1,0 +1,131 @@
+/** Compares the device's data with snapshots, to detect a data loss that no backup has reported. */
+
+import { lineageOf } from '../../history/entry.ts';
+import type { SizedItem } from '../../history/format/record.ts';
+import { renamedSince } from '../../history/lineage/contents.ts';
+import { measureLoss } from '../../history/lineage/gone.ts';
+import { Collector } from '../../history/prune/collector.ts';
+import { unlessDamaged } from '../../history/session.ts';
+import type { Snapshot } from '../../history/snapshot.ts';
+import type { ReportedLoss } from '../../history/writer/policy.ts';
+import type { CallOptions } from '../../vault/results.ts';
+import type { Call } from '../call.ts';
+import { sizeOfFile, sizesOfFiles, stampsOfFiles } from '../local/app-data.ts';
+import { SQLITE_HEADER } from '../local/database-key.ts';
+import { hasCode } from '../state/problems.ts';
+import { awaitedNames } from '../state/record.ts';
+import type { Remote } from './remote.ts';
+import { findSource, openSource } from './sources.ts';
+
+const HEADER = { pageSizeAt: 16, freePagesAt: 36 };
+
+/**
+ * Returns the size of the pages in use, from the header of a stored database. An encrypted one counts with
+ * its full size.
+ */
+export async function databaseIn(
+  remote: Remote,
+  id: string,
+  name: string,
+  control: CallOptions,
+): Promise<SizedItem | undefined> {
+  const snapshot = await remote.history.open({ id, partial: true, ...control });
+  const item = snapshot.items.find((candidate) => candidate.name === name);
+  if (item === undefined) return undefined;
+  for await (const start of snapshot.stream(name, control)) {
+    if (String.fromCharCode(...start.subarray(0, SQLITE_HEADER.length)) !== SQLITE_HEADER) break;
+    const header = new DataView(start.buffer, start.byteOffset, start.length);
+    // SQLite stores a page size of 65,536 as 1, because it does not fit into the field.
+    const pageBytes =
+      header.getUint16(HEADER.pageSizeAt) === 1 ? 65_536 : header.getUint16(HEADER.pageSizeAt);
+    return { name, bytes: item.bytes - pageBytes * header.getUint32(HEADER.freePagesAt) };
+  }
+  return { name, bytes: item.bytes };
+}
+
+/** Treats an unreadable file as matching no bytes. An abort is rethrown, or it would raise a false alert. */
+function unlessAborted(error: unknown): number {
+  if (hasCode(error, 'aborted')) throw error;
+  return 0;
+}
+
+/** Returns the names of those of a snapshot's missing files that the device now has under another name. */
+async function renamedOnDevice(
+  call: Call,
+  snapshot: Snapshot,
+  missing: readonly SizedItem[],
+): Promise<string[]> {
+  const known = new Set(snapshot.items.map(({ name }) => name));
+  const added = [...(await stampsOfFiles(call)).keys()].filter((name) => !known.has(name));
+  const bySize = new Map<number, Set<string>>();
+  for (const { name, bytes } of sizesOfFiles(call, added))
+    bySize.set(bytes, (bySize.get(bytes) ?? new Set<string>()).add(name));
+  const renamed: string[] = [];
+  for (const { name, bytes } of missing)
+    for (const other of bySize.get(bytes) ?? []) {
+      const content = call.files.read(call.layout.pathOf(other));
+      if ((await snapshot.compare(name, content, call.control).catch(unlessAborted)) < bytes) continue;
+      renamed.push(name);
+      bySize.get(bytes)?.delete(other);
+      break;
+    }
+  return renamed;
+}
+
+/**
+ * Compares the device's data with its snapshot from before a reset, which a backup under the new key cannot read.
+ * @param usedBytes the size of the database's pages in use
+ * @returns undefined if nothing is lost, or that snapshot is gone
+ */
+export async function lossSinceReset(
+  call: Call,
+  id: string,
+  usedBytes: number,
+): Promise<ReportedLoss | undefined> {
+  const { layout, control } = call;
+  const source = await findSource(call, id);
+  const snapshot = source && (await openSource(call, source));
+  if (source === undefined || snapshot === undefined) return undefined;
+  const { name: mainName, path } = layout.main;
+  const database =
+    call.database &&
+    (lineageOf(source.entry)?.database ??
+      (await databaseIn(source.remote, id, mainName, control).catch(unlessDamaged)));
+  const before = new Map(snapshot.items.map((item) => [item.name, item]));
+  const now = new Map(sizesOfFiles(call, [...before.keys()]).map((item) => [item.name, item]));
+  now.set(mainName, { name: mainName, bytes: call.files.stat(path).bytes });
+  const awaited = new Set(awaitedNames(call.record));
+  const isExplained = (name: string): boolean =>
+    awaited.has(name) || call.isDeleted(name) || layout.isExcluded(name);
+  const missing = snapshot.items.filter(
+    ({ name }) => !isExplained(name) && sizeOfFile(call, name) === undefined,
+  );
+  const renamed = new Set(await renamedOnDevice(call, snapshot, missing));
+  const { files, needsRollback } = measureLoss(
+    { items: before, database },
+    { items: now, database: { name: mainName, bytes: usedBytes } },
+    (name) => isExplained(name) || renamed.has(name),
+  );
+  if (files.length === 0 && !needsRollback) return undefined;
+  return { snapshot: id, timeMs: source.info.timeMs, held: [id], files, needsRollback };
+}
+
+/** Describes the data loss for which a snapshot is protected, for a device that did not see the loss happen. */
+export async function lossSince(remote: Remote, held: string, latest: string): Promise<ReportedLoss> {
+  const catalogue = await remote.catalogue();
+  const collector = new Collector(await remote.session(), catalogue);
+  const entryOf = (id: string) => catalogue.entries.find((entry) => entry.id === id);
+  const recordOf = (id: string) => entryOf(id)?.record?.content;
+  const [before, next] = await Promise.all(
+    [held, latest].map(entryOf).map((entry) => entry && collector.manifestOf(entry, true)),
+  );
+  const renamed = before && next && renamedSince(before, next);
+  const sizesIn = (manifest: typeof before) => ({ items: manifest?.items ?? new Map(), database: undefined });
+  const { files } = measureLoss(sizesIn(before), sizesIn(next), (name) => renamed?.has(name) === true);
+  // Read `needsRollback` from the snapshot's record. Sizes cannot show it: an emptied database may have grown
+  // again.
+  const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
+  const damageIn = (id: string): number => recordOf(id)?.lineage?.damage ?? 0;
+  const isCorruption = needsRollback && damageIn(latest) > damageIn(held);
+  return { snapshot: held, timeMs: recordOf(held)?.timeMs, held: [held], files, needsRollback, isCorruption };
+}

@@ -1,0 +1,70 @@
+/** Works out what occupies the space in a storage. */
+import { fail } from '#protocol/base';
+import type { Catalogue } from '../../history/catalogue.ts';
+import { lineageOf } from '../../history/entry.ts';
+import type { Call } from '../call.ts';
+import { deviceOf } from '../state/messages.ts';
+import type { BackupRecord } from '../state/record.ts';
+import type { BackupsUsage, SpaceHolder } from '../state/types.ts';
+import { exclusiveTo, knownBackupOf, lastBackupsIn } from './devices.ts';
+import { Space } from './space.ts';
+
+/** Lists the space used by each device, by this device's open alerts, by replaced data, and by other keys. */
+export async function holdersIn(
+  catalogue: Catalogue,
+  space: Space,
+  record: BackupRecord,
+  otherKeyBytes: number,
+): Promise<SpaceHolder[]> {
+  const { losses } = record;
+  const holders: SpaceHolder[] = [];
+  for (const entry of lastBackupsIn(catalogue)) {
+    const snapshotId = entry.id;
+    if (losses.some(({ held }) => held.includes(snapshotId))) continue;
+    const own = exclusiveTo(catalogue, snapshotId, record);
+    const [bytes, ownBytes] = [await space.bytesOf(own), await space.bytesFreedBy(own)];
+    holders.push({
+      kind: 'device',
+      label: deviceOf(knownBackupOf(catalogue, entry)),
+      snapshotId,
+      bytes,
+      ownBytes,
+    });
+  }
+  const lost = (isData: boolean): string[] =>
+    losses.flatMap(({ needsRollback, held }) => (needsRollback === isData ? held : []));
+  const replaced = catalogue.entries.filter((entry) => lineageOf(entry)?.replaced).map(({ id }) => id);
+  const groups = [
+    ['vanished-data', 'Vanished data', lost(true)],
+    ['vanished-files', 'Vanished files', lost(false)],
+    ['replaced-data', 'Data that a restore replaced', replaced],
+  ] as const;
+  const backups = lastBackupsIn(catalogue).map(({ id }) => id);
+  for (const [kind, label, ids] of groups.filter(([, , ids]) => ids.length > 0)) {
+    // Count only the bytes that are in no device's last backup. Older snapshots have them too, but expire
+    // automatically.
+    const kept = backups.filter((id) => !ids.includes(id));
+    const ownBytes = (await space.bytesOf([...kept, ...ids])) - (await space.bytesOf(kept));
+    holders.push({ kind, label, bytes: await space.bytesOf(ids), ownBytes });
+  }
+  if (otherKeyBytes > 0)
+    holders.push({
+      kind: 'other-key',
+      label: 'Backups of another key',
+      bytes: otherKeyBytes,
+      ownBytes: otherKeyBytes,
+    });
+  return holders;
+}
+
+export async function usageOf(call: Call, record: BackupRecord): Promise<BackupsUsage> {
+  const {
+    keys: [key],
+    hasCurrent,
+  } = await call.keysForRestore();
+  const remote = await call.remoteOf(key ?? fail('not-found', 'this device has no key'), hasCurrent);
+  const catalogue = await remote.catalogue();
+  const space = new Space(await remote.session(), catalogue);
+  const holders = await holdersIn(catalogue, space, record, (await remote.otherKeys()).bytes);
+  return { bytes: await remote.usedBytes(), holders };
+}

@@ -1,0 +1,145 @@
+/** Finds snapshots to restore from, under every key that the device has. */
+
+import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
+import { type Entry, lineageOf } from '../../history/entry.ts';
+import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
+import { refuseUnknownKey } from '../../history/key-check.ts';
+import type { Snapshot } from '../../history/snapshot.ts';
+import type { SnapshotInfo } from '../../history/types.ts';
+import { secretOf } from '../../vault/account.ts';
+import type { Call } from '../call.ts';
+import { hasCode, refuse } from '../state/problems.ts';
+import type { Remote } from './remote.ts';
+
+/** One history in the storage. A reset of the account starts a new history. */
+interface Found {
+  readonly remote: Remote;
+  readonly catalogue: Catalogue;
+  readonly isCurrent: boolean;
+}
+
+export interface Source {
+  readonly remote: Remote;
+  readonly entry: Entry;
+  readonly info: SnapshotInfo;
+}
+
+/**
+ * Finds the histories that the device's keys open.
+ * @returns the current key's history first, even if it is empty
+ */
+async function findHistories(call: Call): Promise<Found[]> {
+  const { keys, hasCurrent } = await call.keysForRestore();
+  const found: Found[] = [];
+  for (const [at, key] of keys.entries()) {
+    const { keyId } = Epoch.of(secretOf(key));
+    const isStored = [...(found[0]?.catalogue.records.keys() ?? [])].some((id) => keyIdOf(id) === keyId);
+    if (at > 0 && (!isStored || found.some(({ catalogue }) => catalogue.keys.epochOf(keyId)))) continue;
+    const isCurrent = hasCurrent && at === 0;
+    const remote = await call.remoteOf(key, isCurrent);
+    found.push({ remote, catalogue: await remote.catalogue(), isCurrent });
+  }
+  return found;
+}
+
+/**
+ * Lists the devices' backups in one history. In a former key's history all snapshots count, because whoever has
+ * that key may have added a descendant to any of them.
+ */
+const backupsIn = ({ catalogue, isCurrent }: Found): readonly Entry[] =>
+  isCurrent
+    ? catalogue.backups
+    : catalogue.entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
+
+/** @param entriesOf chooses the snapshots of a history, by default all */
+function sourcesIn(
+  histories: readonly Found[],
+  entriesOf = ({ catalogue }: Found) => catalogue.entries,
+): Source[] {
+  const backups = new Set(histories.flatMap(backupsIn));
+  const all = histories.flatMap((found) =>
+    entriesOf(found).map((entry) => {
+      const info = describeEntry(found.catalogue, entry);
+      const isDefault = found.isCurrent && info.isDefault === true && backups.size === 1;
+      const flags = entry.record && {
+        isDefault,
+        isRival: !isDefault && (backups.has(entry) || info.isRival === true),
+      };
+      return {
+        remote: found.remote,
+        entry,
+        info: { ...info, ...flags, earlierKey: info.earlierKey || !found.isCurrent },
+      };
+    }),
+  );
+  return all.filter(({ entry }, at) => all.findIndex((other) => other.entry.id === entry.id) === at);
+}
+
+export const listSnapshots = async (call: Call): Promise<Source[]> => sourcesIn(await findHistories(call));
+
+/**
+ * Lists the devices' backups: those of the current key with the newest data first, and then the others.
+ * @throws `superseded` if there may be newer ones under a later key
+ */
+export async function listBackups(call: Call): Promise<Source[]> {
+  const histories = await findHistories(call);
+  const [first] = histories;
+  if (first?.isCurrent && first.catalogue.mayBeReplaced) refuseUnknownKey(first.catalogue);
+  return sourcesIn(histories, backupsIn);
+}
+
+export async function findSource(call: Call, id: string): Promise<Source | undefined> {
+  return (await listSnapshots(call)).find(({ entry }) => entry.id === id);
+}
+
+/**
+ * Opens a snapshot, even if it is partly damaged.
+ * @returns undefined if it is gone, or its list of items is lost
+ */
+export function openSource(call: Call, { remote, entry }: Source): Promise<Snapshot | undefined> {
+  return remote.history.open({ id: entry.id, partial: true, ...call.control }).catch((error) => {
+    if (!hasCode(error, 'missing', 'storage-unfaithful')) throw error;
+    return undefined;
+  });
+}
+
+/**
+ * Lists the snapshots whose files can replace those of a lost snapshot: those of the same device or of this device,
+ * and its ancestors and descendants. An unrelated device, or a thief, may have other content under the same name.
+ */
+function relativesOf(
+  { record: { source, last } }: Call,
+  { entries, ancestry, keys }: Catalogue,
+  id: string,
+): Set<string> {
+  const device = source?.id === id ? source.device : undefined;
+  const heads = ancestry.heads.filter((head) => ancestry.withAncestors([head]).has(id));
+  const line = ancestry.withAncestors([id, ...heads, ...(last ? [last.id] : [])]);
+  const related = entries.filter(
+    (entry) => line.has(entry.id) || (device && lineageOf(entry)?.device === device),
+  );
+  return new Set(related.map((entry) => entry.id).filter((other) => other !== id && keys.isCurrent(other)));
+}
+
+/**
+ * Yields this snapshot. If it is damaged, or has been pruned by the time the caller asks for more, also yields the
+ * snapshots from `relativesOf`.
+ */
+export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snapshot> {
+  const source = await findSource(call, id);
+  const original = source && (await openSource(call, source));
+  if (original) yield original;
+  const histories = await findHistories(call);
+  const sources = sourcesIn(histories);
+  const isIntact = original !== undefined && original.items.length === original.info.items;
+  if (isIntact && sources.some(({ entry }) => entry.id === id && entry.status !== 'missing')) return;
+  // Require the current key: without it, a snapshot that does not open may well be intact.
+  const [current] = histories;
+  if (!current?.isCurrent) refuse('no-key', 'Unlock your backups first.');
+  if (current.catalogue.mayBeReplaced) refuseUnknownKey(current.catalogue);
+  const relatives = relativesOf(call, current.catalogue, id);
+  for (const other of sources.filter(({ entry }) => relatives.has(entry.id) && entry.status === 'ok')) {
+    const snapshot = await openSource(call, other);
+    if (snapshot) yield snapshot;
+  }
+}

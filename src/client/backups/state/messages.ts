@@ -1,0 +1,150 @@
+/** The English texts of alerts about the data, and of their answers. Pure. */
+import { counted, formatDay, formatTime } from '../../account/state/messages.ts';
+import type { SnapshotInfo } from '../../history/types.ts';
+import type { BackupRecord } from './record.ts';
+import type { AnswerId, DataAlertDetails, SpaceHolder } from './types.ts';
+
+type Kind = DataAlertDetails['kind'];
+
+const LABELS: Readonly<Record<AnswerId, string>> = {
+  retry: 'Try again',
+  dismiss: 'Dismiss',
+  restore: 'Restore that backup',
+  'give-up': 'I deleted this',
+  'delete-backups': 'Delete earlier backups',
+  'delete-other-key-backups': 'Delete the backups of my old key',
+  'delete-device-backup': 'Delete that backup',
+  'cancel-restore': 'Cancel the restore',
+  adopt: 'This is my data',
+  verify: 'Check all backups',
+};
+
+const OWN_LABELS: Readonly<Partial<Record<Kind, Partial<typeof LABELS>>>> = {
+  'other-backup': { dismiss: 'Keep both' },
+  'idle-backup': { dismiss: 'Keep it' },
+  'unfinished-restore': { restore: 'Continue' },
+  'replaced-data': { 'give-up': 'Delete it' },
+  'storage-full': { 'delete-device-backup': 'Delete another device’s backup' },
+  'vanished-files': { restore: 'Bring them back', 'give-up': 'I deleted them' },
+  'unrestored-files': { restore: 'Replace this device’s files', 'give-up': 'Go on without them' },
+  'corrupt-database': { restore: 'Go back to before the damage', 'give-up': 'Keep this data' },
+  'no-recent-backup': { retry: 'Back up now' },
+};
+
+export const labelOf = (kind: Kind, answer: AnswerId): string => OWN_LABELS[kind]?.[answer] ?? LABELS[answer];
+
+export const backupOf = (timeMs: number | undefined): string =>
+  timeMs === undefined ? 'an earlier backup' : `the backup of ${formatTime(timeMs)}`;
+
+export const formatBytes = (bytes: number): string =>
+  bytes < 1e9 ? `${Math.ceil(bytes / 1e6)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+
+type Named = Partial<Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, number | undefined>> & {
+  readonly device?: string | undefined;
+};
+
+/**
+ * Returns a device's name without control characters. Anybody with a key may have chosen the name, to inject a fake
+ * line into a question.
+ */
+export function deviceOf({ device = '' }: Named): string {
+  if (/^[0-9a-f]{16}$/.test(device)) return `device ${device.slice(0, 6)}`;
+  const isControl = (code: number): boolean =>
+    code < 0x20 ||
+    (code >= 0x7f && code < 0xa0) ||
+    (code >= 0x2028 && code <= 0x202e) ||
+    (code >= 0x2066 && code <= 0x2069);
+  return (
+    [...device].map((letter) => (isControl(letter.charCodeAt(0)) ? ' ' : letter)).join('') ||
+    'an unnamed device'
+  );
+}
+
+/** Names a backup by its device and date, such as `the backup of Pixel 7 from 3 March at 09:00`. */
+export function nameOf(backup: Named | undefined): string {
+  const { timeMs, changedAtMs = timeMs } = backup ?? {};
+  if (backup === undefined) return 'your backup';
+  if (timeMs === undefined || changedAtMs === undefined) return 'a backup that cannot be read';
+  const changed =
+    formatDay(changedAtMs) === formatDay(timeMs) ? '' : ` (last changed on ${formatDay(changedAtMs)})`;
+  return `the backup of ${deviceOf(backup)} from ${formatTime(timeMs)}${changed}`;
+}
+
+/** Returns a sentence to append if the backup is partial. */
+export const skippedIn = (backup: SnapshotInfo | undefined): string =>
+  backup?.skippedFiles
+    ? ` That backup has skipped ${counted(backup.skippedFiles, 'file or folder', 'files or folders')}.`
+    : '';
+
+/** Lists backups by name, date and size, one on each line. */
+export const listOf = (backups: readonly SnapshotInfo[]): string =>
+  backups
+    .map(({ changedAtMs, bytes = 0, earlierKey, isCorrupt, skippedFiles, ...named }) =>
+      changedAtMs === undefined
+        ? '\n- A backup that cannot be read'
+        : `\n- ${deviceOf(named)}, changed ${formatTime(changedAtMs)}, ${formatBytes(bytes)}${earlierKey ? ', earlier key' : ''}${isCorrupt ? ', partly damaged' : ''}${skippedFiles ? ', partial' : ''}`,
+    )
+    .join('');
+
+const spaceOf = (holders: readonly SpaceHolder[]): string =>
+  holders
+    .map(
+      ({ label, bytes, ownBytes }) =>
+        `\n- ${label}: ${formatBytes(bytes)}, of which ${formatBytes(ownBytes)} are not shared`,
+    )
+    .join('');
+
+/** Counts files, such as `1 whole folder and 3 files`. The name of a folder ends with `/`. */
+export function filesOf(names: readonly string[]): string {
+  const folderCount = names.filter((name) => name.endsWith('/')).length;
+  const files = counted(names.length - folderCount, 'file', 'files');
+  if (folderCount === 0) return files;
+  const folders = counted(folderCount, 'whole folder', 'whole folders');
+  return folderCount === names.length ? folders : `${folders} and ${files}`;
+}
+
+export function describeAlert(
+  alert: DataAlertDetails,
+  { last, problem }: BackupRecord,
+  isOff: boolean,
+): string {
+  switch (alert.kind) {
+    case 'other-backup':
+      return `This device does not have the data in ${nameOf(alert)}. You can restore it, or keep both backups.`;
+    case 'idle-backup':
+      return `The data of ${deviceOf(alert)} has not changed since ${formatDay(alert.changedAtMs ?? 0)}. You can delete its backup to free space.${alert.isRestored ? '' : ' No other device has restored that data, so it may be the only copy.'}`;
+    case 'unfinished-restore':
+      return `Restoring ${nameOf(alert)} is not finished.`;
+    case 'replaced-data':
+      return `The data that a restore replaced on ${formatDay(alert.timeMs)} is not backed up yet, so it stays on this device.`;
+    case 'other-account':
+      return 'The data on this device belongs to another account, so it is not backed up. Sign in with that account, unless the data is yours and only your login has changed.';
+    case 'vanished-data':
+      return `Much of your data has vanished since ${backupOf(alert.timeMs)}. If you did not delete it, restore that backup.`;
+    case 'vanished-files':
+      return `${filesOf(alert.names)} vanished from this device. If that was not you, bring them back. They stay in your backups until you answer.`;
+    case 'unrestored-files':
+      return alert.hasEnded
+        ? `${filesOf(alert.names)} could not be restored. What is left of them stays in your backups until you go on without them.`
+        : `Your restore still lacks ${filesOf(alert.names)}. ${problem?.message ?? 'It goes on with the next backup.'}`;
+    case 'storage-full':
+      return `Your backup storage is full, so backups ${alert.names.length > 0 ? `leave out ${filesOf(alert.names)}` : 'have stopped'}. They need about ${formatBytes(alert.neededBytes)}.${spaceOf(alert.holders)}`;
+    case 'unreadable-files':
+      return `${filesOf(alert.names)} on this device cannot be backed up.${problem?.code === 'too-large' ? ` ${problem.message}` : ''}`;
+    case 'changing-files':
+      return `${filesOf(alert.names)} changed during the last backup, which therefore lacks the newest content. The next backup tries again.`;
+    case 'damaged-backups':
+      return `${counted(alert.snapshotIds.length, 'backup is', 'backups are')} damaged or missing. New backups replace what this device still has.`;
+    case 'corrupt-database':
+      if (problem?.code === 'store-damaged')
+        return 'The data on this device is damaged, so backups have stopped. Your earlier backups are safe.';
+      return alert.snapshotId === undefined
+        ? 'Some data on this device is damaged. It is backed up as it is.'
+        : `Some data on this device was damaged after ${backupOf(alert.timeMs)}. Backups go on, and that one stays until you answer. It lacks your newer data.`;
+    case 'no-recent-backup':
+      if (isOff) return 'Backups are off, so the data on this device is not backed up.';
+      return `${last ? `Your last backup was on ${formatDay(last.timeMs)}.` : 'This device has not made a backup yet.'} ${problem?.message ?? 'The system has not let the app run in the background.'}`;
+    case 'check-due':
+      return 'Your key was replaced. To be sure that the lost device has damaged nothing, check your backups on Wi-Fi.';
+  }
+}

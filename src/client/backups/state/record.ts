@@ -1,0 +1,339 @@
+/** Defines `BackupRecord`, a device's saved state about its backups, and the functions that update it. Pure. */
+import type { AccountProblem } from '../../account/state/types.ts';
+import { digestOfIds } from '../../history/format/epoch.ts';
+import { foldersOf } from '../../history/format/manifest.ts';
+import type { DataChange, SizedItem } from '../../history/format/record.ts';
+import type { SnapshotInfo } from '../../history/types.ts';
+import type { ReportedLoss, Vacuumed } from '../../history/writer/policy.ts';
+import type { SpaceHolder } from './types.ts';
+
+export interface AwaitedFile extends SizedItem {
+  /** The stamp of the local file that the person has agreed to replace. */
+  readonly overwrites?: string | undefined;
+  /** True if the restore has found another file in its place. */
+  readonly isBlocked?: boolean | undefined;
+}
+
+/** Files that a restore has not delivered yet. */
+export interface Awaited {
+  readonly snapshot: string;
+  readonly files: readonly AwaitedFile[];
+  /** True once the restore has tried all of these files. */
+  readonly hasEnded: boolean;
+  /** The id under which the files that these replace are moved aside. */
+  readonly asideId?: string | undefined;
+}
+
+/** Data that a restore has replaced or will replace, and that is not uploaded yet. */
+export interface Aside extends Pick<BackupRecord, 'restoredFrom' | 'deleted'> {
+  readonly id: string;
+  readonly timeMs: number;
+  readonly marks: readonly string[];
+  /** The size of the database's pages in use, if it could be read. */
+  readonly usedBytes?: number | undefined;
+  readonly damage?: number | undefined;
+  /** The key of an encrypted database, itself encrypted under the backup key. */
+  readonly sealedKey?: string | undefined;
+  /** The mark (lineage marker) of the restored snapshot that replaces this data. */
+  readonly restoredMark?: string | undefined;
+}
+
+/** A device's backup. `changeMark` identifies it even after that device has backed up the same data again. */
+export interface KnownBackup extends SnapshotInfo {
+  readonly changeMark?: string | undefined;
+}
+
+/** Returns an id that is stable while a backup's data is. It includes the device, as two can have the same data. */
+export const identityOf = ({
+  id,
+  changeMark,
+  device,
+}: Pick<KnownBackup, 'id' | 'changeMark' | 'device'>): string =>
+  changeMark === undefined ? id : `${changeMark} ${digestOfIds([device ?? '']).slice(0, 16)}`;
+
+export interface IdleBackup extends KnownBackup {
+  /** Whether another device's backup descends from this data. */
+  readonly isRestored: boolean;
+}
+
+/** A snapshot that may expire although the data does not descend from it. */
+export interface Replaced {
+  readonly id: string;
+  /** The mark (lineage marker) of the data for which the person decided this. It applies to no other data. */
+  readonly mark: string;
+}
+
+/** A restore that is about to replace the database. The replacement is complete once the staged file is gone. */
+export interface Commit {
+  readonly awaited: Omit<Awaited, 'hasEnded'>;
+  readonly staged: string | undefined;
+  /** The suffixes of the SQLite logs that were downloaded with the database. */
+  readonly logs?: readonly string[] | undefined;
+  /** The id under which the present database is moved aside, if it has data. */
+  readonly asideId?: string | undefined;
+  readonly mark: string | undefined;
+  readonly change?: DataChange | undefined;
+  /** True if the snapshot must stay a device's backup, because it has files that this device excludes. */
+  readonly staysOnOffer?: boolean | undefined;
+}
+
+export interface FullQuota {
+  /** How many bytes the storage held when it last refused an upload. */
+  readonly limitBytes: number;
+  readonly refusedAtMs: number;
+  readonly leftOut: readonly string[];
+  readonly neededBytes: number;
+  /** Set if deleting the earlier snapshots would make room. */
+  readonly earlier?: { readonly withPinned: boolean } | undefined;
+  readonly otherKeyBytes: number;
+  readonly holders?: readonly SpaceHolder[] | undefined;
+  /** The other device's backup whose deletion would free the most. */
+  readonly largest?: KnownBackup | undefined;
+}
+
+export interface BackupRecord {
+  /** A hash of the id of the person whose data this is. */
+  readonly owner?: string | undefined;
+  /** True if the database is outside the folder, and named another account when it was last read. */
+  readonly hasForeignDatabase?: boolean | undefined;
+  /** The time from which this data should have been backed up. */
+  readonly sinceMs?: number | undefined;
+  readonly last?: { readonly id: string; readonly timeMs: number } | undefined;
+  /** The latest mark (lineage marker) of the data. */
+  readonly mark?: string | undefined;
+  /** The stamp that the database had after the last copy or restore. */
+  readonly databaseStamp?: string | undefined;
+  /** The data's last change. It is unset once the app has written to the database, until the next snapshot. */
+  readonly change?: DataChange | undefined;
+  /**
+   * True if the data descends from neither the last backup nor a restore, and no backup has yet looked for other
+   * backups.
+   */
+  readonly isNew?: boolean | undefined;
+  /** The backup found for new data (see `isNew`). Kept until the person dismisses the alert or restores. */
+  readonly otherBackup?: { readonly backup: SnapshotInfo; readonly noticedAtMs: number } | undefined;
+  /** The first snapshot in the current run of snapshots with a corrupt database. */
+  readonly corruptSince?: string | undefined;
+  /** True if this device made a backup before `corruptSince`. */
+  readonly wasIntact?: boolean | undefined;
+  readonly vacuumed?: Vacuumed | undefined;
+  readonly idle: readonly IdleBackup[];
+  readonly problem?: AccountProblem | undefined;
+  readonly checkedAtMs?: number | undefined;
+  readonly isCheckDue?: boolean | undefined;
+  /** The id of the key whose marker is in the storage. */
+  readonly markedKey?: string | undefined;
+  /** The id of the key for which the storage has a marker saying that backups are off. */
+  readonly turnedOffKey?: string | undefined;
+  /** The snapshot that the last question about several backups has proposed. */
+  readonly proposed?: string | undefined;
+  /** The snapshot of the latest restore, for its messages. */
+  readonly source?: SnapshotInfo | undefined;
+  /** The snapshot whose database a restore is fetching. */
+  readonly chosen?: string | undefined;
+  readonly commit?: Commit | undefined;
+  /** The snapshot that a restore has put in place since the last backup. */
+  readonly restoredFrom?: string | undefined;
+  readonly awaited: readonly Awaited[];
+  /** The files and folders that the app has named as deleted since the last backup began. */
+  readonly deleted: readonly string[];
+  readonly losses: readonly ReportedLoss[];
+  readonly aside: readonly Aside[];
+  /** The snapshots that were only partly restored since the last backup, and stay listed as a device's backup. */
+  readonly onOffer: readonly string[];
+  readonly replaced: readonly Replaced[];
+  /** The snapshots whose pin (a marker that protects them from pruning) is not written yet. */
+  readonly unpinned: readonly string[];
+  readonly unreadable: readonly string[];
+  /** The files that were written while the last backup read them. */
+  readonly changing: readonly string[];
+  readonly damaged: readonly string[];
+  /** The ids of dismissed alerts, and of damaged snapshots that the person knows of. */
+  readonly dismissed: readonly string[];
+  readonly full?: FullQuota | undefined;
+}
+
+export const EMPTY_RECORD: BackupRecord = {
+  awaited: [],
+  deleted: [],
+  losses: [],
+  aside: [],
+  onOffer: [],
+  idle: [],
+  replaced: [],
+  unpinned: [],
+  unreadable: [],
+  changing: [],
+  damaged: [],
+  dismissed: [],
+};
+
+export type Change = Partial<BackupRecord>;
+
+export const namesIn = (groups: readonly { readonly files: readonly SizedItem[] }[]): string[] => [
+  ...new Set(groups.flatMap(({ files }) => files.map(({ name }) => name))),
+];
+
+/** Returns a predicate that matches these files, and everything in these folders. */
+export function matcherOf(names: readonly string[]): (name: string) => boolean {
+  const given = new Set(names);
+  return (name) => given.size > 0 && (given.has(name) || foldersOf(name).some((folder) => given.has(folder)));
+}
+
+/** Returns the names of the awaited files. Until the next update, the groups may still list deleted ones. */
+export function awaitedNames({ awaited, deleted }: Pick<BackupRecord, 'awaited' | 'deleted'>): string[] {
+  const isDeleted = matcherOf(deleted);
+  return namesIn(awaited).filter((name) => !isDeleted(name));
+}
+
+export function withAwaited({ awaited }: BackupRecord, groups: readonly Omit<Awaited, 'hasEnded'>[]): Change {
+  const added = groups
+    .filter(({ files }) => files.length > 0)
+    .map((group) => ({ ...group, hasEnded: false }));
+  return { awaited: [...awaited, ...added] };
+}
+
+export function withoutAwaited({ awaited }: BackupRecord, isSettled: (name: string) => boolean): Change {
+  const left = awaited.map((group) => ({
+    ...group,
+    files: group.files.filter(({ name }) => !isSettled(name)),
+  }));
+  return { awaited: left.filter(({ files }) => files.length > 0) };
+}
+
+/** Returns the names of the device's files that a restore may still replace. */
+export const filesToReplace = ({ awaited }: BackupRecord, asideId: string): ReadonlySet<string> =>
+  new Set(
+    awaited
+      .flatMap((group) => (group.asideId === asideId ? group.files : []))
+      .flatMap(({ name, overwrites }) => (overwrites === undefined ? [] : name)),
+  );
+
+export const isForeign = ({ owner }: BackupRecord, own: string): boolean =>
+  owner !== undefined && owner !== own;
+
+/**
+ * Records the first owner, and migrates the record of release 0.8. That release recorded no owner, and protected no
+ * snapshot if only a few files had vanished.
+ */
+export function asOwnedBy({ losses }: BackupRecord, owner: string): Change {
+  return {
+    owner,
+    losses: losses.map((loss) => (loss.held.length > 0 ? loss : { ...loss, held: [loss.snapshot] })),
+  };
+}
+
+/** Clears everything that describes the storage. Replaced data is kept, because it exists only on the device. */
+export function clearedFor(record: BackupRecord, owner: string): Change {
+  const unset = Object.fromEntries(Object.keys(record).map((name) => [name, undefined]));
+  return { ...unset, ...EMPTY_RECORD, aside: record.aside, owner };
+}
+
+/** Records the data's new mark, and whether the data was changed or swapped since the previous mark. */
+export function withMark(
+  { mark, restoredFrom, databaseStamp = '', change, isNew }: BackupRecord,
+  data: { readonly marks: readonly string[]; readonly stampBeforeMark: string; readonly stamp: string },
+): Change {
+  const isKnown = mark === undefined ? restoredFrom !== undefined : data.marks.includes(mark);
+  return {
+    mark: data.marks[data.marks.length - 1],
+    databaseStamp: data.stamp,
+    change: isKnown && data.stampBeforeMark === databaseStamp ? change : undefined,
+    isNew: isNew || !isKnown,
+  };
+}
+
+function withReplaced({ replaced, mark }: BackupRecord, ids: readonly string[]): Change {
+  if (mark === undefined) return {};
+  return {
+    replaced: [...replaced.filter(({ id }) => !ids.includes(id)), ...ids.map((id) => ({ id, mark }))],
+  };
+}
+
+/**
+ * Applies a change to each loss. A loss with nothing left is dropped, which releases the snapshots that only
+ * it protects.
+ */
+export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) => ReportedLoss): Change {
+  const all = record.losses.map(change);
+  const losses = all.filter(({ files, needsRollback }) => needsRollback || files.length > 0);
+  const stillHeld = new Set(losses.flatMap(({ held }) => held));
+  const released = all.flatMap(({ held }) => held.filter((id) => !stillHeld.has(id)));
+  return { losses, ...withReplaced(record, released) };
+}
+
+export const withoutLostFiles = (record: BackupRecord, isSettled: (file: SizedItem) => boolean): Change =>
+  withLosses(record, (loss) => ({ ...loss, files: loss.files.filter((file) => !isSettled(file)) }));
+
+/** Records that these files were deleted on purpose, so that they are neither restored nor reported as lost. */
+export function withDeleted(record: BackupRecord, names: readonly string[]): Change {
+  const isDeleted = matcherOf(names);
+  return {
+    deleted: [...record.deleted, ...names],
+    ...withoutAwaited(record, isDeleted),
+    ...withoutLostFiles(record, ({ name }) => isDeleted(name)),
+  };
+}
+
+/**
+ * Updates the record after a restore has replaced the database. It keeps the alerts about files that the restored
+ * snapshot lacks, and forgets the others. The snapshots of those alerts stay, and the next backup raises the alerts
+ * again if needed.
+ * @param databaseStamp undefined if the app may have written to the restored database
+ */
+export function afterCommit(
+  record: BackupRecord,
+  { awaited, mark, change, staysOnOffer }: Commit,
+  databaseStamp: string | undefined,
+  nowMs: number,
+): Change {
+  const restored = new Set(namesIn([awaited]));
+  const losses = record.losses.map((loss) => ({
+    ...loss,
+    files: loss.files.filter(({ name }) => !restored.has(name)),
+    held: loss.needsRollback ? [] : loss.held,
+    needsRollback: false,
+  }));
+  return {
+    ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: nowMs },
+    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined },
+    onOffer: staysOnOffer ? [awaited.snapshot] : [],
+    ...{ unreadable: [], changing: [], corruptSince: undefined, vacuumed: undefined },
+    ...{ mark, change, databaseStamp, restoredFrom: awaited.snapshot, proposed: undefined },
+    ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
+    losses: losses.filter(({ files }) => files.length > 0),
+  };
+}
+
+/**
+ * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files it
+ * will never have, so that snapshot must stay listed as a device's backup. Vanished files go back to their alert
+ * instead.
+ */
+export function afterCancel(record: BackupRecord): Change {
+  const { awaited, losses, deleted, onOffer } = record;
+  const open = awaited.filter(
+    ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
+  );
+  return {
+    ...{ chosen: undefined, problem: undefined },
+    awaited: awaited.filter(({ hasEnded }) => hasEnded),
+    deleted: [...deleted, ...namesIn(open)],
+    onOffer: [...onOffer, ...open.map(({ snapshot }) => snapshot)],
+  };
+}
+
+/** Forgets snapshots that are no longer in the storage. */
+export function withoutSnapshots(record: BackupRecord, removed: readonly string[]): Change {
+  const stays = (id: string): boolean => !removed.includes(id);
+  return {
+    idle: record.idle.filter(({ id }) => stays(id)),
+    replaced: record.replaced.filter(({ id }) => stays(id)),
+    damaged: record.damaged.filter(stays),
+    dismissed: record.dismissed.filter(stays),
+  };
+}
+
+/** Tells whether some data is only in earlier snapshots, and the person has not decided about it. */
+export const hasOpenQuestions = ({ awaited, losses, aside, chosen }: BackupRecord): boolean =>
+  awaited.length + losses.length + aside.length > 0 || chosen !== undefined;

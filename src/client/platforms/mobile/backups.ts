@@ -1,0 +1,49 @@
+/** `Backups` with the files of a phone, and the app's server as its storage. */
+import type { BackupAccount } from '../../account/backup-account.ts';
+import { Backups } from '../../backups/backups.ts';
+import type { BackupsOptions } from '../../backups/options.ts';
+import { absolutePath, fileSystemOf } from './files.ts';
+import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
+import type { MobilePlatform } from './platform.ts';
+
+/** Options of `openBackups` on a phone. Paths are absolute, or `file:` URLs. */
+export interface MobileBackupsOptions extends Omit<BackupsOptions, 'account' | 'remote'>, ServerOptions {}
+
+/** Removes `.` and `..`, because `Backups` compares paths as strings. */
+function locate(path: string, base?: string): string {
+  const parts: string[] = [];
+  for (const part of absolutePath(path, base).split(/\/+/)) {
+    if (part === '..') parts.pop();
+    else if (part !== '.') parts.push(part);
+  }
+  return parts.join('/');
+}
+
+/**
+ * Opens `Backups` on a phone.
+ * @param root the folder of the SDK's state
+ */
+export function openMobileBackups(
+  platform: MobilePlatform,
+  account: BackupAccount,
+  root: string,
+  options: MobileBackupsOptions,
+): Backups {
+  const { files, primitives, deflatesSlowly } = platform;
+  const { url, headers, compressFiles = !deflatesSlowly, ...common } = options;
+  return new Backups(
+    {
+      ...common,
+      compressFiles,
+      account,
+      remote: serverStorageOn(platform, { url, ...(headers && { headers }) }),
+    },
+    {
+      locate,
+      isConfined: files.isConfined,
+      files: (signal) => fileSystemOf(files, primitives.sha256, signal),
+      primitives,
+      stateOf: (accountId) => historyStateOn(platform, root, accountId),
+    },
+  );
+}

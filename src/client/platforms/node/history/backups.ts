@@ -1,0 +1,51 @@
+/** Provides `openBackups` for Node's file system. */
+import { hash } from 'node:crypto';
+import { join, resolve, sep } from 'node:path';
+import { Backups } from '../../../backups/backups.ts';
+import type { BackupsPlatform } from '../../../backups/call.ts';
+import type { BackupsOptions } from '../../../backups/options.ts';
+import { defaultFolder, fileStorage } from '../files.ts';
+import { withFileLock } from '../lock.ts';
+import { nodeFileSystem } from './file-system.ts';
+import { folderStorage } from './folder-storage.ts';
+import { nodePrimitives } from './primitives.ts';
+
+/** Options of `openBackups` in Node. */
+export interface NodeBackupsOptions extends BackupsOptions {
+  /**
+   * The folder for this device's name and an encrypted cache, for one person and one folder. It must never be
+   * copied to another device. By default it is below `holdfast-client` in the user's application state folder.
+   */
+  readonly stateFolder?: string;
+}
+
+const locate = (path: string, base = '.'): string => resolve(base, path).split(sep).join('/');
+
+export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): BackupsPlatform {
+  const root = (): string =>
+    stateFolder ?? join(defaultFolder(), 'backups', hash('sha256', locate(folder)).slice(0, 16));
+  return {
+    locate,
+    files: () => nodeFileSystem,
+    primitives: nodePrimitives,
+    stateOf(accountId) {
+      const own = stateFolder ?? join(root(), accountId);
+      return { state: fileStorage(own), stateName: 'main', cache: folderStorage(own) };
+    },
+    withLock: (work, signal) => withFileLock(join(root(), 'backups.lock'), work, signal),
+  };
+}
+
+/**
+ * Opens the backups of an app's folder and database. It touches no file and sends no request before the first call,
+ * except to tell the storage of a new key.
+ * @param options the account, the storage, the folder, and the database if there is one
+ * @returns the backups; keep them for as long as the account
+ * @throws `configuration` if an option is missing or unknown
+ * @example
+ * const ofPhotos = openBackups({ account, remote: folderStorage('/mnt/backup'), folder: 'photos' });
+ */
+export function openBackups(options: NodeBackupsOptions): Backups {
+  const { stateFolder: _, ...common } = options;
+  return new Backups(common, nodePlatform(options));
+}
