@@ -18,6 +18,7 @@ export const RELEASES: readonly Release[] = [
   { version: '0.6', commit: '3e3f6e89', format: 6 },
   { version: '0.7', commit: '1013f3d8', format: 7 },
   { version: '0.8', commit: '708af0ba8', format: 8 },
+  { version: '0.9', commit: '44c8f46d4', format: 9 },
 ];
 
 /** The release whose manual, clients and nodes must work with today's code. */

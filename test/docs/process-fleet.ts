@@ -42,7 +42,7 @@ export class ProcessFleet extends Machine {
   async describe(issuer: string): Promise<void> {
     const { file } = this;
     const root = layOut(this.home);
-    const release = packRelease(root, collect(root, { ...FACTS, version: '0.9.0' }));
+    const release = packRelease(root, collect(root, { ...FACTS, version: '0.10.0' }));
     await pipeline(release, createWriteStream(this.at(file.release)));
     file.people.operator.key = (await this.type('holdfast ceremony key --out ada.key')).trim();
     file.people.observers[0].key = (await this.type('holdfast ceremony key --out bea.key')).trim();

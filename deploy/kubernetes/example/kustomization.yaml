@@ -10,4 +10,4 @@ configMapGenerator:
 images:
   - name: holdfast
     newName: registry.example.org/holdfast
-    newTag: 0.9.0
+    newTag: 0.10.0

@@ -114,7 +114,7 @@ export function applianceCommands(): Command {
     `
 Examples:
   holdfast appliance check
-  holdfast appliance build holdfast-0.9.0-linux-x64.tar --out image-1
+  holdfast appliance build holdfast-0.10.0-linux-x64.tar --out image-1
   holdfast appliance disk image-1 --operator KEY --out disk.raw
   holdfast appliance install node-1 --key ada.key
   holdfast appliance upgrade node-1 --key ada.key --image image-2`,
