@@ -2,11 +2,11 @@
  * Encrypts and decrypts age files (age-encryption.org/v1) as streams. The age-encryption package makes the
  * header, and payload.ts handles the payload.
  *
- * The package does not return the file key, but it accepts custom recipients. A recipient that wraps nothing
- * sees the key and adds no stanza. So this encrypts an empty file, and keeps only its header and file key.
+ * The package does not return the file key, but it accepts custom recipients. One that passes the key on to
+ * the real recipient sees it. So this encrypts an empty file, and keeps only its header and file key.
  * The payload here has its own nonce, and therefore its own payload key.
  */
-import { Encrypter } from 'age-encryption';
+import { Encrypter, type Recipient } from 'age-encryption';
 import { assert, type Random, systemRandom } from '#protocol/base';
 import { readHeader, readStart, unwrapFileKey } from './age-header.ts';
 import { PAYLOAD_NONCE_BYTES } from './digest.ts';
@@ -18,6 +18,13 @@ import { prepend } from './streams.ts';
 /** Length of an empty payload: the nonce and the tag of one empty chunk. */
 const EMPTY_PAYLOAD_BYTES = PAYLOAD_NONCE_BYTES + TAG_BYTES;
 
+/** The package exports no class of a recipient, so this takes the object from an encrypter's private list. */
+function parseRecipient(recipient: string): Recipient {
+  const encrypter = new Encrypter();
+  encrypter.addRecipient(recipient);
+  return encrypter['recipients'][0];
+}
+
 /** Encrypts a stream. @param recipient "age1..." */
 export async function* encrypt(
   recipient: string,
@@ -26,11 +33,10 @@ export async function* encrypt(
 ): AsyncGenerator<Uint8Array> {
   let fileKey: Uint8Array | undefined;
   const encrypter = new Encrypter();
-  encrypter.addRecipient(recipient);
   encrypter.addRecipient({
     wrapFileKey(key) {
       fileKey = key;
-      return [];
+      return parseRecipient(recipient).wrapFileKey(key);
     },
   });
   const empty = await encrypter.encrypt(new Uint8Array(0));

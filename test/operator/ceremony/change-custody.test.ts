@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { combineShares, type PinId } from '../../../src/hsm/pin/shares.ts';
 import { openCards } from '../../../src/operator/ceremony/cards/encryption.ts';
@@ -123,7 +123,7 @@ it("the new custodians sign a release with the token's existing key", async () =
 
 it("the CLI issues new cards for the operator's HSM token, and gives the operator's machine the new PIN", async () => {
   const day = await CeremonyProcess.prepare(folder, ['Ada', 'Ben']);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const signer = (name: string) => ({ name, key: day.keys.get(name) });
   const parameters = {
     ...second,
@@ -165,7 +165,7 @@ it('custodians can switch to one card for each role, and later replace that card
 });
 
 it('no machine gets the PIN of a token that signs releases', async () => {
-  const machine = await identityToRecipient(await generateIdentity());
+  const machine = await identityToRecipient(await generateX25519Identity());
   const parameters = { ...second, ceremony: 'fourth', former: second.custody };
   await expect(
     hold(

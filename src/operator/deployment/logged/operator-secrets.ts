@@ -5,7 +5,7 @@
 import { createPrivateKey, sign, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import {
   NO_END_MS,
   readSecret,
@@ -35,7 +35,7 @@ const identityOf = (deployment: Deployment): string =>
 export async function machineRecipient(deployment: Deployment): Promise<string> {
   const file = identityFile(deployment);
   await withDeploymentLock(deployment, async () => {
-    if (!existsSync(file)) writeAtomically(file, `${await generateIdentity()}\n`);
+    if (!existsSync(file)) writeAtomically(file, `${await generateX25519Identity()}\n`);
   });
   return identityToRecipient(identityOf(deployment));
 }
