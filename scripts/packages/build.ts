@@ -133,21 +133,21 @@ function makeCommand(file: string): void {
  * or process, which it finds in the output.
  */
 function compile(
-  { entries, program, others = [] }: PackagePlan,
+  { entries, program, others = [], target }: PackagePlan,
   folder: string,
   sources: string,
   base: string,
 ): void {
   const named = Object.values(entries).flatMap((file) => [file, ...Object.values(CONDITIONAL[file] ?? {})]);
   const exported = [...new Set(named)].map((name) => join(sources, name));
-  emit(exported, folder, sources, base, true);
+  emit(exported, folder, sources, base, { target, declaration: true });
   const files = new Set(
     program === undefined ? [] : [program.main, ...others].map((name) => join(sources, name)),
   );
   for (let done = -1; done < files.size;) {
     const added = [...files].slice(Math.max(done, 0));
     done = files.size;
-    if (added.length > 0) emit(added, folder, sources, base, false);
+    if (added.length > 0) emit(added, folder, sources, base, { target, declaration: false });
     for (const { path, text } of emitted(folder))
       for (const [, name] of text.matchAll(ON_ITS_OWN))
         files.add(join(sources, 'src', dirname(path), `${name}.ts`));
@@ -160,14 +160,14 @@ function emit(
   folder: string,
   sources: string,
   base: string,
-  declaration: boolean,
+  output: { readonly target: string; readonly declaration: boolean },
 ): void {
   const config = join(folder, 'tsconfig.json');
   const compilerOptions = {
     noEmit: false,
     incremental: false,
     tsBuildInfoFile: null,
-    declaration,
+    ...output,
     // `npm run check` checks the types. Doing it again in each pass would take most of the build.
     noCheck: true,
     rewriteRelativeImportExtensions: true,

@@ -16,6 +16,8 @@ export interface PackagePlan {
   /** Whether the package has the SDK as one script, for native apps. */
   readonly hasEmbedded?: true;
   readonly engines: string;
+  /** The compiler lowers newer syntax to this version of ECMAScript. */
+  readonly target: 'es2022' | 'esnext';
   /**
    * How to name dependencies. A library accepts compatible versions, so that the application can choose. A
    * program uses exactly the tested ones.
@@ -59,6 +61,7 @@ export const packages: readonly PackagePlan[] = [
     files: [],
     hasEmbedded: true,
     engines: '>=22.13',
+    target: 'es2022',
     versions: 'compatible',
     sideEffects: false,
     readme: `The client SDK of Holdfast: the passcode never leaves the device, and no server learns the key.
@@ -80,6 +83,7 @@ docs/integrate/sdk.md in the repository tells how to use it, task by task.`,
     entries: { '.': 'src/transparency/index.ts' },
     files: [],
     engines: '>=22',
+    target: 'es2022',
     versions: 'compatible',
     sideEffects: false,
     readme: `Trust and audit of Holdfast as a library, for browsers and Node: what \`holdfast verify\` is made of.
@@ -113,6 +117,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
     ],
     hasPages: true,
     engines: '>=26.15.0',
+    target: 'esnext',
     versions: 'exact',
     sideEffects: true,
     readme: `The command of Holdfast: \`holdfast --help\`. The manual of this version is in \`docs\`.

@@ -11,6 +11,7 @@ export interface CheckResult {
 
 const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'types (tsc)': ['tsc', '-p', '.'],
+  'built-ins of the SDK and the pages (tsc)': ['tsc', '-p', 'tsconfig.portable.json'],
   'lint and format (biome)': ['biome', 'check', '--error-on-warnings'],
   'import directions (dependency-cruiser)': ['depcruise', '--config', '.dependency-cruiser.mjs', 'src'],
   'dead code (knip)': ['knip', '--no-progress'],

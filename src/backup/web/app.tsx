@@ -107,7 +107,8 @@ async function start(): Promise<Startup> {
 /** Tries what the page cannot do without, before anybody types a passcode. */
 async function checkBrowser(): Promise<void> {
   for (const storage of [localStorage, sessionStorage]) storage.getItem('probe');
-  ['probe'].toSorted().join().isWellFormed();
+  const isRecent = 'toSorted' in Array.prototype && 'isWellFormed' in String.prototype;
+  if (!isRecent) throw new TypeError('this browser is too old');
   await (await openBrowserStores('holdfast')).clientKey();
 }
 
