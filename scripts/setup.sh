@@ -32,7 +32,7 @@
 #   scripts/setup.sh --swift      also Swift, for the package of iOS apps
 #   scripts/setup.sh --matrix     also Synapse and matrix-js-sdk, for the example; no server is started or left
 #   scripts/setup.sh --keycloak   also Keycloak where micromamba can install Java, for its recipe; no server is started or left
-#   scripts/setup.sh --releases   also a checkout of each release with its own packages, for tests of compatibility
+#   scripts/setup.sh --releases   also a checkout of the last release with its own packages, for tests of compatibility
 #   scripts/setup.sh --image      also buildah, a registry, and syft and cosign where micromamba can install them
 #   scripts/setup.sh --strict     fails if a tool cannot be had. Without this flag it says so, and that tool's tests are skipped.
 #
@@ -375,15 +375,15 @@ build_kryoptic() {
   fi
 }
 
-check_out_releases() {
+# Tests check out an earlier release when they need it, because few of them do.
+check_out_last_release() {
   local commit
-  for commit in $(node_modules/.bin/node -p 'require("./test/compat/releases.ts").RELEASES.map((one) => one.commit).join(" ")'); do
-    if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-      without "release $commit" "this clone lacks its history"
-    elif [ ! -f "${HOLDFAST_RELEASES:-.cache/releases}/$commit/.ready" ]; then
-      quietly "checking out release $commit" "$registry" scripts/checkout-release "$commit"
-    fi
-  done
+  commit=$(node_modules/.bin/node -p 'require("./test/compat/releases.ts").LAST_RELEASE.commit')
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    without "release $commit" "this clone lacks its history"
+  elif [ ! -f "${HOLDFAST_RELEASES:-.cache/releases}/$commit/.ready" ]; then
+    quietly "checking out release $commit" "$registry" scripts/checkout-release "$commit"
+  fi
 }
 
 # The root file system of the hosts and containers that tests start (test/docs/sandbox.ts).
@@ -421,7 +421,7 @@ from_debian_12() {
     install_programs containernetworking-plugins /usr/lib/cni/{ptp,host-local,loopback}
   fi
   [ $hosts = no ] || make_debian
-  [ $releases = no ] || check_out_releases
+  [ $releases = no ] || check_out_last_release
   # Here, because it needs Debian's libclang.
   [ $kryoptic = no ] || build_kryoptic
   # Here, because it needs Debian's Python.
