@@ -2,7 +2,7 @@
  * Runs generated scenarios in which calls overlap, devices have outdated keys, and nodes lag. seeds.ts says
  * how to run more.
  */
-import './overlaps/fast-crypto.ts';
+import '../client/fast-crypto.ts';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { report, run, shrink } from './overlaps/run.ts';
 import { scenariosOf } from './overlaps/scenarios.ts';

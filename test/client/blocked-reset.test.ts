@@ -1,5 +1,5 @@
 /** Tests that the open votes of an interrupted change block no reset or deletion of an account with two keys. */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
 import { type Deposited, generateKey, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';

@@ -1,4 +1,5 @@
 /** Tests that one failed cancellation does not hold up the others. */
+import './fast-crypto.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   cancelChanges,

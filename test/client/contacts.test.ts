@@ -2,6 +2,7 @@
  * Tests recovery contacts, with the fleet in memory. test/protocol/quorum/contacts.test.ts has the members'
  * rules.
  */
+import './fast-crypto.ts';
 import { expect, it } from 'vitest';
 import { CONTACTS, type ContactRules, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';

@@ -2,7 +2,7 @@
  * Checks the invariant of docs/integrate/delete-account.md on generated sequences of calls, interruptions and
  * actions of the owner.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import '../seed.ts';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -2,7 +2,7 @@
  * Tests how a backend deletes an account by a handle. vault-faults.test.ts interrupts these calls at every
  * step.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';

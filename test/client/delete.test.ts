@@ -2,7 +2,7 @@
  * Tests that an interrupted change neither blocks a deletion with the key, nor adds a method to the empty
  * account.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
 import {
   choosePasscode,

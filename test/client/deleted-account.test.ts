@@ -1,5 +1,5 @@
 /** Tests what a deleted account leaves behind, and what works while a record is lost. */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';

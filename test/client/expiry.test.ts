@@ -2,6 +2,7 @@
  * Tests that with the default expiry, a stolen login cannot later use a request that nobody
  * finished.
  */
+import './fast-crypto.ts';
 import { expect, test } from 'vitest';
 import {
   generateKey,

@@ -1,7 +1,7 @@
 /**
  * Tests that no write replaces something that its caller has not seen. test/account generates such overlaps.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { expect, test } from 'vitest';
 import {
   choosePasscode,

@@ -2,7 +2,7 @@
  * Tests that a transient failure outside the SDK gives a retryable error, and that the same call works
  * afterwards.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { describe, expect, it, vi } from 'vitest';
 import {
   type ConnectOptions,

@@ -1,5 +1,6 @@
 /** Tests that a pending change shows its kind and earliest date, whatever a minority of the nodes says. */
 
+import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {

@@ -2,7 +2,7 @@
  * Tests that `store` changes no key, and that the client never lets a replaced key act at once. Nodes obey such a
  * key while it has a recovery method.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';

@@ -2,7 +2,7 @@
  * Tests that a reset survives the loss of the device's storage, an outage and its expiry. start-over.test.ts
  * has its other rules.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';

@@ -1,4 +1,5 @@
 /** Tests the app's own secrets, with the fleet in memory. */
+import './fast-crypto.ts';
 import { expect, it } from 'vitest';
 import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';

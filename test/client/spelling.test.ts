@@ -2,7 +2,7 @@
  * Tests that the right secret opens the key however a keyboard or a messenger has spelled it, without a
  * further guess.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -2,7 +2,7 @@
  * Tests the reset for a forgotten passcode. test/account mixes these calls with all others, and
  * vault-faults.test.ts interrupts them.
  */
-import './fast-signatures.ts';
+import './fast-crypto.ts';
 import { expect, test } from 'vitest';
 import { memoryStorage, openHistory } from '../../src/client/history.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';

@@ -1,4 +1,5 @@
 /** Tests that Node programs which share the default key store see only the keys of their own service. */
+import '../fast-crypto.ts';
 import {
   mkdirSync,
   mkdtempSync,

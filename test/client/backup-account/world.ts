@@ -2,7 +2,7 @@
  * Simulates one person with several phones, a thief with the login, and the fleet. Tests read the true state
  * through the lower layer.
  */
-import '../../account/overlaps/fast-crypto.ts';
+import '../fast-crypto.ts';
 import { beforeAll, vi } from 'vitest';
 import {
   type AccountState,

@@ -1,4 +1,5 @@
 /** Tests which alerts a background backup raises, and what each answer does. */
+import '../fast-crypto.ts';
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';

@@ -1,4 +1,5 @@
 /** Checks what `Backups` does with a database that fails SQLite's check. */
+import '../fast-crypto.ts';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { type Phone, RESTORED } from './phone.ts';

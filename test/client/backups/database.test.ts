@@ -1,4 +1,5 @@
 /** Tests the copying of the app's database, with the manual's sample, Node's own files and real drivers. */
+import '../fast-crypto.ts';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';

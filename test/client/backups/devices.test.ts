@@ -1,4 +1,5 @@
 /** Tests that every device has its own backup, and that a restore never guesses. */
+import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
 import type { BackupsProgress } from '../../../src/client/history.ts';
 import { agreeing, type Phone, RESTORED } from './phone.ts';

@@ -2,6 +2,7 @@
  * Checks that `Backups` keeps the key of a database that Debian's SQLCipher has encrypted.
  * @needs sqlcipher
  */
+import '../fast-crypto.ts';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Tests that `erase` removes deleted data from the storage, and nothing else. */
+import '../fast-crypto.ts';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

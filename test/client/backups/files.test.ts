@@ -1,4 +1,5 @@
 /** Checks `Backups` with small disks, links, and files that are written during a backup. */
+import '../fast-crypto.ts';
 import {
   appendFileSync,
   cpSync,

@@ -1,4 +1,5 @@
 /** Tests when backups ask the fleet, and how they follow a rotation or a sign-out. */
+import '../fast-crypto.ts';
 import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';

@@ -1,4 +1,5 @@
 /** Tests restores over a database whose write-ahead log stays while the app has closed it. */
+import '../fast-crypto.ts';
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** Tests that data beyond the limits of a snapshot does not stop the backup of the rest. */
+import '../fast-crypto.ts';
 import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** Tests that no earlier deletion, answer or restore hides a later loss. */
+import '../fast-crypto.ts';
 import { renameSync, symlinkSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

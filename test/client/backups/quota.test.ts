@@ -2,6 +2,7 @@
  * Tests that messages are still backed up at a full quota, and that the person is offered only answers that
  * make room.
  */
+import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
 import { HoldfastError } from '../../../src/client/index.ts';
 import { agreeing, RESTORED } from './phone.ts';

@@ -1,4 +1,5 @@
 /** Tests the backup of a large database while the app goes on, with a second connection and without one. */
+import '../fast-crypto.ts';
 import {
   existsSync,
   readdirSync,

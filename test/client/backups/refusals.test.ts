@@ -1,4 +1,5 @@
 /** Checks that trouble outside the app is a result, which names its cause and has the urgent alerts. */
+import '../fast-crypto.ts';
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';

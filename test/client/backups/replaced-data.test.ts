@@ -1,4 +1,5 @@
 /** Tests what becomes of the data that a restore replaces, of a cancelled restore, and of the data at logout. */
+import '../fast-crypto.ts';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

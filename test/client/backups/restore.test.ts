@@ -1,5 +1,6 @@
 /** Tests that every restore either finishes, or refuses before it changes anything. */
 
+import '../fast-crypto.ts';
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

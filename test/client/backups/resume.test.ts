@@ -1,4 +1,5 @@
 /** Tests restores that are repeated, resumed, or followed by another. */
+import '../fast-crypto.ts';
 import { appendFileSync, copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';

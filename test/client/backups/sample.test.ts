@@ -1,4 +1,5 @@
 /** Tests the manual's samples. */
+import '../fast-crypto.ts';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';

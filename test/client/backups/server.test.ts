@@ -1,4 +1,5 @@
 /** Tests `Backups` through the app's handler, with its quota, against a real S3 server. */
+import '../fast-crypto.ts';
 import { expect, it } from 'vitest';
 import { startStore, storeInstalled } from '../../backup/s3/object-store.ts';
 import { handlerFor, meteredStorage } from '../history/metered.ts';

@@ -1,4 +1,5 @@
 /** Tests that what a thief has stored under the old key misleads no device after a rotation. */
+import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
 import type { BackupPolicy } from '../../../src/client/history/writer/policy.ts';
 import { type BackupOptions, type Item, openHistory } from '../../../src/client/history.ts';

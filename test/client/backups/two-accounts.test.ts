@@ -1,4 +1,5 @@
 /** Runs generated calls of two accounts on one device, whose database is outside the app's folder. */
+import '../fast-crypto.ts';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';

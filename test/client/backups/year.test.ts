@@ -1,4 +1,5 @@
 /** Simulates generated years of one person's three devices, with mishaps, kills at any step, and random or no answers. */
+import '../fast-crypto.ts';
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { AnswerId, BackupAlert } from '../../../src/client/history.ts';

@@ -1,5 +1,5 @@
 /** Checks the guarantees of docs/integrate/delete-account.md for `deleteAccount`, on fixed and generated sequences. */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import '../../seed.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';

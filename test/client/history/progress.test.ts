@@ -2,6 +2,7 @@
  * Tests that a history makes progress in short background runs, through transient failures and on a broken
  * device, and that its results warn of risks.
  */
+import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type HistoryStorage, memoryStorage } from '../../../src/client/history.ts';

@@ -1,4 +1,5 @@
 /** Tests histories across a rotation, with a thief who has the old key and may write to the storage. */
+import '../fast-crypto.ts';
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { chooseEntry, readCatalogue } from '../../../src/client/history/catalogue.ts';

@@ -2,7 +2,7 @@
  * Tests `dueMessages`: each user request gives one message, however its notices arrive, and a lying node
  * hides none.
  */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { generateKey, type Vault } from '../../../src/client/index.ts';

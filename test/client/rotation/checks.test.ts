@@ -2,7 +2,7 @@
  * Tests the checks of a rotation that generated sequences rarely reach: each needs a node that lags, or a
  * thief who acts at one particular request.
  */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import { expect, test, vi } from 'vitest';
 import {
   CONTACTS,

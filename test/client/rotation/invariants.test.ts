@@ -1,5 +1,5 @@
 /** Checks the invariants of docs/spec/rotation.md after each step of generated sequences. */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';

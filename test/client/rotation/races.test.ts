@@ -3,7 +3,7 @@
  * miss its writes and do not catch up. Whatever happens, a call that returns has kept the invariants of
  * docs/spec/rotation.md.
  */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {

@@ -2,7 +2,7 @@
  * Tests that what the owner removed in a newer fleet stays removed, and that no other tombstone ends or hides
  * what an older fleet has.
  */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
 import { NEW_PIN, PIN } from '../device.ts';

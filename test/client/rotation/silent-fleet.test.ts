@@ -2,7 +2,7 @@
  * Tests that calls do what they can while a retiring fleet is unavailable, and report that fleet. A later
  * move undoes no removal.
  */
-import '../fast-signatures.ts';
+import '../fast-crypto.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
