@@ -1,11 +1,12 @@
+import { statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { readRunSettings } from './scripts/test-runner/run-settings.ts';
-import { ALL_TESTS, ROOT, readTable } from './scripts/test-runner/suites.ts';
 import { bundledProgram } from './test/build-program.ts';
 import { QUICK_START } from './test/quick-start.ts';
+import { filesOf, SUITES, type Suite } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const run = readRunSettings();
@@ -13,21 +14,29 @@ const run = readRunSettings();
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
-/** A long file that starts last would leave the other cores idle. */
+/** The files of these folders run whole fleets or simulate long histories. */
+const SLOW_FOLDERS = /\/test\/(smoke|native|docs|e2e|compat|account|simulation|client\/backup)/;
+
+/** Starts the slow folders first, and large files before small ones. A long file that starts last leaves cores idle. */
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const seconds = new Map(readTable().map(({ file, cpuSeconds }) => [join(ROOT, file), cpuSeconds]));
-    // A file that has not been measured may be long.
-    const costOf = ({ moduleId }: TestSpecification): number =>
-      seconds.get(moduleId) ?? Number.MAX_SAFE_INTEGER;
-    return files.toSorted((a, b) => costOf(b) - costOf(a));
+    const isSlow = ({ moduleId }: TestSpecification): number => Number(SLOW_FOLDERS.test(moduleId));
+    const sizeOf = ({ moduleId }: TestSpecification): number => statSync(moduleId).size;
+    return files.toSorted((a, b) => isSlow(b) - isSlow(a) || sizeOf(b) - sizeOf(a));
   }
+}
+
+function projectOf(name: Suite): TestProjectInlineConfiguration {
+  const include = filesOf([name]).filter((file) => run?.files.includes(file) ?? true);
+  if (name !== 'vm') return { test: { name, include } };
+  // Without KVM a virtual machine needs a core for itself, so these files run one at a time, after the others.
+  return { test: { name, include, maxWorkers: 1, sequence: { groupOrder: 1 } } };
 }
 
 export default defineConfig({
   plugins: await bundledProgram(),
   test: {
-    include: [...(run?.files ?? [ALL_TESTS])],
+    projects: SUITES.map(projectOf),
     tags: [{ name: 'long', description: 'runs only with --all or --long' }],
     // A filter, because `runIf` and `skipIf` would override the tag's own `skip`.
     ...(!(run?.runsLongTests ?? long) && { tagsFilter: ['!long'] }),
@@ -38,7 +47,6 @@ export default defineConfig({
     pool: 'forks',
     execArgv: [...QUICK_START],
     isolate: true,
-    fileParallelism: true,
     // The longest tests wait half of their time, for programs that they started or for a delay to pass.
     maxWorkers: 2 * availableParallelism(),
     passWithNoTests: false,

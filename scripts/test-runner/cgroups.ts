@@ -1,6 +1,5 @@
 /**
- * Gives each test file a cgroup. Fleets run as daemons, so nothing else knows all processes of a file: to add
- * up their CPU time, and to end them after an interruption.
+ * Gives the test files a cgroup. Fleets run as daemons, so nothing else knows all processes that a file has left.
  */
 import {
   chmodSync,

@@ -3,8 +3,8 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { relative } from 'node:path';
 import { expect } from 'vitest';
 import { enterCgroup } from './cgroups.ts';
+import { ROOT } from './root.ts';
 import { readRunSettings, temporaryFolderOf } from './run-settings.ts';
-import { ROOT } from './suites.ts';
 
 const settings = readRunSettings();
 if (settings !== undefined) {

@@ -2,12 +2,12 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { filesOf, SUITES } from '../../test/suites.ts';
 import { type CheckResult, checkFrom, readChecks, runChecks, saveChecks } from './checks.ts';
 import { parseOptions } from './options.ts';
 import { RESULTS, readResult, whyNotPassed } from './results.ts';
 import { currentRevision } from './revision.ts';
 import { runVitest } from './run.ts';
-import { allTestFiles, filesOf, saveCpuTimes, tableErrors } from './suites.ts';
 import { type Outcome, printSummary } from './summary.ts';
 import { installTools } from './tools.ts';
 
@@ -16,7 +16,7 @@ if (options.isLong) process.env['HOLDFAST_LONG'] = '1';
 // Results that are kept must not come from the release of another commit.
 if (options.resumes) delete process.env['HOLDFAST_BUILT_RELEASE'];
 const revision = options.resumes ? currentRevision() : undefined;
-const suiteFiles = options.suites.length === 0 ? allTestFiles() : filesOf(options.suites);
+const suiteFiles = filesOf(options.suites.length === 0 ? SUITES : options.suites);
 
 const interruption = new AbortController();
 const { signal } = interruption;
@@ -30,7 +30,8 @@ function selectFiles(files: readonly string[]): readonly string[] {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const matching = stdout.split('\n');
+  // A line is "[SUITE] FILE".
+  const matching = stdout.split('\n').map((line) => line.split(' ').at(-1));
   return files.filter((file) => matching.includes(file));
 }
 
@@ -43,31 +44,18 @@ function makeResultsFolder(): string {
 }
 
 async function runFiles(files: readonly string[], resultsFolder: string): Promise<boolean> {
+  if (files.length === 0) return true;
   const { isLong, resumes } = options;
   // The files are those of the shard already.
   const vitestArguments = options.vitestArguments.filter(
     (word, i, all) => !word.startsWith('--shard') && all[i - 1] !== '--shard',
   );
-  const settings = { resultsFolder, revision, runsLongTests: isLong || resumes };
-  const vmFiles = filesOf(['vm']);
-  const batches = [
-    { files: files.filter((file) => !vmFiles.includes(file)), args: [] },
-    // Without KVM a virtual machine needs a core for itself.
-    { files: files.filter((file) => vmFiles.includes(file)), args: ['--no-file-parallelism'] },
-  ];
-  const runs: boolean[] = [];
-  for (const batch of batches)
-    if (batch.files.length > 0)
-      runs.push(
-        await runVitest({ ...settings, files: batch.files }, [...batch.args, ...vitestArguments], signal),
-      );
-  return runs.every(Boolean);
+  const settings = { files, resultsFolder, revision, runsLongTests: isLong || resumes };
+  return runVitest(settings, vitestArguments, signal);
 }
 
 const includesChecks = (files: readonly string[]): boolean =>
   options.runsChecks && files.length === suiteFiles.length;
-
-const checkSuites = (): CheckResult => checkFrom('every test file has a suite', tableErrors());
 
 async function runAndSaveChecks(resultsFolder: string): Promise<CheckResult[]> {
   const checks = await runChecks(signal);
@@ -76,8 +64,7 @@ async function runAndSaveChecks(resultsFolder: string): Promise<CheckResult[]> {
 }
 
 function report(files: readonly string[], resultsFolder: string): Omit<Outcome, 'results'> {
-  const saved = includesChecks(files) ? readChecks(resultsFolder) : [];
-  return { checks: [...saved, checkSuites()], hasSucceeded: true };
+  return { checks: includesChecks(files) ? readChecks(resultsFolder) : [], hasSucceeded: true };
 }
 
 async function run(files: readonly string[], resultsFolder: string): Promise<Omit<Outcome, 'results'>> {
@@ -90,7 +77,6 @@ async function run(files: readonly string[], resultsFolder: string): Promise<Omi
   const hasSucceeded = (hasTools || options.resumes) && (await runFiles(pending, resultsFolder));
   const checks: CheckResult[] = await checking;
   if (!hasTools) checks.push(checkFrom('the tools are installed', ['See the messages of the set-up above.']));
-  if (options.suites.length > 0 || options.resumes) checks.push(checkSuites());
   if (signal.aborted) console.log('The run was interrupted.');
   return {
     checks: signal.aborted ? [] : checks,
@@ -105,9 +91,4 @@ const ending = options.onlyReports ? report(files, resultsFolder) : await run(fi
 const results = new Map(files.map((file) => [file, readResult(resultsFolder, file)]));
 if (!options.resumes) rmSync(resultsFolder, { recursive: true });
 
-if (options.savesCpuTimes)
-  saveCpuTimes((file) => {
-    const result = results.get(file);
-    return whyNotPassed(result) === undefined ? result?.cpuSeconds : undefined;
-  });
 process.exitCode = printSummary({ ...ending, results }, options.isStrict, revision) === 0 ? 0 : 1;

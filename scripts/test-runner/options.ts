@@ -1,5 +1,5 @@
 /** The flags of scripts/test, which its first comment describes. */
-import type { Suite } from './suites.ts';
+import type { Suite } from '../../test/suites.ts';
 
 export interface Options {
   /** Empty for all test files. */
@@ -12,7 +12,6 @@ export interface Options {
   readonly resumes: boolean;
   readonly onlyReports: boolean;
   readonly isLong: boolean;
-  readonly savesCpuTimes: boolean;
   readonly vitestArguments: readonly string[];
 }
 
@@ -23,14 +22,12 @@ const SUITE_FLAGS = new Map<string, readonly Suite[]>([
   ['--vm', ['vm']],
   ['--ci', ['quick', 'full']],
 ]);
-const OTHER_FLAGS = ['--all', '--status', '--long', '--save-times'];
+const OTHER_FLAGS = ['--all', '--status', '--long'];
 
 export function parseOptions(args: readonly string[]): Options {
   const vitestArguments = args.filter((word) => !SUITE_FLAGS.has(word) && !OTHER_FLAGS.includes(word));
-  const isDefault = args.every((word) => word === '--save-times');
-  const suites: readonly Suite[] = isDefault
-    ? ['quick']
-    : args.flatMap((word) => SUITE_FLAGS.get(word) ?? []);
+  const suites: readonly Suite[] =
+    args.length === 0 ? ['quick'] : args.flatMap((word) => SUITE_FLAGS.get(word) ?? []);
   const onlyReports = args.includes('--status');
   const resumes = onlyReports || args.includes('--all');
   return {
@@ -40,7 +37,6 @@ export function parseOptions(args: readonly string[]): Options {
     resumes,
     onlyReports,
     isLong: args.includes('--long') || process.env['HOLDFAST_LONG'] === '1',
-    savesCpuTimes: args.includes('--save-times'),
     vitestArguments,
   };
 }

@@ -1,7 +1,6 @@
 /** A reporter for vitest that saves the result of each test file as soon as the file ends. */
 import { globSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
-import { cpuSecondsOf } from './cgroups.ts';
 import { type FileResult, saveResult } from './results.ts';
 import { currentRevision } from './revision.ts';
 import { type RunSettings, readRunSettings, temporaryFolderOf } from './run-settings.ts';
@@ -64,18 +63,16 @@ export default class ResultsReporter implements Reporter {
   }
 
   #save(module: TestModule, hasOtherFault: boolean): void {
-    const { resultsFolder, runsLongTests, cgroup } = this.#settings;
+    const { resultsFolder, runsLongTests } = this.#settings;
     const file = module.relativeModuleId;
     const byState = Object.groupBy(module.children.allTests(), (test) => test.result().state);
     const { passed = [], failed = [], skipped = [], pending = [] } = byState;
     const failsOtherwise = module.state() === 'failed' || pending.length > 0 || hasOtherFault;
-    const cpuSeconds = cgroup === undefined ? undefined : cpuSecondsOf(cgroup, file);
     const result: FileResult = {
       passed: passed.length,
       failed: Math.max(failed.length, Number(failsOtherwise)),
       skipped: skipped.length,
       missed: skipped.filter(({ tags }) => runsLongTests || !tags.includes('long')).map(describeSkip),
-      cpuSeconds: cpuSeconds && Math.ceil(cpuSeconds),
     };
     saveResult(resultsFolder, file, result);
   }

@@ -1,7 +1,7 @@
 /** Keeps the result of each test file in a file of its own, so that an interruption loses no finished one. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from './suites.ts';
+import { ROOT } from './root.ts';
 
 export const RESULTS = join(ROOT, '.cache/test-results');
 
@@ -12,7 +12,6 @@ export interface FileResult {
   readonly skipped: number;
   /** The skipped tests that this run should have had, each with its reason if it gives one. */
   readonly missed: readonly string[];
-  readonly cpuSeconds: number | undefined;
 }
 
 const pathOf = (folder: string, file: string): string => join(folder, `${encodeURIComponent(file)}.json`);

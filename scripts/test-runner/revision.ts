@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from './suites.ts';
+import { ROOT } from './root.ts';
 
 const git = (...args: readonly string[]): string =>
   execFileSync('git', ['--no-optional-locks', ...args], { cwd: ROOT, encoding: 'utf8' });

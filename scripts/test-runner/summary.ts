@@ -23,7 +23,6 @@ export function printSummary(
 
   const total = (field: Exclude<keyof FileResult, 'missed'>): number =>
     sum([...results.values()].map((result) => result?.[field] ?? 0));
-  if (total('cpuSeconds') > 0) console.log(`CPU time of the test files: ${total('cpuSeconds')} s`);
 
   let failedTests = total('failed');
   if (isStrict) {

@@ -7,7 +7,7 @@ import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { succeeds } from './child.ts';
 import { currentCommit, currentRevision } from './revision.ts';
-import { ROOT } from './suites.ts';
+import { ROOT } from './root.ts';
 
 const RELATIVE_IMPORT = /^(?:import|export)(?! type )(?:[^;'=]* from)? '(\.[^']+\.ts)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;

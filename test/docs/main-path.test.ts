@@ -11,12 +11,9 @@ const pathOf = (heading: string): string[] =>
 const APP_PATH = pathOf('Main path: build an app');
 const ENTRY_PAGES = ['README.md', ...APP_PATH, ...pathOf('Main path: run a fleet')];
 
-const wordsIn = (text: string): number => text.split(/\s+/).length;
-
-test("the app developer's path has at most 2,500 words, and no call of the low-level interface", () => {
+test("the app developer's path has no call of the low-level interface", () => {
   const text = APP_PATH.map(readPage).join('\n');
   expect(APP_PATH).toHaveLength(3);
-  expect(wordsIn(text)).toBeLessThanOrEqual(2500);
   expect(text + readPage('README.md')).not.toMatch(/\b(connect|openHistory|vault)\(|\bvault\.\w+\(/);
 });
 

@@ -2,6 +2,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SUITE_GLOBS } from '../suites.ts';
 
 const root = join(import.meta.dirname, '../..');
 const readJson = (name: string) => JSON.parse(readFileSync(join(root, name), 'utf8'));
@@ -16,6 +17,7 @@ function alternativesOf(pattern: string): string[] {
 }
 
 test.each<[string, string[]]>([
+  ['test/suites.ts', SUITE_GLOBS],
   ['knip.json', readJson('knip.json').entry],
   [
     'biome.json',

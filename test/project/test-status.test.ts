@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkFrom, readChecks, saveChecks } from '../../scripts/test-runner/checks.ts';
-import { ROOT } from '../../scripts/test-runner/suites.ts';
+import { ROOT } from '../../scripts/test-runner/root.ts';
 
 test('a check has passed only if its saved result says so', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-status-'));
