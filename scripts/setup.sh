@@ -26,7 +26,8 @@
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
 #   scripts/setup.sh --restic     also conda-forge's restic where micromamba can install it, for the benchmark of histories
-#   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes, better-sqlite3
+#   scripts/setup.sh --packages   also what tests the npm packages: Node 22, Deno, Hermes, better-sqlite3
+#   scripts/setup.sh --reference  also TypeDoc, for the API reference in the npm packages and the site
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --site       also VitePress and Mermaid, for `npm run site`
 #   scripts/setup.sh --swift      also Swift, for the package of iOS apps
@@ -49,6 +50,7 @@ cd "$root"
 packages=(ca-certificates curl git libatomic1 softhsm2 opensc age zstd attr acl rsync e2fsprogs g++ make python3)
 tools=()
 package_tools=no
+reference=no
 mutants=no
 site=no
 prometheus=no
@@ -96,6 +98,7 @@ for flag in "$@"; do
     --scanner) scanner=yes ;;
     --restic) restic=yes ;;
     --packages) package_tools=yes ;;
+    --reference) reference=yes ;;
     --mutants) mutants=yes ;;
     --site) site=yes ;;
     --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-dev libxml2 mount); swift=yes ;;
@@ -442,8 +445,9 @@ from_go_modules() {
 }
 
 from_registries() {
-  [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, npm 11, Deno and Hermes' scripts/packages/tools .package-tools
+  [ $package_tools = no ] || install_apart 'Node 22, npm 11, Deno and Hermes' scripts/packages/tools .package-tools
   [ $package_tools = no ] || install_apart React examples/react .react
+  [ $reference = no ] || install_apart TypeDoc scripts/reference .reference
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $site = no ] || install_apart 'VitePress and Mermaid' scripts/site .site
   [ $matrix = no ] || install_apart matrix-js-sdk examples/matrix .matrix

@@ -2,14 +2,13 @@
  * Accounts for the bench: each has a login and a passcode. There are two kinds of clients for them
  * (full-client.ts, raw-client.ts).
  */
-import {
-  type ClientKey,
-  clientKeyJwk,
-  DEFAULT_POLICY,
-  generateClientKey,
-  normalisePasscode,
-  Secret,
-} from '../../src/client/index.ts';
+
+import { Secret } from '#protocol/base';
+import { clientKeyJwk } from '#protocol/registration';
+import type { ClientKey } from '../../src/client/index.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { DEFAULT_POLICY } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 
 export interface Account {
   readonly user: string;

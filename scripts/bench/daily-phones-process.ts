@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { Agent, fetch as undiciFetch } from 'undici';
 import * as sdk from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { serve } from './child.ts';
 import type { Profile } from './development-fleet.ts';

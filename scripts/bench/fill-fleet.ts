@@ -3,7 +3,8 @@
  * one, and the stores get the records that a deposit leaves. All have the same shares, sealed anew for each.
  */
 import { createCipheriv, createECDH, generateKeyPairSync, sign } from 'node:crypto';
-import { KDF_MIN, PASSCODE, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { KDF_MIN, PASSCODE } from '#protocol/registration';
 import { compress } from '../../src/platform/openssl/curve.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { dealRegistration } from '../../src/protocol/device/make-registration.ts';

@@ -4,15 +4,12 @@
  */
 import { hash } from 'node:crypto';
 import { type Dispatcher, fetch as undiciFetch } from 'undici';
-import {
-  KDF_MIN,
-  memoryPendingStore,
-  PASSCODE,
-  parseEntry,
-  Secret,
-  VaultClient,
-} from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { KDF_MIN, PASSCODE } from '#protocol/registration';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';

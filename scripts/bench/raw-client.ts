@@ -7,7 +7,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
-import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { KDF_MIN, PASSCODE } from '#protocol/registration';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { ACCEPTS_CHAINS } from '../../src/protocol/codec/client-api.ts';

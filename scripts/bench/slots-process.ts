@@ -6,7 +6,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import { PASSCODE } from '../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
 import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';

@@ -1,6 +1,10 @@
 /** Runs the owner of an account, and a thief who floods the fleet with the same login. */
-import { memoryPendingStore, PASSCODE, parseEntry, VaultClient } from '../../src/client/index.ts';
+
+import { parseEntry } from '#protocol/fleet';
+import { PASSCODE } from '#protocol/registration';
 import { fetchWith } from '../../src/client/platforms/node/index.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';
 import { type BenchClient, logIn } from './accounts.ts';
 import { serve } from './child.ts';

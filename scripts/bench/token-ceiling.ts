@@ -8,8 +8,9 @@
  */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { normalisePasscode, PASSCODE } from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { POOL_DEFAULTS } from '../../src/hsm/pkcs11/token.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

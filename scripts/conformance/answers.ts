@@ -2,7 +2,7 @@
  * Answers of nodes: each is verified, wrong ones are discarded, t right ones are combined, and the secret is
  * opened.
  */
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
 import { concatBytes } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { openRegistration } from '../../src/protocol/device/open-secret.ts';

@@ -1,5 +1,5 @@
 /** Derives the keys of a recovery method from the OPRF output, and the owner key from the backup key. */
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { harden } from '../../src/protocol/registration/hardening.ts';
 import { DEFAULT_KDF, KDF_MAX, KDF_MIN, type KdfParameters } from '../../src/protocol/registration/kdf.ts';

@@ -1,6 +1,6 @@
 /** A registration made with known random bytes, its parts, and registrations that are refused. */
 
-import { nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { dealRegistration, dealTombstone } from '../../src/protocol/device/make-registration.ts';
 import { makeFleet } from '../../src/protocol/fleet/fleet.ts';

@@ -20,6 +20,7 @@ import { isBuiltin } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
+import { writeReference } from '../reference/write.ts';
 import { bundleProgram, ON_ITS_OWN } from './bundle.ts';
 import { bundleEmbedded, EMBEDDED } from './embedded.ts';
 import { withLinked } from './link.ts';
@@ -60,12 +61,15 @@ export function buildPackage(
   );
   writeFileSync(join(folder, 'README.md'), `# ${plan.name}\n\n${plan.readme}\n`);
   const copied = ['LICENSE', ...plan.files, ...Object.values(plan.program?.bin ?? {})];
-  for (const name of copied) cpSync(join(sources, name), join(folder, name), { recursive: true });
+  // Whether a checkout has built the reference must not change the package.
+  const filter = (path: string): boolean => path !== join(sources, 'docs/api');
+  for (const name of copied) cpSync(join(sources, name), join(folder, name), { recursive: true, filter });
   if (plan.program !== undefined) withLinked(pageSources, (linked) => bundleProgram(linked, folder));
   // `holdfast deploy` copies it to the hosts.
   if (plan.program !== undefined)
     execFileSync(join(sources, 'scripts/install-launcher'), [join(folder, 'share/launcher')]);
   if (plan.hasEmbedded) writeFileSync(join(folder, EMBEDDED), withLinked(pageSources, bundleEmbedded));
+  if (plan.program === undefined) writeReference(plan, folder, join(folder, 'api'));
   if (plan.hasPages) buildPages(pageSources, join(folder, 'share'));
   setModes(folder);
   return folder;
@@ -168,6 +172,7 @@ function emit(
     incremental: false,
     tsBuildInfoFile: null,
     ...output,
+    stripInternal: true,
     // `npm run check` checks the types. Doing it again in each pass would take most of the build.
     noCheck: true,
     rewriteRelativeImportExtensions: true,

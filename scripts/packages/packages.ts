@@ -15,6 +15,8 @@ export interface PackagePlan {
   readonly hasPages?: true;
   /** Whether the package has the SDK as one script, for native apps. */
   readonly hasEmbedded?: true;
+  /** For a library: the first page of its API reference, in scripts/reference. */
+  readonly reference?: string;
   readonly engines: string;
   /** The compiler lowers newer syntax to this version of ECMAScript. */
   readonly target: 'es2022' | 'esnext';
@@ -45,8 +47,7 @@ export const CONDITIONAL: Readonly<Record<string, Readonly<Record<string, string
 export const packages: readonly PackagePlan[] = [
   {
     name: '@holdfast/client',
-    description:
-      'Deposits the key of an end-to-end encrypted backup in a Holdfast fleet, and gets it back with a passcode',
+    description: 'End-to-end encrypted backups for apps, with a key that a passcode brings back',
     entries: {
       '.': 'src/client/index.ts',
       './node': 'src/client/platforms/node/index.ts',
@@ -60,21 +61,56 @@ export const packages: readonly PackagePlan[] = [
     },
     files: [],
     hasEmbedded: true,
+    reference: 'client.md',
     engines: '>=22.13',
     target: 'es2022',
     versions: 'compatible',
     sideEffects: false,
-    readme: `The client SDK of Holdfast: the passcode never leaves the device, and no server learns the key.
+    readme: `End-to-end encrypted backups for your app. A person who loses their device gets their data back with a
+passcode. The passcode never leaves the device, and no server learns the key.
 
-    import { connect } from '@holdfast/client';              browsers, Node and React Native
-    import { filePendingStore } from '@holdfast/client/node';       what Node adds: files, a fast Argon2id, certification authorities
-    import { openBrowserStores } from '@holdfast/client/browser';   what browsers add: stores in IndexedDB
-    import { openHistory } from '@holdfast/client/history';         incremental backups of your app's data
-    import { connect } from '@holdfast/client/react-native';        both, with native cryptography and files
-    import { verifyNotices } from '@holdfast/client/notices';       for your backend: the nodes' webhook
-    import { MemoryFleet } from '@holdfast/client/testing';         a fleet in memory, for your tests
+You need two objects. A \`BackupAccount\` keeps the person's key, and \`Backups\` backs up your app's folder and database.
 
-docs/integrate/sdk.md in the repository tells how to use it, task by task.`,
+\`\`\`ts
+import { openBackupAccount } from '@holdfast/client';
+import { openBackups } from '@holdfast/client/history/node';
+import { login, notify, profile, remote, userId, verifyPerson } from './app.js';
+
+const account = openBackupAccount({ profile, login, userId, verifyPerson });
+const backups = openBackups({ account, remote, folder: 'data' });
+
+export const recoveryCode = account.newRecoveryCode(); // to write down
+export const turnOn = (passcode: string) =>
+  account.turnOn({ passcode, recoveryCode });
+
+export async function dailyBackup() {
+  const { urgentAlerts } = await backups.backUp();
+  urgentAlerts.forEach(notify); // such as a reset that a thief has requested
+}
+
+export async function restoreOnNewDevice(passcode: string) {
+  const unlocked = await account.unlock({ passcode });
+  return unlocked.kind === 'done' ? backups.restore() : unlocked;
+}
+\`\`\`
+
+| Argument | Is |
+|---|---|
+| \`profile\` | the fleet of servers that your app trusts, from its operator |
+| \`login\`, \`userId\` | a function that returns the signed-in person's token, and that person's id |
+| \`verifyPerson\` | a function that asks for the screen lock, or for a fresh sign-in |
+| \`remote\` | the storage, such as \`serverStorage({ url, headers })\` for your bucket |
+
+| Import | Has |
+|---|---|
+| \`@holdfast/client\` | \`openBackupAccount\`, for browsers, Node and React Native |
+| \`@holdfast/client/history/node\` | \`openBackups\`, \`sqliteDatabase\` and \`folderStorage\`, for Node and Electron |
+| \`@holdfast/client/react-native\` | both objects, with native cryptography and files |
+| \`@holdfast/client/history\` | \`serverStorage\`, and the types of \`Backups\` |
+| \`@holdfast/client/history/server\`, \`@holdfast/client/notices\` | your backend's part: the bucket's handler, and the fleet's webhook |
+| \`@holdfast/client/testing\` | \`MemoryFleet\`, a fleet in memory for your tests |
+
+The [API reference](api/README.md) is in this package. The manual begins at docs/integrate/sdk.md in the repository.`,
   },
   {
     name: '@holdfast/verify',

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { buildReference } from '../reference/main.ts';
 import { navigationOf } from './navigation.ts';
 import { collectFiles, INDEX, ROOT } from './pages.ts';
 
@@ -16,6 +17,7 @@ const TOOLS = join(ROOT, 'node_modules/.site/node_modules');
  * @param base the path under which the site will be hosted
  */
 export function buildSite(out: string, base: string): void {
+  buildReference();
   const stage = mkdtempSync(join(tmpdir(), 'holdfast-site-'));
   const write = (path: string, content: string | Uint8Array): void => {
     mkdirSync(dirname(join(stage, path)), { recursive: true });

@@ -1,18 +1,10 @@
-import {
-  type Deposited,
-  generateRecoveryCode,
-  type Id,
-  normalisePasscode,
-  PASSCODE,
-  type PasskeyClient,
-  type PendingStore,
-  RECOVERY_CODE,
-  type Recovered,
-  readRecoveryCode,
-  Secret,
-  UNLIMITED_GUESSES,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
+import type { Deposited, Id, PendingStore, Recovered } from '../../src/client/index.ts';
 import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import type { PasskeyClient } from '../../src/client/vault/passkeys/passkey-client.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';

@@ -3,7 +3,9 @@
  * the limit, and at a lock. So only a client that was tampered with shows whether the nodes stop, too.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PASSCODE, type PasskeyClient, type PendingStore, type Recovered } from '../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import type { PendingStore, Recovered } from '../../src/client/index.ts';
+import type { PasskeyClient } from '../../src/client/vault/passkeys/passkey-client.ts';
 import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { blindInput, type Input } from '../../src/protocol/device/open-secret.ts';

@@ -3,7 +3,8 @@
  * digest. A client saves both before it sends them, so its pending operations show them, also if the device never hears an
  * answer.
  */
-import { type Id, memoryPendingStore, type PendingStore } from '../../src/client/index.ts';
+import type { Id, PendingStore } from '../../src/client/index.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
 import { equalBytes } from '../../src/protocol/base/bytes.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Line } from './history.ts';

@@ -1,6 +1,6 @@
 /** The keys, passcodes and codes that scenarios name by numbers. */
 import { createHash } from 'node:crypto';
-import { ownerOf } from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
 import { secretOf } from '../../src/client/vault/account.ts';
 import { generateRecoveryCode, type Owner } from '../../src/protocol/exports/client.ts';
 

@@ -1,14 +1,12 @@
 /** Tests how a client reads the account from its access token. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import {
-  generateClientKey,
-  memoryPendingStore,
-  PASSCODE,
-  parseEntry,
-  Secret,
-  VaultClient,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { PASSCODE } from '#protocol/registration';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
 import { refused } from '../refusal.ts';
 
 const entry = parseEntry(

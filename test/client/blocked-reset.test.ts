@@ -1,9 +1,11 @@
 /** Tests that the open votes of an interrupted change block no reset or deletion of an account with two keys. */
 import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
-import { type Deposited, generateKey, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import { RECOVERY_CODE } from '#protocol/registration';
+import { type Deposited, generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { requireDeposited } from '../../src/client/vault/account.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { stride } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
@@ -47,7 +49,7 @@ async function expectResetWorks(fleet: MemoryFleet): Promise<void> {
 }
 
 const CHANGES: Readonly<Record<string, (vault: Vault) => Promise<unknown>>> = {
-  "the removal of the old key's method": (vault) => vault.client.remove(RECOVERY_CODE, { owner: newKey }),
+  "the removal of the old key's method": (vault) => clientOf(vault).remove(RECOVERY_CODE, { owner: newKey }),
   'a new passcode': (vault) => vault.store(PIN, newKey),
   'the first secret': (vault) => vault.setSecret(newKey, 'seed', Uint8Array.of(1)),
 };

@@ -1,16 +1,14 @@
 /** Tests that one failed cancellation does not hold up the others. */
 import './fast-crypto.ts';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import {
-  cancelChanges,
-  HoldfastError,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  Secret,
-  VaultClient,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { HoldfastError } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { cancelChanges } from '../../src/client/vault/low-level/pending-calls.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
 /**
@@ -32,10 +30,13 @@ async function twoDeletions(lost?: number) {
   await vault.store(PIN, key);
   await vault.addRecoveryCode(key, { show: () => undefined });
   const stranger = await fleet.connect('alice');
-  for (const method of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(method);
-  const by = { registration: (await vault.client.registration(PASSCODE))!, owner: ownerOf(new Secret(key)) };
+  for (const method of [PASSCODE, RECOVERY_CODE]) await clientOf(stranger).remove(method);
+  const by = {
+    registration: (await clientOf(vault).registration(PASSCODE))!,
+    owner: ownerOf(new Secret(key)),
+  };
   const waiting = await vault.announced();
-  return { fleet, key, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
+  return { fleet, key, stranger, vault, waiting, cancel: () => cancelChanges(clientOf(vault), waiting, by) };
 }
 
 test('cancelChanges cancels all announced changes', async () => {
@@ -56,7 +57,7 @@ test.each([0, 1])(
 test('cancelChanges reports a change that already took effect, even if another cancellation failed', async () => {
   const { fleet, stranger, cancel } = await twoDeletions(0);
   fleet.advance(30 * DAY_MS);
-  expect(await stranger.client.remove(RECOVERY_CODE)).toMatchObject({ kind: 'deposited' });
+  expect(await clientOf(stranger).remove(RECOVERY_CODE)).toMatchObject({ kind: 'deposited' });
   await expect(cancel()).rejects.toMatchObject({
     code: 'stale-generation',
     message: expect.stringContaining('1 of 2 announced changes are not cancelled yet'),
@@ -67,7 +68,7 @@ const SILENCE = new HoldfastError('no-quorum', 'too few nodes answer');
 
 test('cancel reports a change that already took effect, even if cancelling with another method failed first', async () => {
   const { vault, key } = await twoDeletions();
-  const registration = (await vault.client.registration(PASSCODE))!;
+  const registration = (await clientOf(vault).registration(PASSCODE))!;
   const cancel = vi.spyOn(VaultClient.prototype, 'cancel').mockRejectedValue(SILENCE);
   onTestFinished(() => cancel.mockRestore());
   cancel.mockRejectedValueOnce(SILENCE).mockResolvedValueOnce({ kind: 'late', registration });

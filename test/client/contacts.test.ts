@@ -4,8 +4,10 @@
  */
 import './fast-crypto.ts';
 import { expect, it } from 'vitest';
-import { CONTACTS, type ContactRules, generateKey } from '../../src/client/index.ts';
+import { CONTACTS } from '#protocol/registration';
+import { type ContactRules, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 
@@ -68,7 +70,7 @@ it('a cancelled recovery stays cancelled after the waiting time, even at a node 
 
 it("removeContact voids only that contact's code, and the nodes cannot see the difference", async () => {
   const { fleet, key, owner, asker, show, bob, eve } = await withContacts(['Bob', 'Eve'], { needed: 2 });
-  const seen = async () => Buffer.from((await owner.client.registration(CONTACTS))?.bytes ?? []);
+  const seen = async () => Buffer.from((await clientOf(owner).registration(CONTACTS))?.bytes ?? []);
   const before = await seen();
   await expect(owner.removeContact(key, 'Bob')).rejects.toEqual(refused('not-allowed', '2 of 1'));
   await expect(owner.addContact(key, ' ', { show })).rejects.toEqual(refused('malformed'));

@@ -8,6 +8,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { PASSCODE, RECOVERY_CODE, SECRETS } from '../../src/protocol/registration/slot.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
@@ -104,7 +105,7 @@ class Scenario {
    * applies anew.
    */
   async #beginIfChanged(): Promise<boolean> {
-    const slots = await Promise.all(METHODS.map((method) => this.#phone.client.status(method)));
+    const slots = await Promise.all(METHODS.map((method) => clientOf(this.#phone).status(method)));
     const digests = slots.map(({ registration }) => registration?.digest).join();
     if (digests === this.#announced.digests) return false;
     this.#announced = { digests, held: await this.#held() };
@@ -136,7 +137,7 @@ class Scenario {
    * ended, or too late.
    */
   async #act(act: Act): Promise<void> {
-    const { client } = this.#phone;
+    const client = clientOf(this.#phone);
     const held = await this.#held();
     const slots = await Promise.all(METHODS.map((method) => client.status(method)));
     const hasVotes = slots.map(({ reports }) => reports.some(({ voted, generation }) => voted > generation));
@@ -152,7 +153,7 @@ class Scenario {
   }
 
   async #held(): Promise<string[]> {
-    const held = await Promise.all(METHODS.map((method) => this.#phone.client.registration(method)));
+    const held = await Promise.all(METHODS.map((method) => clientOf(this.#phone).registration(method)));
     return ALL.filter((_, position) => held[position] !== undefined);
   }
 }

@@ -5,9 +5,11 @@
 import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../src/client/index.ts';
 import { Coordinator } from '../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { runs } from '../sweep.ts';
@@ -65,7 +67,7 @@ test.for([
   const isPasscode = method === PASSCODE;
   let code = '';
   const { fleet, finish } = await announced(async (phone) => {
-    const slot = phone.client.slot(method);
+    const slot = clientOf(phone).slot(method);
     const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
     await phone.store(PIN, key);
     code = await phone.addRecoveryCode(key);
@@ -90,14 +92,14 @@ test.for([
   const { fleet, finish } = await announced(async (phone) => {
     if (fate !== 'back at an earlier removal') return;
     await phone.account.delete({ owners: [ownerOf(secret(key))], keepPasscode: true });
-    const slot = phone.client.slot(method);
+    const slot = clientOf(phone).slot(method);
     const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
     await phone.addRecoveryCode(key);
     for (const [{ records }, record] of earlier) records.set(slot, record);
   });
   const tablet = await fleet.connect('dana');
   if (fate !== 'back at an earlier removal') {
-    nodes()[0]!.records.delete(tablet.client.slot(method));
+    nodes()[0]!.records.delete(clientOf(tablet).slot(method));
     fleet.stop(3);
   }
   expect(await tablet.cancel(key)).toBe(2);
@@ -111,13 +113,13 @@ test("the owner can cancel a deletion even if the nodes' records were rolled bac
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana', { policy: { guesses: 3 } });
   await phone.store(PIN, key);
-  const slot = phone.client.slot(PASSCODE);
+  const slot = clientOf(phone).slot(PASSCODE);
   const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
   for (let i = 0; i < 3; i++) await phone.recover(PIN);
   for (const [{ records }, record] of earlier) records.set(slot, record);
   const tablet = await fleet.connect('dana');
   await tablet.account.announceDeletion('1');
-  expect((await tablet.client.status(PASSCODE)).lost).toBe(true);
+  expect((await clientOf(tablet).status(PASSCODE)).lost).toBe(true);
   expect(await tablet.cancel(key)).toBe(1);
 });
 
@@ -125,7 +127,7 @@ test("announced() lists a deletion even if no reachable coordinator has the meth
   const nodes = watchNodes();
   const { fleet, phone } = await announced();
   const { id, records } = nodes()[0]!;
-  records.delete(phone.client.slot(RECOVERY_CODE));
+  records.delete(clientOf(phone).slot(RECOVERY_CODE));
   const { fetch } = fleet.optionsFor('dana');
   const tablet = await fleet.connect('dana', {
     fetch: (url, init) =>
@@ -136,7 +138,8 @@ test("announced() lists a deletion even if no reachable coordinator has the meth
 
 test("cancel throws record-lost if the key's only records are lost", async () => {
   const nodes = watchNodes();
-  const { fleet } = await announced(async ({ client }) => {
+  const { fleet } = await announced(async (vault) => {
+    const client = clientOf(vault);
     for (const { records } of nodes())
       for (const method of [PASSCODE, RECOVERY_CODE]) records.delete(client.slot(method));
   });
@@ -149,12 +152,12 @@ test('cancelling the deletion of one method stops the whole deletion, even if it
   const registration = (await phone.account.registration(PASSCODE))!;
   const owner = ownerOf(new Secret(Uint8Array.from(Buffer.from(key, 'hex'))));
   fleet.stop(3);
-  await phone.client.cancel(PASSCODE, change, { registration, owner });
+  await clientOf(phone).cancel(PASSCODE, change, { registration, owner });
   fleet.start(3);
   fleet.stop(1);
   fleet.advance(WEEK_MS);
   expect([await finish(), (await announce()).kind]).toEqual(['cancelled', 'cancelled']);
-  expect(await phone.client.holds(RECOVERY_CODE)).toBe('registration');
+  expect(await clientOf(phone).holds(RECOVERY_CODE)).toBe('registration');
   expect((await announce('2')).kind).toBe('waiting');
 });
 
@@ -272,7 +275,7 @@ test('finishDeletion does not report done while only one node has the last tombs
   await expect(account.finishDeletion(first.handle)).rejects.toMatchObject({ code: 'no-quorum' });
   fleet.start(2);
   expect(await account.finishDeletion(first.handle)).toEqual({ kind: 'done' });
-  const { reports } = await phone.client.status(PASSCODE);
+  const { reports } = await clientOf(phone).status(PASSCODE);
   expect(reports.map(({ generation }) => generation)).toEqual([2, 2]);
 });
 

@@ -4,15 +4,12 @@
  */
 import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
-import {
-  choosePasscode,
-  generateKey,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  type Vault,
-} from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { choosePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { isLong } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
@@ -87,7 +84,7 @@ test('resume reports once that a deletion has superseded the interrupted change'
 test("resume finishes an account's first store() call after an interruption", async () => {
   const interrupted = await interruptedChange(new MemoryFleet(), CHANGES.passcode);
   await interrupted.account.resume();
-  expect(await interrupted.client.holds(PASSCODE)).toBe('registration');
+  expect(await clientOf(interrupted).holds(PASSCODE)).toBe('registration');
 });
 
 test('resume does not treat an account whose passcode record is lost as empty', async () => {
@@ -95,7 +92,7 @@ test('resume does not treat an account whose passcode record is lost as empty', 
   const fleet = await account(1);
   const interrupted = await interruptedChange(fleet, CHANGES.code);
   await CHANGES.passcode(await fleet.connect('dana'));
-  for (const { records } of nodes()) records.delete(interrupted.client.slot(PASSCODE));
+  for (const { records } of nodes()) records.delete(clientOf(interrupted).slot(PASSCODE));
   expect((await interrupted.account.resume()).map(({ outcome }) => outcome.kind)).not.toContain('superseded');
 });
 
@@ -119,7 +116,7 @@ describe.each([1, 2, 3])('if node %i has missed a change, and the next node is d
     const tablet = await fleet.connect('dana');
     const failure = await tablet.delete(key).catch(({ code }) => code);
     fleet.start(next);
-    const left = await tablet.client.holds(RECOVERY_CODE);
+    const left = await clientOf(tablet).holds(RECOVERY_CODE);
     expect([failure, left]).toBeOneOf([
       [undefined, 'nothing'],
       ['no-quorum', 'registration'],
@@ -132,7 +129,7 @@ describe.each([1, 2, 3])('if node %i has missed a change, and the next node is d
     await missed(async () => (await fleet.connect('dana')).delete(key), fleet);
     await interrupted.account.resume();
     fleet.start(next);
-    expect(await interrupted.client.holds(RECOVERY_CODE)).not.toBe('registration');
+    expect(await clientOf(interrupted).holds(RECOVERY_CODE)).not.toBe('registration');
   });
 });
 
@@ -143,7 +140,7 @@ test('resume keeps a change while too few nodes answer to tell whether the accou
   expect(await interrupted.account.resume()).toMatchObject([{ outcome: { error: { code: 'no-quorum' } } }]);
   fleet.start(1, 2);
   await interrupted.account.resume();
-  expect(await interrupted.client.holds(RECOVERY_CODE)).toBe('registration');
+  expect(await clientOf(interrupted).holds(RECOVERY_CODE)).toBe('registration');
 });
 
 /**
@@ -224,7 +221,7 @@ test("delete works even if the passcode's record has been rolled back to a repla
   const fleet = new MemoryFleet();
   const phone = await fleet.connect('dana');
   await phone.store(PIN, oldKey);
-  const slot = phone.client.slot(PASSCODE);
+  const slot = clientOf(phone).slot(PASSCODE);
   const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
   await replaceKey(phone, PIN, key, oldKey);
   await phone.addRecoveryCode(key);
@@ -242,13 +239,14 @@ test("delete removes the key's methods even if its passcode record is lost, and 
   fleet.replace();
   const phone = await fleet.connect('dana', { fleet: 'active' });
   const owner = ownerOf(secret(oldKey));
-  await phone.client.deposit(PASSCODE, secret(key), await choosePasscode(PIN, []), { owner });
+  await clientOf(phone).deposit(PASSCODE, secret(key), await choosePasscode(PIN, []), { owner });
   await phone.addRecoveryCode(key);
-  for (const node of nodes()) if (!retiring.includes(node)) node.records.delete(phone.client.slot(PASSCODE));
+  for (const node of nodes())
+    if (!retiring.includes(node)) node.records.delete(clientOf(phone).slot(PASSCODE));
   const tablet = await fleet.connect('dana', { fleet: 'active' });
   // The older key's registration and the lost one must wait, so that they can be cancelled.
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off' });
-  expect(await tablet.client.holds(RECOVERY_CODE)).toBe('nothing');
+  expect(await clientOf(tablet).holds(RECOVERY_CODE)).toBe('nothing');
 });
 
 test("the active fleet's passcode decides which key is current, even for a vault in the retiring fleet", async () => {
@@ -256,11 +254,11 @@ test("the active fleet's passcode decides which key is current, even for a vault
   const phone = await fleet.connect('dana');
   await phone.store(PIN, oldKey);
   fleet.replace();
-  const { client } = await fleet.connect('dana', { fleet: 'active' });
+  const client = clientOf(await fleet.connect('dana', { fleet: 'active' }));
   await client.deposit(PASSCODE, secret(key), await choosePasscode(PIN, []), {
     owner: ownerOf(secret(oldKey)),
   });
-  const retiring = await fleet.connect('dana', { fleet: phone.client.fleet });
+  const retiring = await fleet.connect('dana', { fleet: clientOf(phone).fleet });
   await expect(retiring.delete(oldKey)).rejects.toMatchObject({ code: 'not-allowed' });
 });
 

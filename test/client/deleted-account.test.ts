@@ -1,8 +1,11 @@
 /** Tests what a deleted account leaves behind, and what works while a record is lost. */
 import './fast-crypto.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
 import { replaceKey } from './replace-key.ts';
@@ -86,7 +89,7 @@ test.for(['lost', 'rolled back'])(
     const fleet = new MemoryFleet();
     const phone = await fleet.connect('dana');
     await phone.store(PIN, key);
-    const slot = phone.client.slot(PASSCODE);
+    const slot = clientOf(phone).slot(PASSCODE);
     const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
     await phone.store(NEW_PIN, key);
     await phone.addRecoveryCode(key);

@@ -4,16 +4,13 @@
  */
 import './fast-crypto.ts';
 import { expect, test } from 'vitest';
-import {
-  generateKey,
-  generateRecoveryCode,
-  PASSCODE,
-  RECOVERY_CODE,
-  readRecoveryCode,
-} from '../../src/client/index.ts';
+import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { generateClientScalar } from '../../src/client/vault/login/client-key.ts';
 import { nonceFor } from '../../src/client/vault/login/id-token.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { decodeJson, encodeText, envelope, requests } from '../../src/protocol/exports/api.ts';
 import { clientKeyId } from '../../src/protocol/exports/registration.ts';
 import {
@@ -130,7 +127,7 @@ test('while a node is down, an announcement that has expired at the others stays
   const { owner, key } = await abandonedDeletion(fleet);
   fleet.advance(WEEK_MS + EXPIRY_MS);
   fleet.stop(3);
-  const { events } = await owner.client.events(PASSCODE);
+  const { events } = await clientOf(owner).events(PASSCODE);
   const expired = { isExpired: true };
   expect(events.find(({ kind }) => kind === 'announced')?.seen).toMatchObject([expired, expired]);
   expect(await owner.cancel(key)).toBe(3);
@@ -166,7 +163,7 @@ test('a recovery method with a longer wait does not make an expired announcement
   const fleet = newFleet();
   const [owner, key] = [await fleet.connect('alice'), generateKey()];
   await owner.store(PIN, key);
-  const { client } = await fleet.connect('alice');
+  const client = clientOf(await fleet.connect('alice'));
   const input = readRecoveryCode(generateRecoveryCode((length) => new Uint8Array(length)).reveal());
   const send = () => client.deposit(RECOVERY_CODE, secret(generateKey()), input, { kdf: { kind: 'none' } });
   await send();

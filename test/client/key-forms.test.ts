@@ -3,14 +3,20 @@ import './fast-signatures.ts';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { Secret } from '#protocol/base';
+import { type Deposited, ownerFrom, ownerOf, ownerScalar } from '#protocol/client';
+import { claimOf, type KeyOrSecret, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { memoryStorage, openHistory } from '../../src/client/history.ts';
-import * as sdk from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import type { Key } from '../../src/client/vault/account.ts';
+import type { OwnerOrKey } from '../../src/client/vault/low-level/owner-or-key.ts';
+import { cancelChanges } from '../../src/client/vault/low-level/pending-calls.ts';
+import { choosePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf, generateKey } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { trustStaff } from './reset-order.ts';
 
-const { PASSCODE, RECOVERY_CODE, Secret } = sdk;
 const [PIN, NEW_PIN] = ['830947', '592761'];
 const bytesOf = (key: string) => Uint8Array.from(Buffer.from(key, 'hex'));
 const newPasskey = () => ({
@@ -21,16 +27,16 @@ const newPasskey = () => ({
 });
 
 async function account() {
-  const [fleet, key] = [new MemoryFleet(), sdk.generateKey()];
+  const [fleet, key] = [new MemoryFleet(), generateKey()];
   const vault = await fleet.connect('dana');
   await vault.store(PIN, key);
   await vault.addRecoveryCode(key);
-  const registration = (await vault.client.registration(PASSCODE))!;
+  const registration = (await clientOf(vault).registration(PASSCODE))!;
   const announced = async () => {
     await (await fleet.connect('dana')).startOver();
     return vault.announced();
   };
-  return { fleet, key, vault, client: vault.client, registration, announced };
+  return { fleet, key, vault, client: clientOf(vault), registration, announced };
 }
 
 /**
@@ -39,19 +45,17 @@ async function account() {
  */
 type Call<Given> = (given: Given, scene: Awaited<ReturnType<typeof account>>) => unknown;
 
-const isDone = async (done: Promise<sdk.Deposited>) => (await done).kind === 'deposited';
+const isDone = async (done: Promise<Deposited>) => (await done).kind === 'deposited';
 const areCancelled = (results: readonly { outcome: string }[]) =>
   results.length > 0 && results.every(({ outcome }) => outcome === 'cancelled');
-const input = () => sdk.choosePasscode(NEW_PIN);
+const input = () => choosePasscode(NEW_PIN);
 
-const TAKE_OWNER: Record<string, Call<sdk.OwnerOrKey>> = {
-  claimOf: (given, { key }) => sdk.claimOf(given) === sdk.claimOf(sdk.ownerOf(new Secret(bytesOf(key)))),
+const TAKE_OWNER: Record<string, Call<OwnerOrKey>> = {
+  claimOf: (given, { key }) => claimOf(given) === claimOf(ownerOf(new Secret(bytesOf(key)))),
   health: async (given, { vault, key }) => {
     const { account } = vault;
-    expect(await account.health(given)).toEqual(await account.health(sdk.ownerOf(key)));
-    return (
-      (await account.health(given)).access.kind !== (await account.health(sdk.generateKey())).access.kind
-    );
+    expect(await account.health(given)).toEqual(await account.health(ownerOf(key)));
+    return (await account.health(given)).access.kind !== (await account.health(generateKey())).access.kind;
   },
   checkOwner: async (given, { vault }) => (await vault.account.checkOwner(given)) === 'current',
   usesOwner: (given, { vault }) => vault.account.usesOwner(given),
@@ -66,8 +70,8 @@ const TAKE_OWNER: Record<string, Call<sdk.OwnerOrKey>> = {
   'account.delete': async (given, { vault }) =>
     (await vault.account.delete({ owners: [given] })).every(({ secondsLeft }) => secondsLeft === undefined),
   'store with owner': async (owner, { fleet, vault, key }) => {
-    const resetOrder = trustStaff()(vault.account.id, sdk.ownerOf(key), fleet.nowMs);
-    const other = sdk.generateKey();
+    const resetOrder = trustStaff()(vault.account.id, ownerOf(key), fleet.nowMs);
+    const other = generateKey();
     const store = () => vault.store(NEW_PIN, other, { resetOrder, owner });
     await store().catch((error) => (error.code === 'cooling-off' ? undefined : Promise.reject(error)));
     fleet.advance(30 * 86_400_000);
@@ -79,20 +83,20 @@ const TAKE_OWNER: Record<string, Call<sdk.OwnerOrKey>> = {
     return isDone(client.addPasskey(key, { ...newPasskey(), name: 'tablet', owner }));
   },
   'deposit with owner': async (owner, { client }) =>
-    isDone(client.deposit(PASSCODE, sdk.generateKey(), await input(), { owner })),
+    isDone(client.deposit(PASSCODE, generateKey(), await input(), { owner })),
   'client.remove': (owner, { client }) => isDone(client.remove(RECOVERY_CODE, { owner })),
   'client.cancel': async (owner, { client, registration, announced }) => {
     const [change] = await announced();
     return (await client.cancel(change!.method, change!, { registration, owner })).kind === 'cancelled';
   },
   cancelChanges: async (owner, { client, registration, announced }) =>
-    areCancelled(await sdk.cancelChanges(client, await announced(), { registration, owner })),
+    areCancelled(await cancelChanges(client, await announced(), { registration, owner })),
 };
 
-const TAKE_SECRET: Record<string, Call<sdk.KeyOrSecret>> = {
-  ownerOf: (given, { registration }) => `${sdk.ownerOf(given).publicKey}` === `${registration.core.ownerKey}`,
+const TAKE_SECRET: Record<string, Call<KeyOrSecret>> = {
+  ownerOf: (given, { registration }) => `${ownerOf(given).publicKey}` === `${registration.core.ownerKey}`,
   ownerScalar: (given, { registration }) =>
-    `${sdk.ownerFrom(sdk.ownerScalar(given)).publicKey}` === `${registration.core.ownerKey}`,
+    `${ownerFrom(ownerScalar(given)).publicKey}` === `${registration.core.ownerKey}`,
   deposit: async (given, { client, vault, key }) => {
     await client.deposit(PASSCODE, given, await input());
     return ((await vault.recover(NEW_PIN)) as { key?: string }).key === key;
@@ -106,7 +110,7 @@ const TAKE_SECRET: Record<string, Call<sdk.KeyOrSecret>> = {
   },
 };
 
-const TAKE_KEY: Record<string, Call<sdk.Key>> = {
+const TAKE_KEY: Record<string, Call<Key>> = {
   'the calls of a vault': async (given, { fleet, vault, announced }) => {
     await vault.store(PIN, given);
     await vault.addRecoveryCode(given);
@@ -163,7 +167,7 @@ function check<Given>(
 
 check(TAKE_KEY, KEYS);
 check(TAKE_SECRET, SECRETS);
-check(TAKE_OWNER, { ...SECRETS, 'the owner key': (key) => sdk.ownerOf(key) });
+check(TAKE_OWNER, { ...SECRETS, 'the owner key': (key) => ownerOf(key) });
 
 it('no example in a doc comment wraps the key in a Secret', () => {
   const root = join(import.meta.dirname, '../..');

@@ -3,7 +3,7 @@
  * attack on the bundle.
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { connect, VaultClient } from '../../src/client/index.ts';
+import { connect } from '../../src/client/index.ts';
 import { fetchWith } from '../../src/client/platforms/node/index.ts';
 import { storesIn } from '../../src/client/vault/device-state/stores.ts';
 import type { TrustState, TrustStore } from '../../src/client/vault/device-state/trust-store.ts';
@@ -14,6 +14,7 @@ import {
   learnFleet,
   type RefusedBundle,
 } from '../../src/client/vault/fleet-keys/learn.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
 import type { Fetch } from '../../src/client/vault/transport/fleet-http.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';

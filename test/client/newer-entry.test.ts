@@ -6,13 +6,17 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import type { parseEntry } from '#protocol/fleet';
 import type * as current from '../../src/client/index.ts';
+import type { learnFleet } from '../../src/client/vault/fleet-keys/learn.ts';
 import { LAST_RELEASE } from '../compat/releases.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 
+type ReleasedSdk = typeof current & { learnFleet: typeof learnFleet; parseEntry: typeof parseEntry };
+
 /** Logs an entry with this release's code, and lets a client learn the fleet from the bundle. */
-async function learn(client: typeof current, entry: current.FleetEntry): Promise<current.LearnedFleet> {
+async function learn(client: ReleasedSdk, entry: current.FleetEntry): Promise<current.LearnedFleet> {
   const world = new World();
   world.append(await world.sign(entry));
   const { line } = await world.bundle();
@@ -28,7 +32,7 @@ async function learn(client: typeof current, entry: current.FleetEntry): Promise
 }
 
 describe(`the client of ${LAST_RELEASE.version}`, () => {
-  let older: typeof current;
+  let older: ReleasedSdk;
 
   beforeAll(() => {
     older = createRequire(import.meta.url)(join(checkOut(LAST_RELEASE.commit), 'src/client/index.ts'));

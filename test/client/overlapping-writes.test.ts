@@ -3,15 +3,12 @@
  */
 import './fast-crypto.ts';
 import { expect, test } from 'vitest';
-import {
-  choosePasscode,
-  generateKey,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  type Vault,
-} from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { choosePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
@@ -103,11 +100,11 @@ test('resume drops an announced replacement once the passcode that it was to rep
 
 test('the low-level client does a compare-and-swap only if it is passed replaces', async () => {
   const { phone } = await account();
-  const replaces = (await phone.client.status(PASSCODE)).registration?.digest ?? 'unused';
+  const replaces = (await clientOf(phone).status(PASSCODE)).registration?.digest ?? 'unused';
   await phone.store(NEW_PIN, oldKey);
   const input = await choosePasscode(THIRD_PIN, []);
   const deposit = async (options = {}) =>
-    (await phone.client.deposit(PASSCODE, secret(oldKey), input, options)).kind;
+    (await clientOf(phone).deposit(PASSCODE, secret(oldKey), input, options)).kind;
   expect([await deposit({ replaces }), await deposit()]).toEqual(['superseded', 'deposited']);
 });
 
@@ -160,7 +157,7 @@ test('two devices that add a passkey at once do not overwrite each other', async
   const tablet = await pausedAt(fleet, 'register', () => add(phone, 'phone'));
   expect(await errorOf(add(tablet, 'tablet'))).toEqual({ code: 'stale-generation' });
   await add(tablet, 'tablet');
-  expect((await phone.client.passkeys()).map(({ name }) => name)).toEqual(['phone', 'tablet']);
+  expect((await clientOf(phone).passkeys()).map(({ name }) => name)).toEqual(['phone', 'tablet']);
 });
 
 test('delete also deletes a recovery code that is added meanwhile, so that a new key can be stored', async () => {
@@ -175,7 +172,7 @@ test("delete voids the nodes' votes for an interrupted new recovery code, whose 
   const { fleet, phone } = await account();
   const tablet = await interruptedChange(fleet, (vault) => vault.addRecoveryCode(oldKey));
   await phone.delete(oldKey);
-  await tablet.client.push(RECOVERY_CODE);
+  await clientOf(tablet).push(RECOVERY_CODE);
   expect(await kindsIn(phone)).toEqual([]);
 });
 
@@ -253,7 +250,7 @@ test('resume does not finish an interrupted move to another fleet once the accou
   const saved = await interruptedChange(
     fleet,
     (vault) =>
-      vault.client.depositAgain(PASSCODE, registration, secret(oldKey), `copy of ${registration.digest}`),
+      clientOf(vault).depositAgain(PASSCODE, registration, secret(oldKey), `copy of ${registration.digest}`),
     'register',
     { fleet: 'active' },
   );

@@ -4,19 +4,20 @@
  */
 import './fast-crypto.ts';
 import { describe, expect, it, vi } from 'vitest';
+import { PASSCODE } from '#protocol/registration';
 import {
   type ConnectOptions,
   connect,
   generateKey,
   HoldfastError,
   isRetryable,
-  PASSCODE,
   type Vault,
 } from '../../src/client/index.ts';
 import { memoryStorage } from '../../src/client/platforms/node/history/main.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
 import { nonceFor } from '../../src/client/vault/login/id-token.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { sample, stride } from '../sweep.ts';
 import { openMarking } from './history/site.ts';
 
@@ -114,7 +115,7 @@ describe('with a transient failure at each external call', () => {
       expect(got).toMatchObject({ kind: 'opened', key: KEY });
     },
     async store(vault, device) {
-      const generation = async () => (await vault.client.status(PASSCODE)).registration!.generation;
+      const generation = async () => (await clientOf(vault).status(PASSCODE)).registration!.generation;
       const { outage } = device;
       device.outage = undefined;
       const before = await generation();

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { runs } from '../sweep.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { PIN } from './device.ts';
@@ -25,7 +26,7 @@ test('a passkey gets the waiting time of the passcode, or the nearest that the t
     Object.assign(coolingOff, { minSeconds: min * DAY_SECONDS, maxSeconds: max * DAY_SECONDS });
     const tablet = await fleet.connect('dana');
     await tablet.addPasskey(key, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
-    const [passkey] = await tablet.client.passkeys();
+    const [passkey] = await clientOf(tablet).passkeys();
     expect(passkey?.registration.core.policy.coolingOffSeconds).toBe(
       Math.min(Math.max(chosen, min), max) * DAY_SECONDS,
     );

@@ -3,13 +3,8 @@
 import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import {
-  CONTACTS,
-  generateKey,
-  groupChanges,
-  type PendingChange,
-  RECOVERY_CODE,
-} from '../../src/client/index.ts';
+import { CONTACTS, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, groupChanges, type PendingChange } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import {
   describeAnnouncement,

@@ -1,14 +1,11 @@
 /** Puts another key under the passcode with the low-level client, as `store` did up to release 0.8. */
 
-import {
-  type DepositOptions,
-  type Key,
-  normalisePasscode,
-  type Owner,
-  PASSCODE,
-  type Vault,
-} from '../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import type { Key, Owner, Vault } from '../../src/client/index.ts';
 import { requireDeposited } from '../../src/client/vault/account.ts';
+import type { DepositOptions } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 
 /**
  * Replaces the passcode's key, and leaves the other recovery methods with the old key.
@@ -16,12 +13,13 @@ import { requireDeposited } from '../../src/client/vault/account.ts';
  * @throws `cooling-off` while it waits
  */
 export async function replaceKey(
-  { client }: Pick<Vault, 'client'>,
+  vault: Vault,
   passcode: string,
   key: Key,
   approver?: Key | Owner,
   more: Pick<DepositOptions, 'isTransient'> = {},
 ): Promise<void> {
+  const client = clientOf(vault);
   const { registration } = await client.status(PASSCODE);
   const options = {
     ...(approver === undefined ? { withoutApproval: true } : { owner: approver }),

@@ -4,8 +4,11 @@
  */
 import './fast-crypto.ts';
 import { describe, expect, test } from 'vitest';
-import { generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
@@ -94,7 +97,7 @@ test('addPasskey refuses a replaced key', async () => {
 test("store with replace switches at once to a key that still has a recovery method, if the passcode's record is lost", async () => {
   const nodes = watchNodes();
   const { tablet } = await account();
-  for (const { records } of nodes()) records.delete(tablet.client.slot(PASSCODE));
+  for (const { records } of nodes()) records.delete(clientOf(tablet).slot(PASSCODE));
   await tablet.store(PIN, oldKey, { replace: true });
   expect(await tablet.checkKey(oldKey)).toBe('current');
 });
@@ -131,7 +134,7 @@ test.for(['resume', 'delete'] as const)(
 
 test('resume finishes a deletion whose waiting time is over, even if an unrelated key approved it', async () => {
   const { fleet, tablet } = await account();
-  await tablet.client.remove(PASSCODE, { owner: generateKey() });
+  await clientOf(tablet).remove(PASSCODE, { owner: generateKey() });
   fleet.advance(7 * DAY_MS);
   expect((await tablet.account.resume())[0]).toMatchObject({ outcome: { kind: 'deposited' } });
 });

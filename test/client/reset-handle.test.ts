@@ -5,8 +5,11 @@
 import './fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { generateKey, PASSCODE, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/platforms/testing/index.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { runs } from '../sweep.ts';
@@ -99,7 +102,7 @@ test("a reset's waiting time restarts if a node that knows of it stays down, and
 test('the reset of an account with a lost record stays pending if finishStartOver is interrupted', async () => {
   const nodes = watchNodes();
   const { fleet, old } = await account();
-  for (const { records } of nodes()) records.delete(old.client.slot(PASSCODE));
+  for (const { records } of nodes()) records.delete(clientOf(old).slot(PASSCODE));
   const phone = await interruptedChange(fleet, async (vault) => {
     await vault.startOver();
     fleet.advance(30 * DAY_MS);
@@ -231,14 +234,14 @@ test.for(['before', 'after'])(
         hasDeleted ||= url.endsWith('activate');
         // The last review has read the slots by now.
         if (hasDeleted && url.endsWith('events') && when === 'before')
-          await holder.client.push(RECOVERY_CODE);
+          await clientOf(holder).push(RECOVERY_CODE);
         return fetch(url, init);
       },
     });
     await phone.startOver();
     fleet.advance(WEEK_MS);
     expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe(when === 'before' ? 'cancelled' : 'done');
-    await holder.client.push(RECOVERY_CODE);
+    await clientOf(holder).push(RECOVERY_CODE);
     expect(await kindsIn(await fleet.connect('dana'))).toEqual([
       when === 'before' ? 'recovery-code' : 'passcode',
     ]);
@@ -275,7 +278,7 @@ test.for([
   }
   const later = await fleet.connect('dana', {
     profile: state === 'is not published' ? retiringOnly(profile) : profile,
-    fleet: old.client.fleet,
+    fleet: clientOf(old).fleet,
   });
   expect(await codeOf(later.finishStartOver(NEW_PIN, key, { handle }))).toBe(code);
   expect(await kindsIn(old)).toEqual(ALL);

@@ -1,6 +1,7 @@
 /** Makes reset orders that the in-memory nodes accept. */
 import { onTestFinished, vi } from 'vitest';
-import { generateKey, type Owner, ownerOf, type ResetOrder } from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { generateKey, type Owner, type ResetOrder } from '../../src/client/index.ts';
 import { MemoryNode } from '../../src/client/platforms/testing/node.ts';
 import type { Id } from '../../src/protocol/exports/base.ts';
 import { keyId, signMessage } from '../../src/protocol/exports/statements.ts';

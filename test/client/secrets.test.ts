@@ -1,8 +1,11 @@
 /** Tests the app's own secrets, with the fleet in memory. */
 import './fast-crypto.ts';
 import { expect, it } from 'vitest';
-import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE, SECRETS } from '#protocol/registration';
+import { type Fetch, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
 import { sample } from '../sweep.ts';
 import { PIN } from './device.ts';
@@ -33,9 +36,9 @@ it("setSecret changes a value only with replace, and only the account's key read
   expect((await vault.secrets(key)).get('seed')).toEqual(bytes(64, 2));
   await expect(vault.secrets(generateKey())).rejects.toEqual(refused('not-allowed'));
   const how = { kdf: { kind: 'none' }, credential: bytes(8) } as const;
-  const byLogin = await vault.client.deposit(SECRETS, new Secret(bytes(32)), new Secret(bytes(32)), how);
+  const byLogin = await clientOf(vault).deposit(SECRETS, new Secret(bytes(32)), new Secret(bytes(32)), how);
   expect(byLogin).toMatchObject({ kind: 'refused', agreed: { code: 'not-allowed' } });
-  expect(await vault.client.recover(SECRETS, new Secret(bytes(32)))).toMatchObject({ kind: 'unfinished' });
+  expect(await clientOf(vault).recover(SECRETS, new Secret(bytes(32)))).toMatchObject({ kind: 'unfinished' });
   await vault.setSecret(key, 'seed', null);
   expect(await vault.secrets(key)).toEqual(new Map());
 });
@@ -76,15 +79,15 @@ it('secrets and contacts move with the key, can be read during the move, and are
   await vault.addContact(key, 'Bob', { show: (code) => codes.push(code) });
   fleet.replace();
   const [old, next] = [await fleet.connect('alice'), await fleet.connect('alice', { fleet: 'active' })];
-  await next.client.depositAgain(PASSCODE, (await old.client.registration(PASSCODE))!, backupKey);
+  await clientOf(next).depositAgain(PASSCODE, (await clientOf(old).registration(PASSCODE))!, backupKey);
   expect(await next.secrets(key)).toEqual(new Map([['seed', bytes(64)]]));
   await expect(next.setSecret(key, 'more', bytes(1))).rejects.toEqual(
     refused('held-elsewhere', 'finish the move'),
   );
   await next.move(key);
-  expect([await old.client.activeMethods(), (await next.secrets(key)).size]).toEqual([[], 1]);
+  expect([await clientOf(old).activeMethods(), (await next.secrets(key)).size]).toEqual([[], 1]);
   expect(await next.recoverWithContacts(codes)).toMatchObject({ kind: 'waiting' });
   await expect(next.delete(generateKey())).rejects.toEqual(refused('not-allowed'));
   await old.delete(key);
-  expect(await next.client.activeMethods()).toEqual([]);
+  expect(await clientOf(next).activeMethods()).toEqual([]);
 });

@@ -6,18 +6,14 @@ import './fast-crypto.ts';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Secret } from '#protocol/base';
+import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
 import { formatKey64, parseKey64 } from '../../src/backup/device/account/key64.ts';
-import {
-  generateKey,
-  generateRecoveryCode,
-  normalisePasscode,
-  PASSCODE,
-  passcodeInputs,
-  type Registration,
-  readRecoveryCode,
-  Secret,
-} from '../../src/client/index.ts';
-import { passcodeSalt } from '../../src/client/vault/passcode/encoding.ts';
+import { generateKey, type Registration } from '../../src/client/index.ts';
+import { passcodeInputs, passcodeSalt } from '../../src/client/vault/passcode/encoding.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { systemRandom, utf8 } from '../../src/protocol/exports/base.ts';
 import { PIN } from './device.ts';
 import { invite, plainAccount, refused } from './rotation/account.ts';
@@ -106,8 +102,10 @@ test.each([
     const { vault, key } = await plainAccount();
     await vault.store(stored, key);
     expect(await vault.recover(typed)).toMatchObject({ key });
-    expect((await vault.client.status(PASSCODE)).reports[0]).toMatchObject({ tried: 1 });
-    expect(await vault.client.recover(PASSCODE, normalisePasscode(stored))).toMatchObject({ kind: 'opened' });
+    expect((await clientOf(vault).status(PASSCODE)).reports[0]).toMatchObject({ tried: 1 });
+    expect(await clientOf(vault).recover(PASSCODE, normalisePasscode(stored))).toMatchObject({
+      kind: 'opened',
+    });
     await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode', { isOld: true }));
   },
 );

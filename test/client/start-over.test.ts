@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { memoryStorage, openHistory } from '../../src/client/history.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { KEY_HISTORY, PASSCODE } from '../../src/protocol/registration/slot.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
@@ -54,7 +55,7 @@ test('the old key works until finishStartOver, and afterwards no earlier key con
   await fails(old.earlierKeys(rotated), 'not-allowed');
   await fails(old.store(PIN, rotated, { replace: true }), 'not-allowed');
   await phone.setSecret(key, 'seed', SEED);
-  expect(await phone.client.holds(KEY_HISTORY)).toBe('nothing');
+  expect(await clientOf(phone).holds(KEY_HISTORY)).toBe('nothing');
   await backUp(phone);
 });
 
@@ -152,7 +153,7 @@ test('delete removes the passcode in the active fleet, even if an unfinished cha
   await phone.store(PIN, oldKey);
   await replaceKey(phone, NEW_PIN, key, oldKey);
   await fails(phone.delete(key), 'cooling-off', { mayBeInForce: true });
-  expect(await phone.client.holds(PASSCODE)).toBe('nothing');
+  expect(await clientOf(phone).holds(PASSCODE)).toBe('nothing');
 });
 
 test('a change that the nodes refuse is not saved for resume', async () => {

@@ -2,7 +2,8 @@
 import { argon2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
-import { type Argon2id, connect, HoldfastError, type LoginRequest, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { type Argon2id, connect, HoldfastError, type LoginRequest } from '../../src/client/index.ts';
 import { RenewingAccessToken } from '../../src/client/vault/login/access-token.ts';
 import { refused } from '../refusal.ts';
 

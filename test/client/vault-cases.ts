@@ -4,10 +4,13 @@
  */
 import './fast-signatures.ts';
 import { expect } from 'vitest';
-import { type AccountManager, generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import { type AccountManager, generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { pendingStoreIn } from '../../src/client/vault/device-state/pending-store.ts';
 import { reconciledKeyOf } from '../../src/client/vault/fleet-restore/conflicts.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { SEED, secret } from './rotation/account.ts';
@@ -58,8 +61,8 @@ const withRequest: Case['before'] = async (vault, person) => {
 };
 
 /** Saves a conflict as a device would after a restore, because the in-memory fleet cannot be restored. */
-function withConflict({ account, client }: Vault, { device }: Person): Promise<void> {
-  const pendingStore = pendingStoreIn(device.options.storage, `holdfast.memo.${client.fleet}.`);
+function withConflict({ account, fleet }: Vault, { device }: Person): Promise<void> {
+  const pendingStore = pendingStoreIn(device.options.storage, `holdfast.memo.${fleet.fleet.id}.`);
   const conflicts = [{ slot: account.id, kind: 'passcode', state: 'missing' }] as const;
   return pendingStore.save(reconciledKeyOf(account.id), { reconciled: { tokens: [], conflicts } });
 }
@@ -254,7 +257,7 @@ export const CASES: readonly Case[] = [
     method: 'delete',
     before: withSeed,
     call: (vault, { key }, options) => vault.delete(key, options),
-    after: async (_, { other }) => expect(await other.client.activeMethods()).toEqual([]),
+    after: async (_, { other }) => expect(await clientOf(other).activeMethods()).toEqual([]),
   },
   {
     method: 'account.overview',
@@ -350,7 +353,7 @@ export const CASES: readonly Case[] = [
   {
     method: 'account.delete',
     call: ({ account }, { owner }, options) => account.delete({ ...options, owners: [owner] }),
-    after: async (_, { other }) => expect(await other.client.activeMethods()).toEqual([]),
+    after: async (_, { other }) => expect(await clientOf(other).activeMethods()).toEqual([]),
   },
   {
     method: 'account.announceDeletion',
@@ -378,7 +381,7 @@ export const CASES: readonly Case[] = [
     // `resume` reports a failure in its result, and the next call continues.
     after: async (_, { device, other }) => {
       await (await device.connect()).account.resume();
-      expect(await other.client.activeMethods()).toEqual([]);
+      expect(await clientOf(other).activeMethods()).toEqual([]);
     },
   },
 ];

@@ -5,7 +5,10 @@
  */
 import './fast-signatures.ts';
 import { describe, expect, it } from 'vitest';
-import { AccountManager, HoldfastError, PASSCODE, RECOVERY_CODE, Vault } from '../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { HoldfastError, Vault } from '../../src/client/index.ts';
+import { AccountManager } from '../../src/client/vault/account-manager.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { sample } from '../sweep.ts';
 import { type Fault, PIN } from './device.ts';
 import { CASES, type Case, opens, Person } from './vault-cases.ts';
@@ -22,7 +25,7 @@ async function begin({ isNew, before }: Case): Promise<[Person, Vault]> {
 /** Returns the digests of the active passcode and recovery code. */
 const activeRegistrations = ({ other }: Person) =>
   Promise.all(
-    [PASSCODE, RECOVERY_CODE].map(async (method) => (await other.client.registration(method))?.digest),
+    [PASSCODE, RECOVERY_CODE].map(async (method) => (await clientOf(other).registration(method))?.digest),
   );
 
 async function expectDone(one: Case, result: unknown, person: Person): Promise<void> {
@@ -67,7 +70,7 @@ async function interrupt(one: Case, fault: Fault, step: number): Promise<string 
     expect(await activeRegistrations(person)).toEqual(after);
     result = await one.call(again, person, {});
   }
-  await again.client.push(PASSCODE);
+  await clientOf(again).push(PASSCODE);
   await expectDone(one, result, person);
   return last;
 }

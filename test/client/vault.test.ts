@@ -5,16 +5,12 @@
 
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import {
-  type Fetch,
-  generateKey,
-  nextReminder,
-  normalisePasscode,
-  PASSCODE,
-  Secret,
-  type Vault,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { type Fetch, generateKey, nextReminder, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { replaceKey } from './replace-key.ts';
@@ -47,7 +43,7 @@ describe('MemoryFleet', () => {
     );
     const vault = await fleet.connect('alice');
     await vault.rotate(key, NEW_PIN);
-    expect((await vault.client.registration(PASSCODE))?.core.policy).toMatchObject(waiting(2).policy);
+    expect((await clientOf(vault).registration(PASSCODE))?.core.policy).toMatchObject(waiting(2).policy);
   });
 
   it('serves while most nodes are up, and a node that comes back has caught up', async () => {
@@ -79,7 +75,7 @@ describe('a passcode', () => {
   it('of any length recovers the key if the low-level client or an app with another policy stored it', async () => {
     const { fleet, vault, key } = await stored();
     const opens = async (typed: string) => {
-      await vault.client.deposit(PASSCODE, new Secret(Buffer.from(key, 'hex')), normalisePasscode(typed));
+      await clientOf(vault).deposit(PASSCODE, new Secret(Buffer.from(key, 'hex')), normalisePasscode(typed));
       expect(await vault.recover(typed)).toMatchObject({ key });
     };
     await fc.assert(fc.property(fc.stringMatching(/^(\d{1,5}|[a-z0-9]{1,7})$/), opens), { numRuns: 8 });
@@ -292,6 +288,8 @@ describe('overloaded nodes', () => {
     setTimeout(() => abort.abort(), 1000);
     const ended = await Promise.all([call, queued].map(whileTimePasses));
     expect([ended, refusedMs.length]).toEqual([[refused('aborted'), refused('aborted')], 3]);
-    await expect(vault.client.withSignal(abort.signal).status(PASSCODE)).rejects.toEqual(refused('aborted'));
+    await expect(clientOf(vault).withSignal(abort.signal).status(PASSCODE)).rejects.toEqual(
+      refused('aborted'),
+    );
   });
 });

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { filePendingStore } from '../../src/client/platforms/node/index.ts';
+import { filePendingStore } from '../../src/client/platforms/node/pending-files.ts';
 import { parsePending, serialisePending } from '../../src/client/vault/device-state/pending-store.ts';
 import { parseTrustState, serialiseTrustState } from '../../src/client/vault/device-state/trust-store.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';

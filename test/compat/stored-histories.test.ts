@@ -3,12 +3,9 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { HistoryOptions, Item } from '../../src/client/history.ts';
-import {
-  folderStorage,
-  hasUnfinishedRestore,
-  nodePrimitives,
-  restoreToFolder,
-} from '../../src/client/platforms/node/history/index.ts';
+import { folderStorage, restoreToFolder } from '../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../src/client/platforms/node/history/primitives.ts';
+import { hasUnfinishedRestore } from '../../src/client/platforms/node/history/restore-to-folder.ts';
 import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { Device } from '../cli/person.ts';
 import { openMarking } from '../client/history/site.ts';

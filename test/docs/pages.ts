@@ -50,3 +50,19 @@ export function indentedCommand(page: string, start: string): string {
   if (command === undefined) throw new Error(`${page} has no command that begins with "${start}"`);
   return command;
 }
+
+/** The anchor that GitHub and GitLab make of a heading. */
+const anchorOf = (heading: string): string =>
+  heading
+    .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}\- _]/gu, '')
+    .replaceAll(' ', '-');
+
+const withoutCode = (markdown: string): string => markdown.replace(/```.*?```/gs, '');
+
+export const anchorsIn = (markdown: string): string[] =>
+  [...withoutCode(markdown).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => anchorOf(heading));
+
+export const linksIn = (page: string): string[] =>
+  [...withoutCode(readPage(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);

@@ -8,18 +8,16 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import {
-  DEFAULT_POLICY,
-  type FleetEntry,
-  generateClientKey,
-  KDF_MIN,
-  memoryPendingStore,
-  PasskeyClient,
-  parseEntry,
-  Secret,
-  type VaultClientOptions,
-} from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { KDF_MIN } from '#protocol/registration';
+import type { FleetEntry } from '../../src/client/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { fetchWith } from '../../src/client/platforms/node/index.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { DEFAULT_POLICY, type VaultClientOptions } from '../../src/client/vault/low-level/options.ts';
+import { PasskeyClient } from '../../src/client/vault/passkeys/passkey-client.ts';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
 import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';

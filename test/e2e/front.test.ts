@@ -2,20 +2,16 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  type ConnectOptions,
-  countGuesses,
-  DEFAULT_POLICY,
-  generateKey,
-  normalisePasscode,
-  ownerFrom,
-  ownerScalar,
-  PASSCODE,
-  RECOVERY_CODE,
-  Secret,
-  type Vault,
-} from '../../src/client/index.ts';
-import { connect, fileStorage, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { ownerFrom, ownerScalar } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { type ConnectOptions, generateKey, type Vault } from '../../src/client/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { connect, fileStorage } from '../../src/client/platforms/node/index.ts';
+import { countGuesses } from '../../src/client/vault/low-level/count-guesses.ts';
+import { DEFAULT_POLICY } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
@@ -69,7 +65,8 @@ function network() {
   return { fetch, lost, taken: () => sent.splice(0).map((id) => id.split(' ')[0]) };
 }
 
-async function storeQuickly({ client }: Vault, guesses = DEFAULT_POLICY.guesses): Promise<string> {
+async function storeQuickly(vault: Vault, guesses = DEFAULT_POLICY.guesses): Promise<string> {
+  const client = clientOf(vault);
   const key = generateKey();
   const options = { ...QUICK, policy: { ...QUICK.policy, guesses } };
   const done = await client.deposit(
@@ -97,7 +94,7 @@ describe('an app’s `Vault`', () => {
 
   it('lists its recovery methods and guesses, and deletes a method with the owner key alone', async () => {
     const vault = await deviceOf('olga');
-    const { client } = vault;
+    const client = clientOf(vault);
     const counted = async () =>
       countGuesses(vault.fleet, await client.status(PASSCODE), (await client.events(PASSCODE)).events);
     expect(await counted()).toEqual({ guessesLeft: 0, guessesUsed: 0 });
@@ -140,7 +137,7 @@ describe('between typing the passcode and getting the key', () => {
     const { fetch, taken } = network();
     const vault = await deviceOf('dave', { fetch });
     const key = await storeQuickly(vault);
-    await expect.poll(() => vault.client.push(PASSCODE)).toBe(true);
+    await expect.poll(() => clientOf(vault).push(PASSCODE)).toBe(true);
     taken();
     await vault.recover(PIN);
     expect(taken()).toEqual(['status', 'attempt', 'confirm']);
@@ -231,7 +228,7 @@ describe('on real nodes, with a device whose clock is ten minutes slow,', () => 
       .poll(() => other.recoverWithContacts(codes), { timeout: 60_000, interval: 1000 })
       .toMatchObject({ key });
     await vault.delete(key);
-    await expect.poll(() => other.client.activeMethods()).toEqual([]);
+    await expect.poll(() => clientOf(other).activeMethods()).toEqual([]);
   });
 });
 

@@ -1,13 +1,9 @@
 /** Invariant 1 on real processes: ten guesses, whatever happens to the fleet meanwhile. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import {
-  normalisePasscode,
-  PASSCODE,
-  RECOVERY_CODE,
-  Secret,
-  UNLIMITED_GUESSES,
-  type VaultClient,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
+import type { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { sample, stride } from '../sweep.ts';
 import { QUICK, TestFleet } from './fleet.ts';

@@ -1,6 +1,8 @@
 /** Uses up guesses. */
 import { expect } from 'vitest';
-import { normalisePasscode, PASSCODE, type VaultClient } from '../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import type { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 
 const BUSY_MS = 60_000;
 

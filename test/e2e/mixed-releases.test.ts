@@ -10,24 +10,16 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  choosePasscode,
-  clientKeyJwk,
-  generateClientKey,
-  memoryPendingStore,
-  normalisePasscode,
-  PASSCODE,
-  parseEntry,
-  Secret,
-  VaultClient,
-} from '../../src/client/index.ts';
-import {
-  connect,
-  fetchWith,
-  fileStorage,
-  nativeArgon2id,
-  type Web,
-} from '../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { clientKeyJwk, PASSCODE } from '#protocol/registration';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { connect, fetchWith, fileStorage, type Web } from '../../src/client/platforms/node/index.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { choosePasscode, normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../src/client/vault/vault.ts';
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
@@ -167,7 +159,7 @@ describe(`a fleet of ${LAST_RELEASE.version}`, () => {
     await deposit('by-old', 2);
     for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
     const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
-    expect(await vault.client.activeMethods()).toHaveLength(1);
+    expect(await clientOf(vault).activeMethods()).toHaveLength(1);
     await vault.setSecret(key, 'early', key);
 
     // The tools of each release read the nodes of both.

@@ -2,8 +2,14 @@
  * What a page does with the client SDK, bundled for browser.test.ts: a login, and one deposit or one guess.
  */
 
-import * as sdk from '../../src/client/index.ts';
-import { openBrowserStores } from '../../src/client/platforms/browser/index.ts';
+import { HoldfastError, Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { clientKeyJwk, KDF_MIN, PASSCODE } from '#protocol/registration';
+import { openBrowserStores } from '../../src/client/platforms/browser/stores.ts';
+import { memoryPendingStore, type PendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { PasskeyClient } from '../../src/client/vault/passkeys/passkey-client.ts';
 
 export interface Order {
   readonly accounts: string;
@@ -21,19 +27,19 @@ const fromHex = (text: string) =>
   Uint8Array.from(text.match(/../g) ?? [], (byte) => Number.parseInt(byte, 16));
 
 /** Another device each time, with a client key of its own. */
-async function connect({ accounts, tenant, line, user }: Order, pendingStore: sdk.PendingStore) {
-  const clientKey = await sdk.generateClientKey();
+async function connect({ accounts, tenant, line, user }: Order, pendingStore: PendingStore) {
+  const clientKey = await generateClientKey();
   const response = await fetch(`${accounts}/login`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ user, clientKey: sdk.clientKeyJwk(clientKey.publicKey) }),
+    body: JSON.stringify({ user, clientKey: clientKeyJwk(clientKey.publicKey) }),
   });
   const { pass: accessToken } = (await response.json()) as { pass: string };
-  return new sdk.PasskeyClient({
-    entry: sdk.parseEntry(line),
+  return new PasskeyClient({
+    entry: parseEntry(line),
     allowSimulated: true,
     tenant,
-    accessToken: new sdk.Secret(accessToken),
+    accessToken: new Secret(accessToken),
     clientKey,
     pendingStore,
   });
@@ -42,15 +48,15 @@ async function connect({ accounts, tenant, line, user }: Order, pendingStore: sd
 /** Acts as a device without memory. */
 async function act(order: Order) {
   const { passcode, key } = order;
-  const client = await connect(order, sdk.memoryPendingStore());
-  const input = sdk.normalisePasscode(passcode);
+  const client = await connect(order, memoryPendingStore());
+  const input = normalisePasscode(passcode);
   if (key !== undefined) {
-    const done = await client.deposit(sdk.PASSCODE, new sdk.Secret(fromHex(key)), input, {
-      kdf: sdk.KDF_MIN,
+    const done = await client.deposit(PASSCODE, new Secret(fromHex(key)), input, {
+      kdf: KDF_MIN,
     });
     return { kind: done.kind };
   }
-  const got = await client.recover(sdk.PASSCODE, input);
+  const got = await client.recover(PASSCODE, input);
   if (got.kind === 'opened') return { kind: got.kind, key: toHex(got.opened.secret) };
   return { kind: got.kind, ...(got.kind === 'wrong' && { guessesLeft: got.guessesLeft }) };
 }
@@ -81,14 +87,14 @@ async function usePasskey(order: Order) {
       const got = await client.recoverByPasskey();
       return { kind: got.kind, ...(got.kind === 'opened' && { key: toHex(got.opened.secret) }) };
     }
-    const done = await client.addPasskey(new sdk.Secret(fromHex(order.key)), {
+    const done = await client.addPasskey(new Secret(fromHex(order.key)), {
       name: 'this browser',
       relyingParty,
       user,
     });
     return { kind: done.kind };
   } catch (error) {
-    if (error instanceof sdk.HoldfastError) return { kind: error.code };
+    if (error instanceof HoldfastError) return { kind: error.code };
     throw error;
   }
 }

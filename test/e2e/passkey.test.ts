@@ -1,13 +1,11 @@
 /** Passkeys against a real fleet, with an authenticator in software: what opens, and what nodes refuse. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  type Authenticators,
-  normalisePasscode,
-  PASSCODE,
-  Secret,
-  type VaultClientOptions,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import type { Authenticators } from '../../src/client/index.ts';
+import type { VaultClientOptions } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { type Forged, SoftwareAuthenticator } from '../client/authenticator.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 import { guessWrongly } from './guess.ts';

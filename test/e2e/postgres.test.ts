@@ -5,7 +5,9 @@
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/local/layout.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { end } from '../end.ts';

@@ -4,13 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type ClientKey,
-  PASSCODE,
-  type Secret,
-  type VaultClient,
-  type VaultClientOptions,
-} from '../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import type { ClientKey, Secret } from '../../src/client/index.ts';
+import type { VaultClientOptions } from '../../src/client/vault/low-level/options.ts';
+import type { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';

@@ -4,18 +4,16 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  type FleetEntry,
-  findFleet,
-  type Id,
-  memoryPendingStore,
-  normalisePasscode,
-  PASSCODE,
-  parseEntry,
-  Secret,
-  VaultClient,
-} from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id } from '../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
+import { PASSCODE } from '#protocol/registration';
+import type { FleetEntry, Id } from '../../src/client/index.ts';
+import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { fetchWith } from '../../src/client/platforms/node/index.ts';
+import { memoryPendingStore } from '../../src/client/vault/device-state/pending-store.ts';
+import { findFleet } from '../../src/client/vault/low-level/find-fleet.ts';
+import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 

@@ -6,7 +6,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Disk } from './disk.ts';

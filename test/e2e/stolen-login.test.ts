@@ -4,14 +4,10 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  normalisePasscode,
-  PASSCODE,
-  RECOVERY_CODE,
-  Secret,
-  UNLIMITED_GUESSES,
-} from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
 import { pendingAnnouncements } from '../../src/client/vault/low-level/pending-changes.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';

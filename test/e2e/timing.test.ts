@@ -5,7 +5,9 @@
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { type Config, QUICK, TestFleet, waitingForAll, withTenant } from './fleet.ts';
 import { quantile, signedRankP } from './ranks.ts';

@@ -7,20 +7,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { Secret } from '#protocol/base';
+import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
+import { KDF_MIN, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { chooseMethods, choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import {
-  DEFAULT_POLICY,
-  generateRecoveryCode,
-  KDF_MIN,
-  normalisePasscode,
-  PASSCODE,
-  type Policy,
-  RECOVERY_CODE,
-  readRecoveryCode,
-  Secret,
-} from '../../src/client/index.ts';
+import type { Policy } from '../../src/client/index.ts';
+import { DEFAULT_POLICY } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
 import { Devices, heading, interruptActivation, press, strangersArchive, type } from './devices.ts';
 import { guessWrongly } from './guess.ts';

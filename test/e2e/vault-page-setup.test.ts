@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { readRecoveryCode } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import {
   chooseMethods,
@@ -13,7 +15,6 @@ import {
   writeDown,
 } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import { PASSCODE, RECOVERY_CODE, readRecoveryCode } from '../../src/client/index.ts';
 import { Device } from '../cli/person.ts';
 import { Devices, heading, interruptActivation, press, storedBy, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';

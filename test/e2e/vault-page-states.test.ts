@@ -5,17 +5,14 @@ import { join } from 'node:path';
 import { Encrypter } from 'age-encryption';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { Secret } from '#protocol/base';
+import { ownerOf } from '#protocol/client';
+import { KDF_MIN, PASSCODE } from '#protocol/registration';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { chooseMethods, choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import {
-  DEFAULT_POLICY,
-  KDF_MIN,
-  normalisePasscode,
-  ownerOf,
-  PASSCODE,
-  Secret,
-} from '../../src/client/index.ts';
+import { DEFAULT_POLICY } from '../../src/client/vault/low-level/options.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { Devices, giveFolders, heading, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';
 import { guessWrongly } from './guess.ts';

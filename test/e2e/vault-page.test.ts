@@ -9,6 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import {
   chooseMethods,
@@ -19,7 +21,7 @@ import {
 } from '../../scripts/pages/vault-steps.ts';
 import { parseVersionName } from '../../src/backup/storage/version-name.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { startProxy } from '../backup/s3/location.ts';
 import { startStore, storeInstalled } from '../backup/s3/object-store.ts';
 import { Device } from '../cli/person.ts';

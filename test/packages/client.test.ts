@@ -22,7 +22,6 @@ import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
 import {
   accountDocument,
-  clientDocument,
   extrasDocument,
   firstSample,
   firstVaultSample,
@@ -57,7 +56,6 @@ beforeAll(async () => {
   writeFileSync(join(project, 'history.ts'), historyDocument());
   writeFileSync(join(project, 'backups.ts'), backupsDocument());
   writeFileSync(join(project, 'phone.ts'), codeBlocks('docs/integrate/react-native.md', 'ts').join('\n'));
-  writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
   symlinkSync(fleet.folder, join(project, '.holdfast'));
@@ -67,13 +65,6 @@ afterAll(async () => {
   await fleet?.down();
   rmSync(folder, { recursive: true, force: true });
 });
-
-/** Returns the environment for a program that runs as this person. */
-function environment(person: string): Record<string, string> {
-  const { accounts, tenant, caFile } = fleet.profile;
-  const entry = join(fleet.folder, 'fleet-entry.json');
-  return { NAME: person, ENTRY: entry, ACCOUNTS: accounts, TENANT: tenant, NODE_EXTRA_CA_CERTS: caFile };
-}
 
 /** Describes a device of this person that has nothing but the profile in its folder. */
 const deviceOf = (person: string, cwd = project) => ({
@@ -171,7 +162,7 @@ describe('a program that uses the client package', () => {
     },
   );
 
-  it('runs the samples of docs/integrate/lost-device.md', async () => {
+  it('runs the samples about rotations', async () => {
     const { stdout } = await run(NODE_22, ['nodenext/lost-device.js'], { cwd: project });
     expect(JSON.parse(stdout)).toEqual([true, true, false, true]);
   });
@@ -191,7 +182,7 @@ describe('a program that uses the client package', () => {
       [64, true, null],
       ['not due', 'waiting', 'cancelled', 'waiting', 'right', 'back'],
     ];
-    expect(JSON.parse(stdout)).toEqual([...wallet, ...messenger, 7, 7, ['Carol', 'Dave'], 'waiting']);
+    expect(JSON.parse(stdout)).toEqual([...wallet, ...messenger, 'done', 'done', 'wait', 'done', 7]);
   });
 
   it.each([
@@ -225,6 +216,22 @@ describe('a program that uses the client package', () => {
       "for (const typed of ['111222', '830947']) console.log((await restoreOnNewDevice(typed)).kind);";
     expect(await on('new-phone', restoring)).toBe('wrong\ndone\n');
     expect(readFileSync(join(project, 'new-phone/data/17.jpg'), 'utf8')).toBe('a cat');
+  });
+
+  it("the package's README has the same sample", () => {
+    const readme = join(project, 'node_modules/@holdfast/client/README.md');
+    expect(codeBlocks(readme, 'ts')).toEqual(codeBlocks('README.md', 'ts'));
+  });
+
+  it('exports only the documented functions and classes at its root, and no way to the low-level client', async () => {
+    const program = `import * as sdk from '@holdfast/client';
+      import { MemoryFleet } from '@holdfast/client/testing';
+      console.log(Object.keys(sdk).join(' '), 'client' in (await new MemoryFleet().connect('alice')));`;
+    const { stdout } = await run(NODE_22, ['--input-type=module', '-e', program], { cwd: project });
+    expect(stdout).toBe(
+      'BackupAccount HoldfastError Vault connect generateKey groupChanges isRetryable jsonAuthenticators loadFleetKeys ' +
+        'memoryTexts memoryTrustStore nextReminder openBackupAccount parseResetOrder false\n',
+    );
   });
 
   it("runs the manual's first sample on Deno", async () => {
@@ -314,24 +321,6 @@ describe('a program that uses the client package', () => {
   });
 });
 
-it('a program can do every task of docs/integrate/sdk-client.md as the document says', async () => {
-  compile('nodenext', ['node'], ['sdk.ts']);
-  const { stdout } = await run(process.execPath, [join(project, 'nodenext/sdk.js')], {
-    env: environment('bob'),
-    encoding: 'utf8',
-  });
-  expect(JSON.parse(stdout)).toEqual([
-    'The key is in the fleet: make the first backup.',
-    'Wrong. 9 guesses are left; the next counts in 0 s.',
-    'deposited',
-    expect.stringMatching(/^Somebody has a key here already[.] Yours takes effect in [0-9]+ s/),
-    'announced',
-    'refused',
-    'deleted',
-    'Nothing is deposited here.',
-  ]);
-});
-
 describe('the client package, bundled for a page,', () => {
   /**
    * Bundles a program. Returns all its code, and the text and gzipped size of what a page loads at once
@@ -367,21 +356,10 @@ describe('the client package, bundled for a page,', () => {
 
   const used = (names: readonly string[]) =>
     `import { ${names.join()} } from '@holdfast/client'; globalThis.sdk = [${names.join()}];`;
-  const PINNED = [
-    'VaultClient',
-    'parseEntry',
-    'Secret',
-    'memoryPendingStore',
-    'generateClientKey',
-    'clientKeyJwk',
-    'choosePasscode',
-    'PASSCODE',
-  ];
 
   it.each([
-    [69, 'for a pinned fleet', PINNED],
-    [84, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
-    [96, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
+    [96, 'with `connect`', ['connect', 'generateKey']],
+    [126, 'with `openBackupAccount`', ['openBackupAccount']],
   ])('is at most %i KB %s, and has no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);

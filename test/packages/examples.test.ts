@@ -16,18 +16,17 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type * as C from '${PROJECT}/src/client/index.ts';
 import type * as V from '${PROJECT}/src/transparency/index.ts';
-import type { Id, TrustState, PendingOperations } from '${PROJECT}/src/client/index.ts';
+import type { Id, TrustState } from '${PROJECT}/src/client/index.ts';
 declare const line: string, text: string, old: string, mine: string, theirs: string, url: string, urls: string[];
 declare const key: string, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
 `;
 
 const GIVEN_TO_CLIENT = `
-declare const client: C.PasskeyClient, oldClient: C.VaultClient, options: C.VaultClientOptions, clientKey: C.ClientKey;
-declare const tenant: string, name: string, typed: string, accessToken: C.Secret<string>, input: C.Secret<Uint8Array>;
+declare const tenant: string, name: string, typed: string;
 declare const root: string, policy: C.BundlePolicy, trusted: C.Trusted, learned: C.LearnedFleet, oldFleetId: Id;
-declare const trustStore: C.TrustStore, pendingStore: C.PendingStore, oldStore: C.PendingStore, slot: Id, generation: number, digest: Id;
+declare const trustStore: C.TrustStore;
 declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
-declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
+declare const web: ReturnType<typeof fetchWith>;
 declare const history: ReturnType<typeof openHistory>, snapshot: Awaited<ReturnType<typeof history.open>>;
 declare const fleet: InstanceType<typeof MemoryFleet>, account: C.BackupAccount, backups: ReturnType<typeof openBackups>;
 declare const authenticators: C.Authenticators, library: C.JsonAuthenticators, vault: C.Vault, profile: C.Profile;
@@ -64,7 +63,7 @@ it('every example in a docstring compiles', async () => {
 
   const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
   expect(files).toEqual(
-    expect.arrayContaining(['src/client/vault/low-level/vault-client.ts', 'src/protocol/trust/verify.ts']),
+    expect.arrayContaining(['src/client/vault/vault.ts', 'src/protocol/trust/verify.ts']),
   );
   for (const file of files) {
     const given = /^src\/(transparency|protocol\/trust)\//.test(file) ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;

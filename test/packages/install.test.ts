@@ -99,7 +99,9 @@ it(
     const project = mkdtempSync(join(folder, 'project-'));
     writeFileSync(join(project, 'package.json'), '{"type":"module"}');
     run(project, 'node', NPM_12, 'install', tarball('@holdfast/client'));
-    expect(run(project, 'node', '-p', 'require("@holdfast/client").VaultClient.name')).toBe('VaultClient\n');
+    expect(run(project, 'node', '-p', 'require("@holdfast/client").openBackupAccount.name')).toBe(
+      'openBackupAccount\n',
+    );
     run(folder, 'node', NPM_12, 'install', '--global', '--prefix', 'global-12', tarball('holdfast'));
     expectBackupAndRestore(join(folder, 'global-12/bin/holdfast'));
   },
@@ -135,14 +137,14 @@ describe('installed from a git URL', () => {
       expectBackupAndRestore(join(project, 'node_modules/.bin/holdfast'));
       writeFileSync(
         join(project, 'app.ts'),
-        `import { VaultClient } from 'holdfast/client';
+        `import { openBackupAccount } from 'holdfast/client';
        import { filePendingStore } from 'holdfast/client/node';
        // @ts-expect-error A client needs options.
-       export const wrong = () => new VaultClient();
-       console.log(VaultClient.name, filePendingStore.name);`,
+       export const wrong = () => new openBackupAccount();
+       console.log(openBackupAccount.name, filePendingStore.name);`,
       );
       run(project, join(BIN, 'tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', 'app.ts');
-      expect(run(project, 'node', 'app.js')).toBe('VaultClient filePendingStore\n');
+      expect(run(project, 'node', 'app.js')).toBe('openBackupAccount filePendingStore\n');
       const unpacked = mkdtempSync(join(folder, 'unpacked-'));
       run(unpacked, 'tar', '-xzf', tarball('holdfast'));
       expect(

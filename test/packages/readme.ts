@@ -65,10 +65,10 @@ import { openWallet } from './wallet.js';
 
 const fleet = new MemoryFleet();
 const told: unknown[] = [];
-const seed = await openWallet(fleet.optionsFor('alice'), '8394');
-const elsewhere = await openWallet(fleet.optionsFor('alice'), '8394');
+const seed = await openWallet({ ...fleet.optionsFor('alice'), userId: 'alice' }, '8394');
+const elsewhere = await openWallet({ ...fleet.optionsFor('alice'), userId: 'alice' }, '8394');
 const [here, there] = await Promise.all([seed?.('main'), elsewhere?.('main')]);
-told.push(here?.length, String(here) === String(there), await openWallet(fleet.optionsFor('alice'), '8395'));
+told.push(here?.length, String(here) === String(there), await openWallet({ ...fleet.optionsFor('alice'), userId: 'alice' }, '8395'));
 
 const [phone, newPhone] = [await fleet.connect('bob'), await fleet.connect('bob')];
 const keychain = await messenger.signUp(phone, '83120465', fleet.nowMs);
@@ -81,23 +81,29 @@ told.push(await comeBack(), await comeBack());
 fleet.advance(7 * 86_400_000);
 told.push(await messenger.remind(phone, keychain, fleet.nowMs, () => '83120465'), await comeBack());
 
-const { key, reminder } = keychain;
-told.push((await keepSeed(newPhone, key, Uint8Array.of(7)))?.[0], (await remind(newPhone, key, '55190273', reminder)).next.days);
-told.push(await invite(newPhone, key, 'Dave', (link) => links.push(link)), await askForHelp(phone, links.slice(1), ''));
+const [laptop, tablet] = [fleet.openBackupAccount('erin'), fleet.openBackupAccount('erin')];
+await laptop.turnOn({ passcode: '83120465' });
+told.push((await keepSeed(laptop, Uint8Array.of(7))).kind, (await invite(laptop, 'Dave', (link) => links.push(link))).kind);
+told.push((await askForHelp(tablet, links.slice(1), '55190273')).kind);
+fleet.advance(7 * 86_400_000);
+told.push((await askForHelp(tablet, links.slice(1), '55190273')).kind, (await readSeed(tablet))?.[0]);
 console.log(JSON.stringify(told));
 `;
 
-/** The samples of lost-device.md and sdk-rotation.md, with the fleet in memory. */
-export const lostDeviceDocument =
-  (): string => `${codeBlocks('docs/integrate/lost-device.md', 'ts').join('\n')}
-${codeBlocks('docs/reference/sdk-rotation.md', 'ts').join('\n')}
-import { generateKey, normalisePasscode, PASSCODE } from '@holdfast/client';
+/** The samples about rotations, with the fleet in memory. No public call leaves a method of an earlier key behind. */
+export const lostDeviceDocument = (): string => `${TASKS.join('\n')}
+${codeBlocks('docs/reference/sdk.md', 'ts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';
+
+const inPackage = (file: string) => import(\`\${process.cwd()}/node_modules/@holdfast/client/src/\${file}.js\`);
+const { clientOf } = await inPackage('client/vault/vault');
+const { normalisePasscode } = await inPackage('client/vault/passcode/passcode');
+const { PASSCODE } = await inPackage('protocol/registration/slot');
 
 const [vault, first, second] = [await new MemoryFleet().connect('alice'), generateKey(), generateKey()];
 await vault.store('83120465', first);
 const code = await vault.addRecoveryCode(first);
-await vault.client.deposit(PASSCODE, second, normalisePasscode('83120465'), { owner: first });
+await clientOf(vault).deposit(PASSCODE, second, normalisePasscode('83120465'), { owner: first });
 const third = (await rotateAll(vault, second, '55190273', async () => code)).key;
 const { key, isSafe } = await lostDevice(vault, third, '60937152');
 const hasAll = String(await allKeys(vault, key)) === String([key, third, second, first]);
@@ -125,41 +131,3 @@ const { database, photo } = await messenger.restore(history);
 told.push(database.length, Buffer.from(await photo('17')).toString());
 console.log(JSON.stringify(told));
 `;
-
-const PRELUDE = `
-import { readFileSync } from 'node:fs';
-const line: string = readFileSync(process.env['ENTRY'] ?? '', 'utf8');
-const tenant: string = process.env['TENANT'] ?? '';
-const name: string = process.env['NAME'] ?? '';
-const key: Uint8Array = crypto.getRandomValues(new Uint8Array(32));
-async function login(clientKey: object): Promise<string> {
-  const body = JSON.stringify({ user: name, clientKey });
-  const response = await fetch(\`\${process.env['ACCOUNTS']}/login\`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
-  return ((await response.json()) as { pass: string }).pass;
-}
-`;
-
-const EVERY_TASK = `
-${PRELUDE}
-const backupKey = new Secret(key);
-const here = await connect(line, tenant, login);
-const told: string[] = [await protect(here, backupKey, '83120465', name)];
-const elsewhere = await connect(line, tenant, login);
-told.push(String(await recover(elsewhere, '00000001')));
-const got = await recover(elsewhere, '83120465');
-if (typeof got === 'string' || Buffer.compare(got, key) !== 0) throw new Error(String(got));
-told.push((await changePasscode(here, backupKey, '55190273')).kind);
-const code = await addRecoveryCode(here, backupKey);
-if (Buffer.compare((await recoverWithCode(elsewhere, code)) ?? new Uint8Array(), key) !== 0) throw new Error('the code does not open');
-const stranger = await connect(line, tenant, login);
-told.push(await protect(stranger, new Secret(crypto.getRandomValues(new Uint8Array(32))), '99417263', name));
-told.push((await watch(here, key, '55190273')).filter((kind) => kind.startsWith('announced')).length > 0 ? 'announced' : 'silence');
-told.push((await stranger.finish(PASSCODE))?.kind ?? 'nothing');
-told.push(await remove(here, '55190273') ? 'deleted' : 'not deleted');
-told.push(String(await recover(elsewhere, '55190273')));
-console.log(JSON.stringify(told));
-`;
-
-/** The samples of the client beneath, and a program that does every task with them. */
-export const clientDocument = (): string =>
-  `${codeBlocks('docs/integrate/sdk-client.md', 'ts').join('\n')}${EVERY_TASK}`;

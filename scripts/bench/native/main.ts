@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEFAULT_KDF } from '../../../src/client/index.ts';
+import { DEFAULT_KDF } from '#protocol/registration';
 import { Backend, type Command, runApp } from '../../../test/native/backend.ts';
 import { closing } from '../cleanup.ts';
 import { generate } from '../history/messenger-data.ts';

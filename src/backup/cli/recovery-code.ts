@@ -1,7 +1,7 @@
 /** `holdfast recovery-code generate|check|use`. */
 
 import type { Command } from 'commander';
-import { readRecoveryCode } from '#client';
+import { readRecoveryCode } from '#client/internal';
 import { print, printJson, say } from '#platform/output';
 import { makeRecoveryCode } from '../device/account/methods.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';

@@ -6,7 +6,8 @@ import {
   type Snapshot,
   type SnapshotInfo,
 } from '#client/history';
-import { hasUnfinishedRestore, nodePrimitives, restoreToFolder } from '#client/history/node';
+import { restoreToFolder } from '#client/history/node';
+import { hasUnfinishedRestore, nodePrimitives } from '#client/internal/node';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { printTable } from '#platform/table';

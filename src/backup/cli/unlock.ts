@@ -1,5 +1,6 @@
 /** Turns a command's options into the account's session, and into the recovery method that recovers the backup key. */
-import { ALL_METHODS, PASSCODE, RECOVERY_CODE, type RecoveryMethodId } from '#client';
+import type { RecoveryMethodId } from '#client';
+import { ALL_METHODS, PASSCODE, RECOVERY_CODE } from '#client/internal';
 import { say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { type Session, type SessionOptions, withAccount } from '../device/account/session.ts';

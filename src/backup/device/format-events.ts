@@ -1,5 +1,5 @@
 /** Formats the history of an account for people. */
-import { CONTACTS, PASSCODE, SECRETS } from '#client';
+import { CONTACTS, PASSCODE, SECRETS } from '#client/internal';
 import type { AccountEvent, ReadableEvent } from './account/events.ts';
 import { methodName } from './format.ts';
 

@@ -18,7 +18,7 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { ownerScalar } from '#client';
+import { ownerScalar } from '#client/internal';
 import { concatBytes, fromUtf8, type Random, Secret, systemRandom, utf8 } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { BackupKey } from './key.ts';

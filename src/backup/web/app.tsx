@@ -4,7 +4,7 @@
  */
 import { type JSX, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { openBrowserStores } from '#client/browser';
+import { openBrowserStores } from '#client/internal/browser';
 import { contactCardIn } from '../device/contacts/link.ts';
 import { ForContact } from './components/contact-card.tsx';
 import { AppContext, type Place } from './components/context.ts';

@@ -5,7 +5,8 @@
  */
 
 import type { Authenticators, BackupAccount } from '#client';
-import { type BrowserStores, openBackupAccount, openBrowserStores } from '#client/browser';
+import { openBackupAccount } from '#client/browser';
+import { type BrowserStores, openBrowserStores } from '#client/internal/browser';
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { loginJson } from '../device/login/login-json.ts';

@@ -3,7 +3,8 @@
  * four things: the passcode, the recovery code, passkeys and recovery contacts. Each has one name.
  */
 
-import { CHECK_SUMMARIES, type Check } from '#client';
+import type { Check } from '#client';
+import { CHECK_SUMMARIES } from '#client/internal';
 import { type Code, type HoldfastError, sentence } from '#protocol/base';
 import { describeItem, describeSeconds, describeThreshold, methodName } from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';

@@ -42,6 +42,7 @@ import type { AccountState } from './state/types.ts';
  * @param options the profile, the person's id and the login. Outside Node and browsers also `storage` and `keyStore`.
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`
+ * @group Start here
  * @example
  * const account = openBackupAccount({ profile, userId: name, login: () => login() });
  */
@@ -59,6 +60,7 @@ export function openBackupAccount(options: BackupAccountOptions): BackupAccount 
  * Keeps a person's backup key, and says which screen to show. Each action reads the account afresh, and is safe to
  * repeat. It returns expected failures as results, and throws only `configuration`, `aborted`, `alarm`, and what your
  * `login` or `verifyPerson` throws. An action that calls `verifyPerson` returns `refused` if that says no.
+ * @group Start here
  * @example
  * const account = openBackupAccount({ profile, userId: name, login: () => login() });
  * account.subscribe(({ screen }) => console.log(screen));

@@ -79,7 +79,7 @@ export type UnlockMethod =
   /** The codes of recovery contacts. The first call begins a waiting time. */
   | { readonly contactCodes: readonly string[] };
 
-/** The input of `unlock`. A passcode that was read as bytes may also be passed as a result of `passcodeInputs`. */
+/** The input of `unlock`. The CLI passes a passcode that it has read as bytes in a `Secret`. */
 export type UnlockInput = UnlockMethod | { readonly passcode: Secret<Uint8Array> };
 
 /** Options of the actions that can lose data or access, and so ask for confirmation. */

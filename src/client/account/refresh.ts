@@ -1,6 +1,6 @@
 /** Reads the account from its fleets, and does the maintenance that needs no decision by the person. */
 import { unlessLost } from '#protocol/base';
-import type { ReadOptions } from '../vault/reading/read-options.ts';
+import type { Overview } from '../vault/reading/overview.ts';
 import type { AccountReading } from '../vault/reading/reading.ts';
 import { ignoreFleetFailure } from '../vault/transport/fleet-failure.ts';
 import type { Vault } from '../vault/vault.ts';
@@ -33,7 +33,7 @@ interface RefreshOptions {
   readonly isThorough?: boolean;
   /** Allows the saved fleet keys to be used. Set it only if no change follows. */
   readonly mayKeepKeys?: boolean;
-  readonly onOverview?: ReadOptions['onOverview'];
+  readonly onOverview?: ((overview: Overview) => void) | undefined;
 }
 
 /**

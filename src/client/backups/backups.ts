@@ -39,6 +39,7 @@ type Action = (call: Call, permission: Permission) => Promise<ActionResult>;
  * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is safe to
  * interrupt and to repeat. Expected failures are results. Anything that needs the person's attention stays in
  * `state.alerts`, also across restarts.
+ * @group Start here
  * @example
  * const { urgentAlerts } = await backups.backUp();
  */

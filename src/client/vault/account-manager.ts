@@ -55,13 +55,13 @@ export class AccountManager {
   }
 
   /**
-   * Reads the input of `accountState`, for a program that manages its keys itself. It uses no guess.
+   * Reads all that a `BackupAccount` computes its state from. It uses no guess.
    * @param options this device's local knowledge, and the previous result, with which an unchanged account needs
    *   only two requests
    * @returns plain JSON without secrets
    * @throws `no-quorum` unless it is certain whether the account has a passcode
    * @example
-   * const { alerts } = accountState(await vault.account.read(), { keys: [] }, Date.now());
+   * const { methods, requests } = await vault.account.read();
    */
   read(options: ReadOptions = {}): Promise<AccountReading> {
     return this.#connection.inTurn(options, async (account) =>
@@ -97,11 +97,11 @@ export class AccountManager {
 
   /**
    * Reads one recovery method in this vault's fleet, with a single request.
-   * @param method such as `PASSCODE`
+   * @param method the `method` of an item of `methods`
    * @returns the active registration, locked or not; undefined if there is none
    * @throws `record-lost`
    * @example
-   * const hasPasscode = (await vault.account.registration(PASSCODE)) !== undefined;
+   * for (const { method } of await vault.account.methods()) await vault.account.registration(method);
    */
   registration(method: RecoveryMethodId, options: CallOptions = {}): Promise<Registration | undefined> {
     return this.#connection.inTurnHere(options, ({ client }) => client.registration(method));

@@ -19,8 +19,6 @@ const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 139
  * Checks that this platform has what the client needs. `connect` calls it automatically.
  * @param argon2id your own implementation, which is checked against a test vector
  * @throws `configuration`, which names what is missing or wrong
- * @example
- * await checkPlatform(nativeArgon2id);
  */
 export async function checkPlatform(argon2id?: Argon2id): Promise<void> {
   requireGlobal('crypto.getRandomValues');

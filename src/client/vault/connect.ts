@@ -41,7 +41,7 @@ export interface ConnectOptions
   readonly login: (request: LoginRequest) => Promise<string> | string;
   /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
   readonly storage?: TextStorage;
-  /** Your own stores, instead of `storage`. Their errors are passed on unchanged. */
+  /** @internal The stores of the CLI and the web client, instead of `storage`. Their errors are passed on unchanged. */
   readonly stores?: DeviceStores;
   /**
    * The id of a fleet, or `active` for a fleet that accepts deposits. Default: the fleet that keeps the

@@ -47,7 +47,7 @@ export abstract class RecoveryCalls {
 
   /**
    * Makes one guess at the passcode. Ten wrong ones in a row lock it for good.
-   * @param passcode as the person typed it. A result of `passcodeInputs` is tried exactly as it is.
+   * @param passcode as the person typed it. Bytes in a `Secret` are tried exactly as they are.
    * @param options whether to return the key before the success is confirmed to the nodes
    * @returns `opened` with the key, `wrong` with the guesses that are left, or why no guess was made
    * @throws without a guess: `malformed` for input that cannot be a passcode; `superseded`, once, if a `store` that
@@ -96,8 +96,9 @@ export abstract class RecoveryCalls {
   /**
    * Recovers the key with a passkey. It uses no guess.
    * @param options which authenticators to ask, and for which domain
-   * @returns `opened` with the key; otherwise as `PasskeyClient.recoverByPasskey`
-   * @throws as `PasskeyClient.recoverByPasskey`
+   * @returns `opened` with the key; `nothing` if the account has no passkey; `another-value` if the authenticator
+   *   answers otherwise than when it was added; `unfinished` if too few nodes answered
+   * @throws `passkey-refused` if the person dismisses the prompt; `passkey-unsuitable`
    * @example
    * const got = await vault.recoverWithPasskey();
    */

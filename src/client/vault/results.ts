@@ -163,7 +163,7 @@ export interface CodeOptions extends CallOptions {
    * becomes active.
    */
   readonly show?: (code: string) => unknown;
-  /** A code from `generateRecoveryCode` that the person has seen already, in place of a new one. */
+  /** A recovery code that the person has seen already, in place of a new one. */
   readonly code?: string;
   /**
    * @internal The id of the code that may be replaced, or `none`. The call throws `stale-generation` if another

@@ -45,6 +45,16 @@ export function generateKey(): string {
   return toHex(systemRandom(32));
 }
 
+const clients = new WeakMap<Vault, PasskeyClient>();
+
+/**
+ * Returns the low-level client of a vault. It is no member of `Vault`, because with it an app could spend guesses and
+ * overwrite keys without any guard.
+ */
+export function clientOf(vault: Vault): PasskeyClient {
+  return clients.get(vault) as PasskeyClient;
+}
+
 /**
  * The vault of the person who is logged in. Its calls run one at a time, and identical concurrent calls run
  * only once. Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and
@@ -53,13 +63,11 @@ export function generateKey(): string {
  * const vault = await connect({ profile, login: () => login() });
  */
 export class Vault extends RecoveryCalls {
-  /** The low-level client, for operations that `Vault` lacks. It also renews the login. */
-  readonly client: PasskeyClient;
   /** The calls for a settings screen, which need no backup key. */
   readonly account: AccountManager;
   /** The fleet entry that the client trusts. */
   readonly entry: FleetEntry;
-  /** The fleet that `client` talks to. The calls of the vault follow the account if it moves. */
+  /** The fleet that had the account when it connected. The calls of the vault follow the account if it moves. */
   readonly fleet: EntryFleet;
   /** The other fleets of the entry that may still keep keys: the active ones, then the retiring ones, newest first. */
   readonly otherFleets: readonly EntryFleet[];
@@ -73,14 +81,15 @@ export class Vault extends RecoveryCalls {
   constructor(device: Device, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
     const connection = new Connection(device, fleet.fleet.id);
     super(connection, learned);
-    this.client = device.account().client;
+    const { client } = device.account();
+    clients.set(this, client);
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = newestFirst(fleetsBeside(entry, fleet.fleet.id));
     if (learned !== undefined) this.learned = learned;
     this.safetyNumber = safetyNumber(fleet.fleet.id);
     this.#connection = connection;
-    this.account = new AccountManager(connection, this.client.slot(PASSCODE));
+    this.account = new AccountManager(connection, client.slot(PASSCODE));
   }
 
   /**
@@ -253,7 +262,7 @@ export class Vault extends RecoveryCalls {
    * Makes a passkey, and stores the key under it.
    * @param key the key that the vault has
    * @param options the name of the passkey, your domain and the person
-   * @throws as `PasskeyClient.addPasskey` and `store`
+   * @throws `passkey-refused` if the person dismisses the prompt; `passkey-unsuitable`; as `store`
    * @example
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * await vault.addPasskey(key, { name: 'phone', relyingParty, user: { name, displayName: name } });

@@ -1,5 +1,6 @@
 /** Queries the nodes of a running fleet, as the status page does, and lists the maintenance tasks (duties). */
-import { learnFleet, memoryTrustStore } from '#client';
+import { memoryTrustStore } from '#client';
+import { learnFleet } from '#client/internal';
 import { fetchWith } from '#client/node';
 import { type Address, HttpClient } from '#platform/http';
 import { fastVerify } from '#platform/openssl';

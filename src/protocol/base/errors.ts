@@ -277,7 +277,7 @@ function truncateAll(evidence: Evidence): Evidence {
  * `evidence` holds numbers. None of them holds a secret.
  * @example
  * try {
- *   await client.recover(PASSCODE, input);
+ *   await vault.recover(typed);
  * } catch (error) {
  *   if (error instanceof HoldfastError && error.code === 'no-quorum') showRetry(error.message);
  * }

@@ -5,8 +5,6 @@ const REDACTED = '[secret]';
 
 /**
  * Holds a secret. Printing, logging or serialising it gives `[secret]`; only `reveal` gives the value.
- * @example
- * const accessToken = new Secret(await login());
  */
 export class Secret<T extends string | Uint8Array> {
   readonly #value: T;
@@ -22,8 +20,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Unwraps the secret.
    * @returns the secret itself
-   * @example
-   * new Secret('271828').reveal(); // '271828'
    */
   reveal(): T {
     return this.#value;
@@ -32,8 +28,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Hides the secret in a string.
    * @returns the text `[secret]`
-   * @example
-   * new Secret('271828').toString(); // '[secret]'
    */
   toString(): string {
     return REDACTED;
@@ -42,8 +36,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Hides the secret in JSON.
    * @returns the text `[secret]`
-   * @example
-   * new Secret('271828').toJSON(); // '[secret]', which JSON.stringify then writes
    */
   toJSON(): string {
     return REDACTED;
@@ -55,8 +47,6 @@ export class Secret<T extends string | Uint8Array> {
 
   /**
    * @throws `alarm`, because a secret must not become part of a string
-   * @example
-   * const header = `Bearer ${accessToken}`; // throws: write accessToken.reveal()
    */
   [Symbol.toPrimitive](): never {
     return fail('alarm', 'a secret was used as text');

@@ -25,8 +25,6 @@ const CLAIM = 'claim';
  * Encodes the public owner key as a string (a claim), which the tenant's staff put into a reset order.
  * @param owner the backup key to which the account is to be given, or its owner key
  * @returns `claim1...`, in bech32m (BIP 350) to catch typing errors
- * @example
- * console.log(claimOf(key));
  */
 export function claimOf(owner: Owner | KeyOrSecret): string {
   return bech32m.encodeFromBytes(
@@ -75,8 +73,6 @@ export interface ResetOrder {
    * @param fleet the id of the fleet
    * @returns the option `resetOrder` of `deposit` and `remove`
    * @throws `not-allowed` unless two people signed for this fleet, because no node would accept it
-   * @example
-   * await client.remove(PASSCODE, { resetOrder: parseResetOrder(text).statementsFor(client.fleet) });
    */
   statementsFor(fleet: Id): readonly Signed[];
 }

@@ -33,8 +33,6 @@ export interface ClientCrypto {
  * @param backupKey 64 hex digits, or 32 bytes
  * @returns the option `owner` of `deposit` and `remove`
  * @throws as `ownerScalar`
- * @example
- * await client.remove(RECOVERY_CODE, { owner: ownerOf(key) });
  */
 export function ownerOf(backupKey: KeyOrSecret): Owner {
   return ownerFrom(ownerScalar(backupKey));
@@ -45,8 +43,6 @@ export function ownerOf(backupKey: KeyOrSecret): Owner {
  * @param scalar what `ownerScalar` returned
  * @returns as `ownerOf`
  * @throws if the bytes are no private key
- * @example
- * const owner = ownerFrom(ownerScalar(key));
  */
 export function ownerFrom(scalar: Secret<Uint8Array>): Owner {
   return { publicKey: publicKeyOf(scalar), sign: (bytes) => signWithUnlock(scalar, bytes) };

@@ -19,8 +19,6 @@ export interface PublicJwk {
  * @param publicKey 33 bytes, compressed
  * @returns the members that RFC 7638 needs for the thumbprint
  * @throws `malformed` unless `publicKey` is a point
- * @example
- * const accessToken = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
  */
 export function clientKeyJwk(publicKey: Uint8Array): PublicJwk {
   return jwkOf(encodeUncompressed(decodePoint(publicKey)));

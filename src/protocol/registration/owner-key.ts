@@ -26,8 +26,6 @@ const INFO = utf8('holdfast/v1/owner-key');
  * @param backupKey 64 hex digits, or 32 bytes
  * @returns 32 bytes, for `ownerFrom`
  * @throws `malformed` for an invalid key; a plain `Error` for a `Secret` of another length
- * @example
- * const kept = ownerScalar(key).reveal();
  */
 export function ownerScalar(backupKey: KeyOrSecret): Secret<Uint8Array> {
   const bytes = asSecret(backupKey).reveal();

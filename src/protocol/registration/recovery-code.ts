@@ -51,8 +51,6 @@ const GENERATOR: readonly number[] = [ONE ^ A ^ A2, A ^ A2 ^ A3, A3];
  * @param random returns cryptographically strong random bytes
  * @returns 30 characters in six groups: "XXXXX-XXXXX-XXXXX-XXXXX-XXXXX-XXXXX"
  * @throws only what `random` throws
- * @example
- * const code = generateRecoveryCode((length) => crypto.getRandomValues(new Uint8Array(length)));
  */
 export function generateRecoveryCode(random: Random): Secret<string> {
   const symbols = [...random(RANDOM_SYMBOLS)].map((byte) => byte & 31);
@@ -64,8 +62,6 @@ export function generateRecoveryCode(random: Random): Secret<string> {
  * code.
  * @param typed as the person typed it
  * @returns digits and capital letters alone, as `generateRecoveryCode` writes them
- * @example
- * const isWrittenDown = canonicalCode(typed) === text.split('-')[2];
  */
 export function canonicalCode(typed: string): string {
   return asSymbols(typed).replace(/[\s-]/g, '');
@@ -110,8 +106,6 @@ function codeIn(typed: string): string {
  * @param typed the code as the person typed it
  * @returns the OPRF input, 30 bytes, for `VaultClient.recover` or `deposit`
  * @throws `malformed`, naming the place of the mistake if it is known, and never a character of the code
- * @example
- * const got = await client.recover(RECOVERY_CODE, readRecoveryCode(typed));
  */
 export function readRecoveryCode(typed: string): Secret<Uint8Array> {
   const text = codeIn(typed);

@@ -251,8 +251,6 @@ function isOwnerKey(bytes: Uint8Array, tombstone: boolean): boolean {
  * Tells whether a rotation made the key of a passcode. Only such a passcode has an attachment.
  * @param registration of a passcode
  * @returns false also for no registration, and for that of another slot
- * @example
- * const hasEarlierKeys = isFromRotation(await client.registration(PASSCODE));
  */
 export function isFromRotation(registration: Registration | undefined): boolean {
   const core = registration?.core;

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { AccountStatus } from '../../../src/backup/device/account/status.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
@@ -51,8 +52,8 @@ it(
   async () => {
     const heidi = await device('heidi');
     const key = new Secret(systemRandom(32));
-    await withVault(new DeviceHome(heidi.home), ({ client }) =>
-      client.deposit(PASSCODE, key, normalisePasscode(PASTED)),
+    await withVault(new DeviceHome(heidi.home), (vault) =>
+      clientOf(vault).deposit(PASSCODE, key, normalisePasscode(PASTED)),
     );
     expect(await heidi.run(['key'], { passcode: PASTED })).toMatchObject({
       code: 0,

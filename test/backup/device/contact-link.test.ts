@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { generateRecoveryCode } from '#protocol/client';
 import { contactCardIn, contactLink, newContactCard } from '../../../src/backup/device/contacts/link.ts';
-import { generateRecoveryCode } from '../../../src/client/index.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { findCodes } from '../../../src/protocol/registration/recovery-code.ts';
 

@@ -1,14 +1,8 @@
 /** Tests how `holdfast cancel` describes a pending request: its kind, its dates, and all its methods. */
 import { expect, test } from 'vitest';
+import { CONTACTS, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { describeRequest } from '../../../src/backup/device/format-requests.ts';
-import {
-  CONTACTS,
-  PASSCODE,
-  type PendingKind,
-  type PendingRequest,
-  RECOVERY_CODE,
-  type RecoveryMethodId,
-} from '../../../src/client/index.ts';
+import type { PendingKind, PendingRequest, RecoveryMethodId } from '../../../src/client/index.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 
 const january = (day: number): number => new Date(2027, 0, day, 14, 5).getTime();

@@ -16,6 +16,7 @@ import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { updateHeaders } from '../../../src/backup/device/backups/update-headers.ts';
 import type { DeviceHome } from '../../../src/backup/device/home.ts';
 import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import type { ShareCounts } from '../../../src/node/core/member/ports.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -72,7 +73,8 @@ async function addRecoveryCode(home: DeviceHome): Promise<string> {
 const relyingParty = { id: 'vault.example', name: 'Vault' };
 /** Adds a passkey to a person's account. @returns the backup key */
 const addPasskey = (home: DeviceHome, name: string, authenticators: SoftwareAuthenticator) =>
-  withVault(home, async ({ client }) => {
+  withVault(home, async (vault) => {
+    const client = clientOf(vault);
     const got = await client.recover(PASSCODE, normalisePasscode(PIN));
     if (got.kind !== 'opened') return expect.fail(got.kind);
     const passkey = { name, relyingParty, user: { name: 'iris', displayName: 'Iris' }, authenticators };
@@ -182,9 +184,9 @@ describe(
         { method: 'passcode', ...at },
         { method: 'passkey', ...at },
       ]);
-      const opened = await withVault(home, ({ client }) => client.recoverByPasskey({ authenticators }));
+      const opened = await withVault(home, (vault) => clientOf(vault).recoverByPasskey({ authenticators }));
       expect(opened).toMatchObject({ kind: 'opened', opened: { secret } });
-      expect(await withVault(home, ({ client }) => client.passkeys(), idOf(fleets.old))).toEqual([]);
+      expect(await withVault(home, (vault) => clientOf(vault).passkeys(), idOf(fleets.old))).toEqual([]);
       const device = new Device(home.path);
       expect(await device.json(['passkey', 'list'])).toEqual([
         { name: 'blue key', relyingParty: 'vault.example', origins: ['https://vault.example'] },
@@ -207,7 +209,7 @@ describe(
       const key = new Secret(
         await addPasskey(before, 'blue key', new SoftwareAuthenticator('https://vault.example')),
       );
-      await withVault(before, ({ client }) => client.remove(PASSCODE, { owner: ownerOf(key) }));
+      await withVault(before, (vault) => clientOf(vault).remove(PASSCODE, { owner: ownerOf(key) }));
       const home = await fleets.home('kate', 'laptop', fleets.profiles.both);
       await withVault(home, (vault) => vault.store(PIN, key.reveal()), idOf(fleets.new));
       expect(await moveBy(home, neither[1]!)).toMatchObject([{ method: 'passkey', done: false }]);
@@ -278,7 +280,7 @@ describe(
             : /Moved.*\n.*Your earlier recovery code was not moved.*recovery-code generate\n.*Your earlier passkey was not moved/,
         );
         // Nobody gets twenty guesses at the passcode, and the earlier backup still opens.
-        expect(await withVault(home, ({ client }) => client.holds(PASSCODE), idOf(fleets.old))).toBe(
+        expect(await withVault(home, (vault) => clientOf(vault).holds(PASSCODE), idOf(fleets.old))).toBe(
           'nothing',
         );
         expect(await restoresElsewhere(user, fleets.profiles.both, code)).toBe('Dear Bob,');

@@ -1,7 +1,9 @@
 /** Leaves an account and a device as `holdfast passcode set --new-key` of release 0.8 did. */
+
+import { ownerFrom, ownerScalar } from '#protocol/client';
 import { describeRecipient, keyOfDigits, usedKey } from '../../../src/backup/device/account/recipient.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
-import { generateKey, ownerFrom, ownerScalar } from '../../../src/client/index.ts';
+import { generateKey } from '../../../src/client/index.ts';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { replaceKey } from '../../client/replace-key.ts';
 import { on } from './session.ts';

@@ -1,5 +1,6 @@
 /** Plays the generated scenarios of an account with the CLI's commands, and checks what its manual promises. */
 import { expect } from 'vitest';
+import { PASSCODE } from '#protocol/registration';
 import { deleteKey } from '../../../src/backup/device/account/delete.ts';
 import { adoptKey, exportKey, forgetKey, keepKey } from '../../../src/backup/device/account/key.ts';
 import { cancelAnnounced, makeRecoveryCode } from '../../../src/backup/device/account/methods.ts';
@@ -17,7 +18,7 @@ import type { Session } from '../../../src/backup/device/account/session.ts';
 import { dismissAlerts, readStatus } from '../../../src/backup/device/account/status.ts';
 import type { Unlock } from '../../../src/backup/device/account/unlock.ts';
 import { checkKey } from '../../../src/backup/device/backups/key-check.ts';
-import { generateKey, HoldfastError, PASSCODE } from '../../../src/client/index.ts';
+import { generateKey, HoldfastError } from '../../../src/client/index.ts';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { type PhoneStep, type Step, steal } from '../../client/backup-account/scenario.ts';
 import { DAY_MS, World } from '../../client/backup-account/world.ts';

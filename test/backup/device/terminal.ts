@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { migrateHome } from '../../../src/backup/device/account/migrate.ts';
 import { setPasscode } from '../../../src/backup/device/account/passcode.ts';
 import { describeRecipient } from '../../../src/backup/device/account/recipient.ts';
@@ -10,12 +11,7 @@ import type { RotationDialog } from '../../../src/backup/device/account/rotate.t
 import type { Session } from '../../../src/backup/device/account/session.ts';
 import type { Unlock } from '../../../src/backup/device/account/unlock.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
-import {
-  type BackupAccountOptions,
-  HoldfastError,
-  PASSCODE,
-  RECOVERY_CODE,
-} from '../../../src/client/index.ts';
+import { type BackupAccountOptions, HoldfastError } from '../../../src/client/index.ts';
 import { type Fault, Phone, USER } from '../../client/backup-account/phone.ts';
 import { World } from '../../client/backup-account/world.ts';
 

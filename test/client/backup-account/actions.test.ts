@@ -1,14 +1,11 @@
 /** Tests the rules of a `BackupAccount`'s actions that generated scenarios do not pin down. */
 import './world.ts';
 import { describe, expect, test } from 'vitest';
-import {
-  type BackupAccount,
-  memoryTexts,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-} from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { type BackupAccount, memoryTexts } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { USER } from './phone.ts';
 import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 
@@ -340,7 +337,7 @@ test('removeMethod does not report success while a retiring fleet may still have
 test('a placeholder registration that only claims the owner key is not listed as a recovery method', async () => {
   const { world, phone, key } = await turnedOn('recovery-code');
   await phone.account.addMethod({ passkeyName: 'blue' });
-  const { client } = await world.stranger();
+  const client = clientOf(await world.stranger());
   const code = await client.registration(RECOVERY_CODE);
   await client.depositPlaceholder(code as never, { owner: ownerOf(key) });
   const { methods } = await phone.account.refresh();

@@ -2,8 +2,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { reconcile } from '../../../src/client/account/device/key-list.ts';
+import { accountState } from '../../../src/client/account/state/account-state.ts';
 import { isReadingOld } from '../../../src/client/account/state/refresh-due.ts';
-import { type AccountReading, accountState, type DeviceFacts } from '../../../src/client/index.ts';
+import type { DeviceFacts } from '../../../src/client/account/state/types.ts';
+import type { AccountReading } from '../../../src/client/index.ts';
 import { expectConsistent } from './consistency.ts';
 
 const DAY_MS = 86_400_000;

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { constants, createContext, runInContext, Script } from 'node:vm';
 import { bundleEmbedded } from '../../../scripts/packages/embedded.ts';
 import type { Argon2id, Fetch } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/argon2id.ts';
 import { files, primitives, withFile } from './native.ts';
 
 type Json = ReturnType<typeof JSON.parse>;

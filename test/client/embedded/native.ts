@@ -3,7 +3,7 @@ import { createECDH, createPublicKey, hash, verify } from 'node:crypto';
 import * as fs from 'node:fs';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { NativePrimitives } from '../../../src/client/platforms/mobile/platform.ts';
-import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 
 function ecdhOf(scalar: Uint8Array) {
   const ecdh = createECDH('prime256v1');

@@ -9,7 +9,7 @@ import {
   type Item,
   openHistory,
 } from '../../../src/client/history.ts';
-import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import {
   absent,
   contentOf,

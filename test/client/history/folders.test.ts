@@ -21,11 +21,8 @@ import {
   testStorage,
 } from '../../../src/client/history.ts';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
-import {
-  folderStorage,
-  hasUnfinishedRestore,
-  restoreToFolder,
-} from '../../../src/client/platforms/node/history/index.ts';
+import { folderStorage, restoreToFolder } from '../../../src/client/platforms/node/history/index.ts';
+import { hasUnfinishedRestore } from '../../../src/client/platforms/node/history/restore-to-folder.ts';
 import { database, digestOf, type Given, MIB, photo, Site } from './site.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));

@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ChunkTable } from '../../../src/client/history/format/chunk-table.ts';
 import { decodeManifest, encodeManifest } from '../../../src/client/history/format/manifest.ts';
-import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { contentOf, digestOf, KEY, NEW_KEY, restored, Site } from './site.ts';
 import { DATABASE, DEFLATED, MARKS, PHOTO, specifiedHistory, TIME_MS } from './specified.ts';
 

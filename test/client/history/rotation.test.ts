@@ -9,7 +9,7 @@ import { encodeManifest } from '../../../src/client/history/format/manifest.ts';
 import { begin, setupsOf } from '../../../src/client/history/history.ts';
 import { ManifestReader } from '../../../src/client/history/manifest-reader.ts';
 import type { HistoryStorage } from '../../../src/client/history.ts';
-import { nodePrimitives } from '../../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { secretOf } from '../../../src/client/vault/account.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';

@@ -13,6 +13,7 @@ import {
   type NoticeMessage,
 } from '../../../src/client/platforms/backend/notices/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { refused } from '../../refusal.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { replaceKey } from '../replace-key.ts';
@@ -65,8 +66,8 @@ const CASES: Record<string, Case> = {
   'removals of two methods from two devices': {
     does: async ({ owner, thief }) => {
       const [passcode, code] = await owner.account.methods();
-      await owner.client.remove(code!.method);
-      await thief.client.remove(passcode!.method);
+      await clientOf(owner).remove(code!.method);
+      await clientOf(thief).remove(passcode!.method);
     },
     kinds: ['deletion-requested', 'deletion-requested'],
   },

@@ -10,13 +10,15 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { generateKey, type Id, type LoginRequest, memoryTexts, PASSCODE } from '../../../src/client/index.ts';
+import { PASSCODE } from '#protocol/registration';
+import { generateKey, type Id, type LoginRequest, memoryTexts } from '../../../src/client/index.ts';
 import {
   accountIdOf,
   GATHER_MS,
   type NoticeMessage,
 } from '../../../src/client/platforms/backend/notices/index.ts';
 import { connect } from '../../../src/client/platforms/node/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
 import { importPage } from '../history/samples.ts';
 
@@ -117,7 +119,7 @@ it('the notice of a deleted slot names the fleet that the slot has moved to', as
   };
   const [vault, key, movedTo] = [await deviceOf('mo'), generateKey(), generateKey() as Id];
   await vault.store('830947', key);
-  await vault.client.remove(PASSCODE, { owner: key, movedTo });
+  await clientOf(vault).remove(PASSCODE, { owner: key, movedTo });
   await expect
     .poll(() => posted, POLL)
     .toContainEqual(expect.objectContaining({ event: 'deleted', movedTo }));

@@ -1,15 +1,17 @@
 /** An app of React Native that makes every call of the vault. It runs inside Hermes (hermes.ts). */
+
+import { PASSCODE } from '#protocol/registration';
 import {
   type Argon2id,
   connect,
-  generateClientKey,
   generateKey,
   type HoldfastError,
   jsonAuthenticators,
   type LoginRequest,
-  PASSCODE,
   type Vault,
 } from '../../../src/client/index.ts';
+import { generateClientKey } from '../../../src/client/vault/login/client-key.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { native } from './globals.ts';
 
 const argon2id: Argon2id = async (password, salt, parameters) =>
@@ -50,7 +52,7 @@ async function main() {
   const got = await vault.recover('\u200eTea for ٧ gnus, su\u0308ß ', { confirmLater: true });
   const status = (await vault.flush()) && (await vault.status());
   const others = (await native('isLong')) ? await byOtherWays(vault, key) : [];
-  const { events } = await vault.client.events(PASSCODE);
+  const { events } = await clientOf(vault).events(PASSCODE);
   return {
     unfit,
     wrong,

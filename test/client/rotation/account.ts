@@ -1,15 +1,16 @@
 /** Provides an account in an in-memory fleet, and devices whose requests a test can drop or intercept. */
 import '../fast-signatures.ts';
+import { Secret } from '#protocol/base';
+import { ALL_METHODS } from '#protocol/registration';
 import {
-  ALL_METHODS,
   type ConnectOptions,
   generateKey,
   HoldfastError,
   type Registration,
-  Secret,
   type Vault,
 } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { PIN } from '../device.ts';
@@ -122,7 +123,7 @@ export async function fullAccount() {
 export async function activeRegistrations(fleet: MemoryFleet) {
   const all: (Registration | undefined)[] = [];
   for (const one of (await fleet.connect('alice')).entry.fleets) {
-    const { client } = await fleet.connect('alice', { fleet: one.fleet.id });
+    const client = clientOf(await fleet.connect('alice', { fleet: one.fleet.id }));
     for (const method of [...ALL_METHODS, KEY_HISTORY]) all.push(await client.registration(method));
   }
   return all.filter((registration) => registration !== undefined);

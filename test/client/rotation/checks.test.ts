@@ -4,19 +4,13 @@
  */
 import '../fast-crypto.ts';
 import { expect, test, vi } from 'vitest';
-import {
-  CONTACTS,
-  DEFAULT_POLICY,
-  generateKey,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  type RecoveryMethodId,
-  SECRETS,
-  type Vault,
-} from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { CONTACTS, PASSCODE, RECOVERY_CODE, SECRETS } from '#protocol/registration';
+import { generateKey, type RecoveryMethodId, type Vault } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { DEFAULT_POLICY } from '../../../src/client/vault/low-level/options.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { isSettled } from '../../../src/protocol/quorum/client/settled.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
@@ -24,14 +18,9 @@ import { activeKinds, connectThrough, offline, plainAccount, refused, SEED, secr
 
 const approvedBy = (key: string) => ({ owner: ownerOf(secret(key)) });
 
-async function plant(
-  { client }: Vault,
-  method: RecoveryMethodId,
-  key: string,
-  approver = key,
-): Promise<void> {
+async function plant(vault: Vault, method: RecoveryMethodId, key: string, approver = key): Promise<void> {
   const how = { kdf: { kind: 'none' }, ...approvedBy(approver) } as const;
-  expect(await client.deposit(method, secret(key), secret(generateKey()), how)).toMatchObject({
+  expect(await clientOf(vault).deposit(method, secret(key), secret(generateKey()), how)).toMatchObject({
     kind: 'deposited',
   });
 }
@@ -86,7 +75,7 @@ test('rotate detects a thief who keeps moving to a slot that rotate has already 
   await plant(thief, hideout, key);
   const moveTo = async (method: RecoveryMethodId) => {
     await plant(thief, method, key);
-    await thief.client.remove(hideout, approvedBy(key));
+    await clientOf(thief).remove(hideout, approvedBy(key));
     hideout = method;
   };
   let readingsLeft = 0;
@@ -107,7 +96,7 @@ test('rotate detects a thief who keeps moving to a slot that rotate has already 
 test("rotate deletes a thief's registration that only claims the new owner key", async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
-  const { client } = thief;
+  const client = clientOf(thief);
   const vault = await connectWithThief(fleet, async () => {
     const { ownerKey } = (await client.registration(PASSCODE))!.core;
     const code = (await client.registration(RECOVERY_CODE))!;
@@ -132,7 +121,7 @@ test('rotate keeps secrets that the thief deletes between two reads of the accou
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.setSecret(key, 'seed', SEED);
   const vault = await connectWithThief(fleet, async () => {
-    expect(await thief.client.remove(SECRETS, approvedBy(key))).toMatchObject({ kind: 'deposited' });
+    expect(await clientOf(thief).remove(SECRETS, approvedBy(key))).toMatchObject({ kind: 'deposited' });
   });
   const done = await vault.rotate(key, NEW_PIN);
   expect((await vault.secrets(done.key)).get('seed')).toEqual(SEED);
@@ -142,7 +131,7 @@ test('rotate does not carry over a waiting time that a thief has shortened', asy
   const { vault, key, device } = await plainAccount();
   await (await device({ policy: { coolingOffSeconds: 0 } })).store(PIN, key);
   await vault.rotate(key, NEW_PIN);
-  expect((await vault.client.registration(PASSCODE))?.core.policy).toEqual(DEFAULT_POLICY);
+  expect((await clientOf(vault).registration(PASSCODE))?.core.policy).toEqual(DEFAULT_POLICY);
 });
 
 test('rotate lists a fleet as unfinished if it does not confirm that the account is gone', async () => {
@@ -152,7 +141,7 @@ test('rotate lists a fleet as unfinished if it does not confirm that the account
   const isOld = (url: string) => old.fleet.nodes.some((node) => url.startsWith(node.url));
   const vault = await connectThrough(fleet, ({ op, url }) => op === 'owners' && isOld(url) && offline());
   expect(await vault.rotate(key, NEW_PIN)).toMatchObject({
-    unfinished: [{ fleet: old.client.fleet, code: 'no-quorum' }],
+    unfinished: [{ fleet: clientOf(old).fleet, code: 'no-quorum' }],
   });
 });
 

@@ -4,9 +4,11 @@
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf } from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { generateKey } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import type { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { envelope } from '../../../src/protocol/codec/client-api.ts';
 import { encodeJson } from '../../../src/protocol/codec/json.ts';
 import { runs } from '../../sweep.ts';
@@ -37,7 +39,7 @@ function watchActiveNodes(): (fleet: MemoryFleet) => Promise<readonly MemoryNode
   return async (fleet) => {
     const vault = await fleet.connect('visitor');
     await vault.status();
-    return seen().filter(({ member }) => member.fleet.id === vault.client.fleet);
+    return seen().filter(({ member }) => member.fleet.id === clientOf(vault).fleet);
   };
 }
 
@@ -169,7 +171,7 @@ test('finishStartOver deletes nothing if the new fleet has no room for the new k
   fleet.advance(7 * DAY_MS);
   fleet.replace();
   for (const node of await nodesOf(fleet)) fillToReserve(node);
-  const later = await device({ fleet: vault.client.fleet });
+  const later = await device({ fleet: clientOf(vault).fleet });
   await expect(later.finishStartOver(NEW_PIN, generateKey(), { handle })).rejects.toMatchObject({
     code: 'token-full',
   });
@@ -253,6 +255,6 @@ test('without room for the secrets, rotate returns the new key and lists their f
   const { fleet, vault, key } = await plainAccount();
   await vault.setSecret(key, 'seed', SEED);
   expect(await (await withRoomForPasscode(fleet)).rotate(key, NEW_PIN)).toMatchObject({
-    unfinished: [{ fleet: vault.client.fleet, code: 'token-full' }],
+    unfinished: [{ fleet: clientOf(vault).fleet, code: 'token-full' }],
   });
 });

@@ -1,8 +1,11 @@
 /** Tests that an account works the same while it is in two fleets, and that `move` brings it together. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, PASSCODE } from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import { generateKey } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { stride } from '../../sweep.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
@@ -45,7 +48,7 @@ test('if move is interrupted after any write, all methods and cancel still work,
     };
     await expectAllToWork();
     expect(await (await device()).move(key)).toMatchObject({ left: [] });
-    expect(await old.client.activeMethods()).toEqual([]);
+    expect(await clientOf(old).activeMethods()).toEqual([]);
     await expectAllToWork();
     if (!(first instanceof Error)) break;
   }
@@ -68,7 +71,7 @@ test('move leaves behind what belongs to an earlier key, and reports it', async 
   await replaceKey(vault, NEW_PIN, key, old);
   fleet.replace();
   expect(await (await device()).move(key)).toMatchObject({
-    left: [{ kind: 'recovery-code', fleet: vault.client.fleet }],
+    left: [{ kind: 'recovery-code', fleet: clientOf(vault).fleet }],
   });
   await (await device()).addRecoveryCode(key);
   expect(await vault.announced()).toEqual([]);
@@ -134,7 +137,7 @@ test.each(['move', 'rotate'])('%s adapts waiting times that the tenant no longer
   coolingOff.minSeconds = 86_400;
   const vault = await fleet.connect('alice');
   const done = await (call === 'move' ? vault.move(key) : vault.rotate(key, NEW_PIN));
-  expect(await old.client.activeMethods()).toEqual([]);
+  expect(await clientOf(old).activeMethods()).toEqual([]);
   expect((await vault.secrets(Object(done).key ?? key)).get('seed')).toEqual(SEED);
 });
 
@@ -147,7 +150,7 @@ test('rotate keeps the secrets that the thief deletes in the old fleet meanwhile
 
 test("checkKey does not report a key as current if the passcode's registration only claims its owner key", async () => {
   const { vault, key } = await plainAccount();
-  await vault.client.depositPlaceholder((await vault.client.registration(PASSCODE))!, {
+  await clientOf(vault).depositPlaceholder((await clientOf(vault).registration(PASSCODE))!, {
     owner: ownerOf(secret(key)),
   });
   expect(await vault.checkKey(key)).toBe('replaced');

@@ -6,23 +6,14 @@
 import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import {
-  ALL_METHODS,
-  CONTACTS,
-  DEFAULT_POLICY,
-  generateKey,
-  HoldfastError,
-  KEY_HISTORY,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  type RecoveryMethodId,
-  SECRETS,
-  type Vault,
-} from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { ALL_METHODS, CONTACTS, KEY_HISTORY, PASSCODE, RECOVERY_CODE, SECRETS } from '#protocol/registration';
+import { generateKey, HoldfastError, type RecoveryMethodId, type Vault } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { DEFAULT_POLICY } from '../../../src/client/vault/low-level/options.ts';
 import { isMadeWith } from '../../../src/client/vault/reading/slots.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
@@ -46,11 +37,11 @@ const RUNS = sample([1], [30]).at(-1)!;
 const [OLD, NEW, UNKNOWN] = [generateKey(), generateKey(), generateKey()];
 const BY_OLD = { kdf: { kind: 'none' }, owner: ownerOf(secret(OLD)) } as const;
 
-const plant = ({ client }: Vault, method: RecoveryMethodId, key = OLD) =>
-  client.deposit(method, secret(key), secret(UNKNOWN), BY_OLD);
+const plant = (vault: Vault, method: RecoveryMethodId, key = OLD) =>
+  clientOf(vault).deposit(method, secret(key), secret(UNKNOWN), BY_OLD);
 
 async function hop(thief: Vault, from: RecoveryMethodId, to: RecoveryMethodId): Promise<void> {
-  if ((await plant(thief, to)).kind === 'deposited') await thief.client.remove(from, BY_OLD);
+  if ((await plant(thief, to)).kind === 'deposited') await clientOf(thief).remove(from, BY_OLD);
 }
 
 interface Tactic {
@@ -66,20 +57,21 @@ const TACTICS: Record<string, Tactic> = {
   'does nothing': {},
   'hides in what was read': {
     between: async (thief) => {
-      await thief.client.remove(SECRETS, BY_OLD);
+      await clientOf(thief).remove(SECRETS, BY_OLD);
       await hop(thief, RECOVERY_CODE, CONTACTS);
     },
     inside: (thief) => hop(thief, CONTACTS, RECOVERY_CODE),
   },
-  'deletes the secrets': { between: ({ client }) => client.remove(SECRETS, BY_OLD) },
-  'deletes the earlier keys': { between: ({ client }) => client.remove(KEY_HISTORY, BY_OLD) },
-  'announces a deletion': { between: ({ client }) => client.remove(PASSCODE) },
+  'deletes the secrets': { between: (vault) => clientOf(vault).remove(SECRETS, BY_OLD) },
+  'deletes the earlier keys': { between: (vault) => clientOf(vault).remove(KEY_HISTORY, BY_OLD) },
+  'announces a deletion': { between: (vault) => clientOf(vault).remove(PASSCODE) },
   'holds votes back': {
     between: async (_, fleet) =>
       plant(await connectThrough(fleet, ({ op }) => op === 'activate' && offline()), CONTACTS),
   },
   'names the new owner key': {
-    between: async ({ client }) => {
+    between: async (vault) => {
+      const client = clientOf(vault);
       const code = await client.registration(RECOVERY_CODE);
       const ownerKey = ownerOf(secret(NEW)).publicKey;
       return code && client.depositPlaceholder({ ...code, core: { ...code.core, ownerKey } }, BY_OLD);
@@ -160,7 +152,7 @@ async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<voi
   const vault = await fleet.connect('alice');
   const behind = new Set<string>();
   for (const method of [...ALL_METHODS, KEY_HISTORY]) {
-    const { reports } = await vault.client.status(method);
+    const { reports } = await clientOf(vault).status(method);
     const latest = Math.max(...reports.map(({ generation }) => generation));
     for (const one of reports) if (one.generation < latest || one.voted > latest) behind.add(one.signer);
   }
@@ -170,7 +162,7 @@ async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<voi
     (one) => isMadeWith(one, secret(NEW)) && one.core.place.method.kind,
   );
   expect(slots, 'laws 1 and 3').toEqual(['passcode', 'secrets', 'key-history']);
-  expect((await vault.client.registration(PASSCODE))?.core.policy, 'invariant 1').toEqual(DEFAULT_POLICY);
+  expect((await clientOf(vault).registration(PASSCODE))?.core.policy, 'invariant 1').toEqual(DEFAULT_POLICY);
   expect((await vault.secrets(NEW)).get('seed'), 'invariant 3').toEqual(SEED);
   if (wasEarly) expect(await vault.announced(), 'invariant 1').toEqual([]);
 }

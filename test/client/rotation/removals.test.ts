@@ -4,7 +4,9 @@
  */
 import '../fast-crypto.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { generateKey, type Vault } from '../../../src/client/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
 import {
@@ -84,8 +86,8 @@ test('the tombstones of a deleted account remove nothing from the next account d
   const vault = await device({ fleet: 'active' });
   await vault.store(PIN, key);
   await vault.addRecoveryCode(key);
-  for (const { method } of (await vault.client.activeMethods()).toReversed())
-    await vault.client.remove(method, { owner: ownerOf(secret(key)) });
+  for (const { method } of (await clientOf(vault).activeMethods()).toReversed())
+    await clientOf(vault).remove(method, { owner: ownerOf(secret(key)) });
   const code = await old.addRecoveryCode(key);
   expect(await vault.move(key)).toMatchObject({ ended: [], left: [] });
   expect(await vault.recoverWithCode(code)).toMatchObject({ key });
@@ -142,6 +144,6 @@ test.each(['a removal', 'another code'])(
     });
     expect(await vault.recoverWithCode(code)).toMatchObject({ key });
     await vault.addRecoveryCode(key);
-    expect(await stale.client.activeMethods()).toEqual([]);
+    expect(await clientOf(stale).activeMethods()).toEqual([]);
   },
 );

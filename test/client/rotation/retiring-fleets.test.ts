@@ -4,14 +4,11 @@
  */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import {
-  generateKey,
-  normalisePasscode,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  type Vault,
-} from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../../src/client/index.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { isoSeconds } from '../../../src/protocol/exports/base.ts';
 import { stride } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
@@ -94,15 +91,15 @@ test.each([PASSCODE, RECOVERY_CODE])('move never overwrites the $kind of an unkn
   const { fleet, vault: oldest, key: old, device } = await plainAccount();
   await oldest.addRecoveryCode(old);
   const [unknown, input] = [secret(generateKey()), normalisePasscode(PIN)];
-  const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
-  for (const client of method === PASSCODE ? [oldest.client] : [oldest.client, holding])
+  const holding = clientOf(await connectThrough(fleet, ({ op }) => op === 'activate' && offline()));
+  for (const client of method === PASSCODE ? [clientOf(oldest)] : [clientOf(oldest), holding])
     await attempt(client.deposit(method, unknown, input, { owner: ownerOf(secret(old)) }));
   fleet.replace();
   await replaceKey(await device({ fleet: 'active' }), PIN, old, old);
   const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
   fleet.replace();
   await attempt((await device()).move(key));
-  expect(await oldest.client.recover(method, input)).toMatchObject({
+  expect(await clientOf(oldest).recover(method, input)).toMatchObject({
     opened: { secret: unknown.reveal() },
   });
 });

@@ -5,16 +5,12 @@ import { SoftwareAuthenticator } from '../authenticator.ts';
 import { replaceKey } from '../replace-key.ts';
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import {
-  ALL_METHODS,
-  CONTACTS,
-  generateKey,
-  normalisePasscode,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-} from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { ALL_METHODS, CONTACTS, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey } from '../../../src/client/index.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { isMadeWith } from '../../../src/client/vault/reading/slots.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { openKept, sealKept } from '../../../src/protocol/registration/kept-keys.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
@@ -135,7 +131,7 @@ test('during an unfinished rotation, an old passkey recovers only the old key, a
   await addPasskey(vault, newKey, 'laptop', authenticators);
   await vault.rotate(key, NEW_PIN);
   expect(await vault.account.lastRotation()).toBe('rotated');
-  expect(await vault.client.passkeys()).toMatchObject([{ name: 'laptop' }]);
+  expect(await clientOf(vault).passkeys()).toMatchObject([{ name: 'laptop' }]);
   expect(await vault.recoverWithPasskey({ authenticators })).toMatchObject({ key: newKey });
 });
 
@@ -189,7 +185,7 @@ test('all earlier keys and the largest secrets survive many rotations, and a low
   const keys = [key];
   for (let i = 0; i < rotations; i += 1)
     keys.unshift((await vault.rotate(keys[0]!, `lantern orchard ${i}`, i === 0 ? { earlierKeys } : {})).key);
-  await vault.client.deposit(PASSCODE, secret(keys[0]!), normalisePasscode(THIRD_PIN));
+  await clientOf(vault).deposit(PASSCODE, secret(keys[0]!), normalisePasscode(THIRD_PIN));
   const other = await device();
   const last: string = Object(await other.recover(THIRD_PIN)).key;
   expect([last, ...(await other.earlierKeys(last))]).toEqual([...keys, ...earlierKeys]);
@@ -206,20 +202,20 @@ test('rotate reports an unreachable fleet as unfinished, and a later call emptie
   await (await device({ fleet: 'active' })).store(PIN, key);
   const isOld = (url: string) => vault.fleet.nodes.some((node) => url.startsWith(node.url));
   const done = await (await connectThrough(fleet, ({ url }) => isOld(url) && offline())).rotate(key, NEW_PIN);
-  expect(done.unfinished).toMatchObject([{ fleet: vault.client.fleet, code: 'no-quorum' }]);
+  expect(done.unfinished).toMatchObject([{ fleet: clientOf(vault).fleet, code: 'no-quorum' }]);
   const other = await device();
   expect(await other.rotate(key, NEW_PIN)).toMatchObject({
     key: done.key,
     unfinished: [],
     ended: { length: 3 },
   });
-  expect(await vault.client.activeMethods()).toEqual([]);
+  expect(await clientOf(vault).activeMethods()).toEqual([]);
   expect((await other.secrets(done.key)).get('seed')).toEqual(SEED);
 });
 
 test('rotate cancels the changes that were announced before it', async () => {
   const { vault, key, device } = await plainAccount();
-  const { client } = await device();
+  const client = clientOf(await device());
   await client.deposit(RECOVERY_CODE, secret(generateKey()), secret(generateKey()), {
     kdf: { kind: 'none' },
   });
@@ -241,7 +237,7 @@ test('if two rotations run at once, any that succeeds returns the active key', a
 test("the key history's slot cannot approve changes, answers no guess, and cannot be deleted with a login alone", async () => {
   const { fleet, vault, key: old, device } = await plainAccount();
   const { key } = await vault.rotate(old, NEW_PIN);
-  const [{ client }, owner] = [await device(), ownerOf(secret(key))];
+  const [client, owner] = [clientOf(await device()), ownerOf(secret(key))];
   expect(await client.recover(KEY_HISTORY, secret(key))).toMatchObject({ kind: 'unfinished' });
   await client.remove(KEY_HISTORY);
   fleet.advance(30 * DAY_MS);
@@ -252,7 +248,7 @@ test("the key history's slot cannot approve changes, answers no guess, and canno
     if (await client.registration(method)) await client.remove(method, { owner });
   await client.deposit(PASSCODE, secret(generateKey()), normalisePasscode(PIN));
   expect(await client.remove(PASSCODE, { owner })).toMatchObject({ kind: 'waiting' });
-  expect(await (await device()).client.remove(KEY_HISTORY, { owner })).toMatchObject({ kind: 'refused' });
+  expect(await clientOf(await device()).remove(KEY_HISTORY, { owner })).toMatchObject({ kind: 'refused' });
   const registration = (await client.registration(KEY_HISTORY))!;
   const [change] = await vault.announced();
   expect(await client.cancel(PASSCODE, change!, { registration, owner })).toMatchObject({
@@ -281,26 +277,29 @@ test.each([false, true])(
   "a thief's unfinished changes in the slots of their own keys do not block rotate (retiring: %s)",
   async (isRetiring) => {
     const { fleet, vault, key, device } = await plainAccount();
-    const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
+    const holding = clientOf(await connectThrough(fleet, ({ op }) => op === 'activate' && offline()));
     const how = { kdf: { kind: 'none' }, owner: ownerOf(secret(key)) } as const;
     for (const method of [RECOVERY_CODE, CONTACTS]) {
       const own = secret(generateKey());
-      for (const client of [vault.client, holding]) await attempt(client.deposit(method, own, own, how));
+      for (const client of [clientOf(vault), holding]) await attempt(client.deposit(method, own, own, how));
     }
     if (isRetiring) fleet.replace();
     expect(await (await device()).rotate(key, NEW_PIN, { deleteUnopened: true })).toMatchObject({
       unfinished: [],
     });
-    for (const method of [RECOVERY_CODE, CONTACTS]) expect(await vault.client.holds(method)).toBe('nothing');
+    for (const method of [RECOVERY_CODE, CONTACTS])
+      expect(await clientOf(vault).holds(method)).toBe('nothing');
   },
 );
 
 test("votes for a thief's first deposit in the new fleet delay rotate for an hour", async () => {
   const { fleet, key, device } = await plainAccount();
   fleet.replace();
-  const { client } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline(), {
-    fleet: 'active',
-  });
+  const client = clientOf(
+    await connectThrough(fleet, ({ op }) => op === 'activate' && offline(), {
+      fleet: 'active',
+    }),
+  );
   await attempt(
     client.deposit(PASSCODE, secret(generateKey()), normalisePasscode(THIRD_PIN), {
       owner: ownerOf(secret(key)),
@@ -338,7 +337,7 @@ test.each(['oprfKey', 'unlock'])(
   'isMadeWith rejects a registration that holds an invalid %s',
   async (name) => {
     const { vault, key } = await plainAccount();
-    const registration = (await vault.client.registration(PASSCODE))!;
+    const registration = (await clientOf(vault).registration(PASSCODE))!;
     const { slot, core } = registration;
     const keptFor = { ...core, slot, salt: core.kdf.salt };
     const keys = { ...openKept(secret(key), keptFor, core.kept)!, [name]: secret('00'.repeat(32)) };

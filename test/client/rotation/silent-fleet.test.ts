@@ -4,7 +4,9 @@
  */
 import '../fast-crypto.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { generateKey, type Vault } from '../../../src/client/index.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { NEW_PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
@@ -31,7 +33,7 @@ async function halfMoved() {
   async function reported<T>(call: () => Promise<T>): Promise<T> {
     unreached.clear();
     const result = await call();
-    expect([...unreached]).toEqual([old.client.fleet]);
+    expect([...unreached]).toEqual([clientOf(old).fleet]);
     return result;
   }
   return { ...account, old, vault, reported, owner: ownerOf(secret(key)) };
@@ -64,7 +66,7 @@ test.each(['removed', 'replaced'])(
     expect(superseded).toMatchObject([{ kind: 'recovery-code' }, { name: 'Bob' }]);
     const { ended, left } = await later.move(key, { endSuperseded: true });
     expect(ended).toEqual(superseded);
-    expect([left, await old.client.activeMethods()]).toEqual([[], []]);
+    expect([left, await clientOf(old).activeMethods()]).toEqual([[], []]);
     expect((await later.recoverWithCode(code)).kind).not.toBe('opened');
     expect(await later.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });
   },
@@ -87,7 +89,7 @@ test.each([false, true])(
     const later = await device();
     expect(await later.move(key)).toMatchObject({ left: [{ kind: 'passkey', name: 'phone' }] });
     await later.account.remove(passkey, owner);
-    expect(await old.client.activeMethods()).toEqual([]);
+    expect(await clientOf(old).activeMethods()).toEqual([]);
   },
 );
 
@@ -116,7 +118,7 @@ test('cancel stops every change that it can, and reports those that are pending 
   const later = await device();
   const skipped: unknown[] = [];
   expect(await later.cancel(key, { onSkipped: (one) => skipped.push(one) })).toBe(1);
-  expect(skipped).toMatchObject([{ method: { kind: 'contacts' }, fleet: old.client.fleet }]);
+  expect(skipped).toMatchObject([{ method: { kind: 'contacts' }, fleet: clientOf(old).fleet }]);
   await expect(later.cancel(generateKey())).rejects.toMatchObject(refused('not-allowed'));
   expect(await later.cancel(first)).toBe(1);
   expect(await later.announced()).toEqual([]);
@@ -133,7 +135,7 @@ test('health() does not call a retiring fleet’s key current while an active fl
   let isDown = false;
   const { account } = await connectThrough(fleet, (request) => isDown && silencing(third)(request), {
     profile: twoActive,
-    fleet: second.client.fleet,
+    fleet: clientOf(second).fleet,
   });
   expect((await account.health(key)).access.kind).toBe('passcode');
   isDown = true;

@@ -1,18 +1,12 @@
 /** Simulates a thief who has a login, a stolen key, and the codes and votes collected with it. */
 
-import {
-  ALL_METHODS,
-  generateKey,
-  generateRecoveryCode,
-  normalisePasscode,
-  ownerOf,
-  PASSCODE,
-  RECOVERY_CODE,
-  readRecoveryCode,
-  type Vault,
-} from '../../../src/client/index.ts';
+import { generateRecoveryCode, ownerOf, readRecoveryCode } from '#protocol/client';
+import { ALL_METHODS, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey, type Vault } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
@@ -31,14 +25,15 @@ const QUIET = {
     vault.addContact(key, 'Bob', { waitSeconds: 0, show: (code) => contacts.push(code) }),
   plantPasskey: (vault, thief) => addPasskey(vault, thief.key, 'tablet', thief.authenticators),
   // The low-level client does not ask whether the passcode still has the key.
-  plantCodeDirectly: ({ client }, thief) =>
-    client.deposit(RECOVERY_CODE, secret(thief.key), thief.newCode(), NO_HARDENING),
-  plantOwnKey: ({ client }, thief) =>
-    client.deposit(RECOVERY_CODE, secret(thief.ownKey), thief.newCode(), {
+  plantCodeDirectly: (vault, thief) =>
+    clientOf(vault).deposit(RECOVERY_CODE, secret(thief.key), thief.newCode(), NO_HARDENING),
+  plantOwnKey: (vault, thief) =>
+    clientOf(vault).deposit(RECOVERY_CODE, secret(thief.ownKey), thief.newCode(), {
       ...NO_HARDENING,
       owner: ownerOf(secret(thief.key)),
     }),
-  weakenPolicy: async ({ client }, { key }) => {
+  weakenPolicy: async (vault, { key }) => {
+    const client = clientOf(vault);
     const old = await client.registration(PASSCODE);
     const weak = old && {
       ...old,
@@ -60,21 +55,24 @@ const QUIET = {
 /** The attacks that take the account or its contents, if the thief acts first. */
 const DESTRUCTIVE = {
   releaseVotes: (vault, thief) => thief.releaseVotes(vault),
-  finish: async ({ client }) => {
+  finish: async (vault) => {
+    const client = clientOf(vault);
     for (const method of ALL_METHODS) await attempt(client.finish(method));
   },
   resume: ({ account }) => account.resume(),
-  deleteAsOwner: async ({ client }, { key }) => {
+  deleteAsOwner: async (vault, { key }) => {
+    const client = clientOf(vault);
     for (const method of [...ALL_METHODS].reverse())
       if ((await client.holds(method)) !== 'nothing') await attempt(client.remove(method, { owner: key }));
   },
-  announceDeletion: ({ client }) => client.remove(PASSCODE),
+  announceDeletion: (vault) => clientOf(vault).remove(PASSCODE),
   announceReplacement: (vault, { ownKey }) => replaceKey(vault, OWN_PIN, ownKey),
-  changePasscode: ({ client }, { key }) => client.deposit(PASSCODE, secret(key), normalisePasscode(OWN_PIN)),
+  changePasscode: (vault, { key }) =>
+    clientOf(vault).deposit(PASSCODE, secret(key), normalisePasscode(OWN_PIN)),
   replaceKey: (vault, { key, ownKey }) => replaceKey(vault, OWN_PIN, ownKey, key),
   rotate: (vault, { key }) => vault.rotate(key, OWN_PIN, { deleteUnopened: true }),
   removeSecret: (vault, { key }) => vault.setSecret(key, 'seed', null),
-  deleteHistory: ({ client }, { key }) => client.remove(KEY_HISTORY, { owner: ownerOf(secret(key)) }),
+  deleteHistory: (vault, { key }) => clientOf(vault).remove(KEY_HISTORY, { owner: ownerOf(secret(key)) }),
   delete: (vault, { key }) => vault.delete(key),
   deleteWithOwnKey: (vault, { ownKey }) => vault.delete(ownKey),
 } satisfies Record<string, Action>;
@@ -137,7 +135,7 @@ export class Thief {
 
   async releaseVotes(vault: Vault): Promise<void> {
     // Make any request, to get a fresh access token.
-    await vault.client.status(PASSCODE);
+    await clientOf(vault).status(PASSCODE);
     const { fetch } = this.#fleet.optionsFor('alice');
     for (const { url, init } of this.#held.values())
       await fetch(url, { ...init, headers: this.#headers! }).catch(() => undefined);

@@ -1,7 +1,8 @@
 /** Simulates an owner with two devices and a thief, and checks the invariants of docs/spec/rotation.md. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { generateKey, HoldfastError, ownerOf, type Rotated, type Vault } from '../../../src/client/index.ts';
+import { ownerOf } from '#protocol/client';
+import { generateKey, HoldfastError, type Rotated, type Vault } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';

@@ -4,7 +4,10 @@
  * or lost, and the client believes nothing false.
  */
 import { describe, expect, it } from 'vitest';
-import { memoryPendingStore, PASSCODE, Secret, type VaultClient } from '../../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { memoryPendingStore } from '../../../src/client/vault/device-state/pending-store.ts';
+import type { VaultClient } from '../../../src/client/vault/low-level/vault-client.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { QUICK } from '../fleet.ts';
 import type { Json } from '../raw.ts';

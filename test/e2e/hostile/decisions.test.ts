@@ -3,8 +3,10 @@
  * any byte changed.
  */
 import { describe, expect, it } from 'vitest';
-import { memoryPendingStore, PASSCODE, Secret } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { nativeArgon2id } from '../../../src/client/platforms/node/argon2id.ts';
+import { memoryPendingStore } from '../../../src/client/vault/device-state/pending-store.ts';
 import { fromBase64url, type Id, toBase64url, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';

@@ -4,7 +4,10 @@
  */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { normalisePasscode, PASSCODE, Secret, type VaultClient } from '../../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import type { VaultClient } from '../../../src/client/vault/low-level/vault-client.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { activeFleet } from '../../../src/protocol/fleet/entry.ts';

@@ -1,7 +1,7 @@
 /** Invariant 5: nodes refuse invalid passes and invalid signed requests, on real processes with TLS. */
 import { importJWK, type JWK, SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
-import { RECOVERY_CODE } from '../../../src/client/index.ts';
+import { RECOVERY_CODE } from '#protocol/registration';
 import { fromBase64url } from '../../../src/protocol/base/bytes.ts';
 import { slotId } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';

@@ -6,8 +6,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { PASSCODE, Secret } from '../../../src/client/index.ts';
-import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { nativeArgon2id } from '../../../src/client/platforms/node/argon2id.ts';
 import { fromBase64url, type Id } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';

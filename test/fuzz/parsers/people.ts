@@ -1,13 +1,10 @@
 /** What people type, bring on paper or write down in a ceremony, and passes. */
 
+import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
 import { formatHandoff, parseHandoff } from '../../../src/backup/device/account/browser-handoff.ts';
 import { formatKey64, parseKey64 } from '../../../src/backup/device/account/key64.ts';
-import {
-  generateRecoveryCode,
-  normalisePasscode,
-  PASSCODE,
-  readRecoveryCode,
-} from '../../../src/client/index.ts';
+import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { codeOn } from '../../../src/hsm/pin/card.ts';
 import { type PinId, readCode } from '../../../src/hsm/pin/shares.ts';
 import {

@@ -1,13 +1,11 @@
 /** The app of scenario.ts in React Native. The Kotlin and Swift apps do the same. */
-import { generateKey, jsonAuthenticators, ownerOf, Secret } from '../../../src/client/index.ts';
+import { generateKey, jsonAuthenticators } from '../../../src/client/index.ts';
 import { connect, type Libraries } from '../../../src/client/platforms/react-native/index.ts';
 import type { Settings } from '../backend.ts';
 
 const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);
 const keyIn = (result: object) => ('key' in result ? (result.key as string) : undefined);
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-export const ownerOfKey = (key: string) =>
-  ownerOf(new Secret(Uint8Array.from(key.match(/../g)!, (pair) => Number.parseInt(pair, 16))));
 
 export async function openApp(
   libraries: Libraries,
@@ -83,7 +81,7 @@ export async function openApp(
     await vault.setSecret(key, 'seed', Uint8Array.of(0, 255, 128));
     const { methods } = await vault.account.overview();
     seen.methods = methods.map(({ method }) => method.kind).sort();
-    await vault.account.remove(methods.find(({ passkey }) => passkey)!, ownerOfKey(key));
+    await vault.account.remove(methods.find(({ passkey }) => passkey)!, key);
 
     const { key: newKey, ended } = await vault.rotate(key, '55190273');
     seen.endedByRotation = ended.map(({ kind }) => kind).sort();

@@ -5,7 +5,6 @@ import { p256 } from '@noble/curves/nist.js';
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
-import { PASSCODE } from '../../../src/client/index.ts';
 import {
   type Libraries,
   type MobileBackupAccount,
@@ -13,7 +12,7 @@ import {
 } from '../../../src/client/platforms/react-native/index.ts';
 import { native } from '../../client/react-native/globals.ts';
 import type { Settings } from '../backend.ts';
-import { openApp, ownerOfKey } from './app.ts';
+import { openApp } from './app.ts';
 import { expoFileSystem } from './expo-file-system.ts';
 import { SecureStore } from './expo-secure-store.ts';
 import { memoryDisk } from './memory-disk.ts';
@@ -70,32 +69,31 @@ async function otherCalls({ vault, openHistory }: Awaited<ReturnType<typeof open
   const { account } = vault;
   await vault.prepare();
   const { key, history } = await openHistory();
-  const owner = ownerOfKey(key);
   await vault.removeContact(key, 'nobody');
   await account.requireWritable();
   await account.dismissConflicts();
   return {
-    areTrue: [await vault.checkPasscode(passcode, key), await vault.flush(), await account.usesOwner(owner)],
+    areTrue: [await vault.checkPasscode(passcode, key), await vault.flush(), await account.usesOwner(key)],
     areEmpty: [
       await vault.residualAccess(key),
       await vault.announced(),
-      await account.cancel(owner),
+      await account.cancel(key),
       await account.conflicts(),
       await account.resume(),
       (await account.planMove()).unmoved,
     ].flat(),
     cancelled: await vault.cancel(key),
     states: [
-      await account.checkOwner(owner),
+      await account.checkOwner(key),
       await account.lastRotation(),
-      (await account.health(owner)).access.kind,
+      (await account.health(key)).access.kind,
     ],
     areOne: [
       (await account.methods()).length,
-      (await account.registration(PASSCODE))?.generation,
+      (await account.registration((await account.methods())[0]!.method))?.generation,
       (await history.delete((await history.list())[0]!)).removed.length,
       (await history.deleteHistory(await history.usage())).removed.length,
-      (await account.delete({ owners: [owner] })).length,
+      (await account.delete({ owners: [key] })).length,
     ],
   };
 }

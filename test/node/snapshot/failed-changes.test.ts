@@ -3,6 +3,7 @@ import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { generateKey, type Vault } from '../../../src/client/index.ts';
 import { storesIn } from '../../../src/client/vault/device-state/stores.ts';
+import { clientOf } from '../../../src/client/vault/vault.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { ALL_METHODS } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
@@ -36,7 +37,8 @@ async function cutAfterVotes(
 }
 
 /** Releases up to 0.6 kept each deposit as soon as it had its votes. */
-async function keepAsEarlierRelease({ vault: { client }, storage }: Device): Promise<void> {
+async function keepAsEarlierRelease({ vault, storage }: Device): Promise<void> {
+  const client = clientOf(vault);
   const pendingStore = storesIn(storage).pendingStore(client.fleet);
   for (const slot of ALL_METHODS.map((method) => client.slot(method))) {
     const { deposit } = await pendingStore.load(slot);

@@ -1,7 +1,7 @@
 /** A restore while a thief has the login, a coordinator lies, or one slot fails. The tests build on each other. */
 import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { PASSCODE, RECOVERY_CODE } from '../../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { HOUR_MS } from '../../../src/protocol/base/durations.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 import { slotId } from '../../../src/protocol/registration/slot.ts';

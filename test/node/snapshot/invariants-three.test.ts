@@ -2,10 +2,11 @@
 import '../../client/fast-signatures.ts';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { PASSCODE } from '#protocol/registration';
 import type { Session } from '../../../src/backup/device/account/session.ts';
 import { unlock } from '../../../src/backup/device/account/unlock.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
-import { BackupAccount, memoryTexts, PASSCODE } from '../../../src/client/index.ts';
+import { BackupAccount, memoryTexts } from '../../../src/client/index.ts';
 import { testRestore } from './invariants.ts';
 
 const users = testRestore({

@@ -5,7 +5,8 @@
 
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { generateKey, PASSCODE, RECOVERY_CODE } from '../../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { generateKey } from '../../../src/client/index.ts';
 import { reconciledKeyOf } from '../../../src/client/vault/fleet-restore/conflicts.ts';
 import { draw } from '../../draw.ts';
 import type { Device } from './devices.ts';

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { nativeArgon2id } from '../../../src/client/platforms/node/index.ts';
+import { nativeArgon2id } from '../../../src/client/platforms/node/argon2id.ts';
 import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';

@@ -2,7 +2,8 @@
  * The history of the account, as the nodes recorded it. It also shows guesses and announcements of others. The web client
  * runs this file too.
  */
-import { type AccountOverview, isStandIn, medianTimeMs, type SeenEvent } from '#client';
+import type { AccountOverview, SeenEvent } from '#client';
+import { isStandIn, medianTimeMs } from '#client/internal';
 import { methodName } from '../format.ts';
 
 export interface AccountEvent extends Omit<SeenEvent, 'seen'> {

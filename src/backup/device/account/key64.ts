@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { canonicalCode } from '#client';
+import { canonicalCode } from '#client/internal';
 import type { Prompt } from '#platform/prompts';
 import {
   asSymbols,

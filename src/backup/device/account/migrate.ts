@@ -1,5 +1,6 @@
 /** Reads what releases up to 0.8 kept of the account in a device's folder, and hands the keys to `BackupAccount`. */
-import { type AccountReading, type BackupAccount, ownerFrom, ownerScalar } from '#client';
+import type { AccountReading, BackupAccount } from '#client';
+import { ownerFrom, ownerScalar } from '#client/internal';
 import { fromBase64url, Secret, systemClock, toHex } from '#protocol/base';
 import { shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';

@@ -1,5 +1,6 @@
 /** Sets the first passcode of a key, changes it, and begins again with a new key. */
-import { choosePasscode, type ResetOrder } from '#client';
+import type { ResetOrder } from '#client';
+import { choosePasscode } from '#client/internal';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, isoSeconds, toHex } from '#protocol/base';
 import { type BackupKey, recipientOf } from '../../format/key.ts';

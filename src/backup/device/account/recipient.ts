@@ -1,5 +1,6 @@
 /** Converts between the keys of a `BackupAccount` and those of the archive format. */
-import { type BackupAccount, type OwnerKey, ownerOf } from '#client';
+import type { BackupAccount, OwnerKey } from '#client';
+import { ownerOf } from '#client/internal';
 import { type Id, idToBytes, Secret, toHex } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, recipientOf, x25519RecipientOf } from '../../format/key.ts';

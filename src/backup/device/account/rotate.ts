@@ -1,14 +1,6 @@
 /** Replaces the backup key, or finishes an interrupted rotation, and asks the person what the account leaves to them. */
-import {
-  type AccountItem,
-  type ActionResult,
-  canonicalPasscode,
-  choosePasscode,
-  type Loss,
-  PASSCODE,
-  RECOVERY_CODE,
-  type Rotated,
-} from '#client';
+import type { AccountItem, ActionResult, Loss, Rotated } from '#client';
+import { canonicalPasscode, choosePasscode, PASSCODE, RECOVERY_CODE } from '#client/internal';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, HoldfastError, passcodeLines, utf8 } from '#protocol/base';
 import { recipientOf } from '../../format/key.ts';

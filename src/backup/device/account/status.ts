@@ -1,12 +1,6 @@
 /** Reports the state of this device's account from one reading: its screen, its alerts, and what each node says. */
-import {
-  type AccountOverview,
-  type AccountState,
-  type GuessCounts,
-  isStandIn,
-  type Overview,
-  type VaultStatus,
-} from '#client';
+import type { AccountOverview, AccountState, GuessCounts, Overview, VaultStatus } from '#client';
+import { isStandIn } from '#client/internal';
 import { requireRecord, systemClock } from '#protocol/base';
 import { inKeyFleet } from '../v1/fleet.ts';
 import { type Alert, alertsOf, isDismissible, warnOfAlerts } from './alerts.ts';

@@ -1,15 +1,7 @@
 /** Asks the person for a recovery method, and unlocks the account with it. */
 import { setTimeout } from 'node:timers/promises';
-import {
-  type ActionResult,
-  type CancelResult,
-  PASSCODE,
-  passcodeInputs,
-  type RecoveryMethodId,
-  RefusedInput,
-  readRecoveryCode,
-  type UnlockInput,
-} from '#client';
+import type { ActionResult, CancelResult, RecoveryMethodId, UnlockInput } from '#client';
+import { PASSCODE, passcodeInputs, RefusedInput, readRecoveryCode } from '#client/internal';
 import type { Prompt } from '#platform/prompts';
 import { fail, type Secret, toHex, unlessLost, utf8 } from '#protocol/base';
 import { type BackupKey, decodeKey } from '../../format/key.ts';

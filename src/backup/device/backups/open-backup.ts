@@ -1,6 +1,6 @@
 /** Opens a backup with a key that the fleet keeps: to restore it, to check it, or to list what it holds. */
 
-import { PASSCODE } from '#client';
+import { PASSCODE } from '#client/internal';
 import { fail, type Id } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, recipientsOf } from '../../format/key.ts';

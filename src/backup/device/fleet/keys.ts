@@ -9,11 +9,10 @@ import {
   type FleetKeys,
   type LearnedFleet,
   loadFleetKeys,
-  parseTrustState,
   type RefusedBundle,
-  serialiseTrustState,
   type TrustStore,
 } from '#client';
+import { parseTrustState, serialiseTrustState } from '#client/internal';
 import { fileStorage } from '#client/node';
 import { fastVerify } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';

@@ -1,7 +1,7 @@
 /** A device's pending operations. A command saves only the parts that it changed, so what another one saved meanwhile stays. */
 import { join } from 'node:path';
 import type { PendingStore } from '#client';
-import { filePendingStore } from '#client/node';
+import { filePendingStore } from '#client/internal/node';
 import type { Id } from '#protocol/base';
 import { type DeviceHome, type Fields, merge } from '../home.ts';
 

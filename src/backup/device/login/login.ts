@@ -4,14 +4,8 @@
  * service each time.
  */
 
-import {
-  clientKeyOf,
-  type DeviceStores,
-  type Fetch,
-  type FetchResponse,
-  generateClientKey,
-  type LoginRequest,
-} from '#client';
+import type { DeviceStores, Fetch, FetchResponse, LoginRequest } from '#client';
+import { clientKeyOf, generateClientKey } from '#client/internal';
 import { fail, fromUtf8, readAtMost, whyFetchFailed } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { examine } from '#protocol/schema';

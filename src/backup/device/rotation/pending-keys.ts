@@ -3,7 +3,7 @@
  * web client runs this file too.
  */
 import { Decrypter } from 'age-encryption';
-import { canonicalPasscode } from '#client';
+import { canonicalPasscode } from '#client/internal';
 import { fail, fromBase64url, Secret, toBase64url, utf8 } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
 

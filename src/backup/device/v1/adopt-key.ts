@@ -1,5 +1,6 @@
 /** A device that has recovered a key from a fleet of release 0.1 (fleet.ts) makes its backups with it from then on. */
-import { ownerScalar, type RecoveryMethodId } from '#client';
+import type { RecoveryMethodId } from '#client';
+import { ownerScalar } from '#client/internal';
 import { toBase64url } from '#protocol/base';
 import { type BackupKey, recipientOf, x25519RecipientOf } from '../../format/key.ts';
 import type { Session } from '../account/session.ts';

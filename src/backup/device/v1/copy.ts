@@ -1,5 +1,6 @@
 /** Copies a key out of a fleet of release 0.1, under what the person typed. `Vault.move` needs an owner key there. */
-import { DEFAULT_KDF, type Deposited, failWithCause, type RecoveryMethodId } from '#client';
+import type { Deposited, RecoveryMethodId } from '#client';
+import { clientOf, DEFAULT_KDF, failWithCause } from '#client/internal';
 import { assert, equalBytes, fail } from '#protocol/base';
 import type { Session } from '../account/session.ts';
 import { type Unlock, type Unlocked, unlock } from '../account/unlock.ts';
@@ -16,7 +17,8 @@ export async function finishMove(
   // From here on this device's backups name the new fleet. After a crash before this line they name the old
   // one, which still holds the key.
   await leaveV1Fleet(source.home);
-  const [{ client }, { fleet }] = [await source.account.vault(), await target.account.vault()];
+  const client = clientOf(await source.account.vault());
+  const { fleet } = await target.account.vault();
   // The recovery method that the person typed is deleted last. After a crash the next move asks for it again, and
   // deletes the rest too.
   for (const method of moved.toReversed()) {
@@ -40,7 +42,7 @@ export async function copyTo(
     const kdf = method.kind === 'passcode' ? DEFAULT_KDF : ({ kind: 'none' } as const);
     assert(input && original, 'a recovery method that was typed has an input and a registration');
     // An interrupted move may have deposited the key already. The next step checks that it is the same.
-    requireDone(await vault.client.deposit(method, key, input, { policy: original.core.policy, kdf }));
+    requireDone(await clientOf(vault).deposit(method, key, input, { policy: original.core.policy, kdf }));
   }
   if (!equalBytes((await unlock(target, how)).key.reveal(), key.reveal()))
     fail(

@@ -3,7 +3,7 @@
  * fleet is about to be shut down, so a backup is refused if it does not answer.
  */
 
-import { countGuesses, PASSCODE, RECOVERY_CODE } from '#client';
+import { clientOf, countGuesses, PASSCODE, RECOVERY_CODE } from '#client/internal';
 import { fail, HoldfastError } from '#protocol/base';
 import { isTolerable } from '../account/results.ts';
 import type { Session } from '../account/session.ts';
@@ -44,7 +44,9 @@ async function assess(
   const vault = await account.vault();
   if (vault.fleet.fleet.id !== key.header.fleet)
     fail('wrong-fleet', 'the profile of this device names another fleet');
-  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((method) => vault.client.status(method)));
+  const statuses = await Promise.all(
+    [PASSCODE, RECOVERY_CODE].map((method) => clientOf(vault).status(method)),
+  );
   const held = statuses.flatMap((status) =>
     status.registration?.core.tombstone === false ? [{ ...status, one: status.registration }] : [],
   );

@@ -4,7 +4,8 @@
  * must be typed.
  */
 
-import { ownerOf, PASSCODE, RECOVERY_CODE, type RecoveryMethodId } from '#client';
+import type { RecoveryMethodId } from '#client';
+import { clientOf, ownerOf, PASSCODE, RECOVERY_CODE } from '#client/internal';
 import type { PublishedProfile } from '#platform/deployment';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { equalBytes, fail, HoldfastError } from '#protocol/base';
@@ -76,7 +77,7 @@ async function leavePrevious(target: Session, prompts: MovePrompts): Promise<rea
   const source = target.inFleet(previous.fleet);
   const held = await source.account
     .vault()
-    .then(({ client }) => client.activeMethods())
+    .then((vault) => clientOf(vault).activeMethods())
     .catch(async (error: unknown) => {
       // A device may come long after another one has moved the key, when the old fleet is gone.
       if (!(error instanceof HoldfastError) || (await vault.account.registration(PASSCODE)) === undefined)
@@ -114,7 +115,7 @@ async function moveMethods(
   const steps: Step[] = [];
   const moved: RecoveryMethodId[] = [];
   for (const { method } of held) {
-    if (method === PASSCODE && (await (await source.account.vault()).client.status(method)).locked) {
+    if (method === PASSCODE && (await clientOf(await source.account.vault()).status(method)).locked) {
       if (
         unlockFor(prompts, RECOVERY_CODE) ||
         (await (await target.account.vault()).account.registration(method))

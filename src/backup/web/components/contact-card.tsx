@@ -1,4 +1,4 @@
-import { readRecoveryCode } from '#client';
+import { readRecoveryCode } from '#client/internal';
 import { type ContactCard as Card, contactLink } from '../../device/contacts/link.ts';
 import { texts } from '../texts.ts';
 import { Button, CopyButton, Notice, Page } from './page.tsx';

@@ -1,5 +1,6 @@
 /** Opens backups with the keys of the `BackupAccount`. */
-import { type BackupAccount, ownerOf } from '#client';
+import type { BackupAccount } from '#client';
+import { ownerOf } from '#client/internal';
 import { type Id, idToBytes, Secret, toHex } from '#protocol/base';
 import {
   type OpenedBackup,

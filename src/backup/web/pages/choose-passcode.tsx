@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { choosePasscode, guessesNeeded } from '#client';
+import { choosePasscode, guessesNeeded } from '#client/internal';
 import { HoldfastError, withoutInvisible } from '#protocol/base';
 import { useApp } from '../components/context.ts';
 import { SecretField, useKeypad } from '../components/field.tsx';

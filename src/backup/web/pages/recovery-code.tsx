@@ -4,7 +4,7 @@
  */
 
 import { useState } from 'preact/hooks';
-import { canonicalCode } from '#client';
+import { canonicalCode } from '#client/internal';
 import { systemRandom } from '#protocol/base';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';

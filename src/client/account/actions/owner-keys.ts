@@ -20,7 +20,7 @@ import { noteTurnedOff } from './leave.ts';
 export interface OwnerKey {
   /** The public owner key, in hex, as in `AccountState.owner`. */
   readonly owner: string;
-  /** The private owner key, in hex, for `ownerFrom`. It controls the account, and opens no backup. */
+  /** The private owner key, in hex. It controls the account, and opens no backup. */
   readonly ownerScalar: string;
   /** The key's status: one of those of `DeviceKey`, or `earlier` for a key that is only used to open backups. */
   readonly status: 'pending' | 'active' | 'replaced' | 'earlier';

@@ -4,8 +4,9 @@
  */
 import { fail, propertiesOf } from '#protocol/base';
 import { textOf } from '../../vault/account.ts';
+import type { CreatedPasskey } from '../../vault/passkeys/create-passkey.ts';
 import type { StoreOptions } from '../../vault/results.ts';
-import { generateKey } from '../../vault/vault.ts';
+import { clientOf, generateKey } from '../../vault/vault.ts';
 import { isSameKey, ownerIn, ownerKeyOf, restored, withKey } from '../device/key-list.ts';
 import type { FinishResetOptions, FirstMethod, NewMethod, TurnOnOptions } from '../options.ts';
 import type { Holder } from '../person-check.ts';
@@ -229,10 +230,10 @@ async function beginWithNewKey(
  * Creates a passkey, and excludes the account's existing ones. An authenticator would overwrite its passkey
  * for the old key, which is still needed if the reset fails.
  */
-async function createPasskey(look: Look, name: string): ReturnType<Look['vault']['client']['createPasskey']> {
+async function createPasskey(look: Look, name: string): Promise<CreatedPasskey> {
   const { vault, reading, signal } = look;
   const methods = reading.isEmpty ? [] : await vault.account.methods({ signal });
-  return vault.client.createPasskey(
+  return clientOf(vault).createPasskey(
     passkeyOptions(look, name),
     methods.flatMap(({ passkey }) => passkey ?? []),
   );

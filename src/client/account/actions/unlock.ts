@@ -14,6 +14,7 @@ import { PASSCODE } from '#protocol/registration';
 import { contactRecoveriesIn, recoveryIdOf } from '../../vault/reading/method-reading.ts';
 import type { MethodKind } from '../../vault/reading/reading.ts';
 import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
+import { clientOf } from '../../vault/vault.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isSameKey, ownerKeyOf, withKey } from '../device/key-list.ts';
 import { withRecoveries } from '../device/observe.ts';
@@ -260,8 +261,9 @@ async function guess(
 
 /** Notes the recovery that this device has just made, so that it raises no alert here. */
 async function noteOwnRecovery({ device, vault, reading }: Look): Promise<void> {
-  const { events = [] } = (await vault.client.events(PASSCODE).catch(ignoreFleetFailure)) ?? {};
-  const added = contactRecoveriesIn(vault, events)
+  const client = clientOf(vault);
+  const { events = [] } = (await client.events(PASSCODE).catch(ignoreFleetFailure)) ?? {};
+  const added = contactRecoveriesIn({ client }, events)
     .map(recoveryIdOf)
     .filter((id) => !reading.contactRecoveries.some((earlier) => earlier.id === id));
   await device.note(withRecoveries(device.notes, added));

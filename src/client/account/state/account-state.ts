@@ -24,14 +24,11 @@ const ACTIONS: Readonly<Record<AccountScreen, readonly AccountAction[]>> = {
 };
 
 /**
- * Computes the state of a `BackupAccount`. Call it yourself only in a program that keeps its keys in its own way.
+ * Computes the state of a `BackupAccount`.
  * @param reading from `AccountManager.read`; undefined if there is none yet
  * @param device the public part of this device's keys, and its notes
  * @param nowMs the time in milliseconds since 1970
  * @returns the screen, the alerts and the actions
- * @throws nothing
- * @example
- * const { screen, alerts } = accountState(await vault.account.read(), { keys: [] }, Date.now());
  */
 export function accountState(
   reading: AccountReading | undefined,

@@ -21,8 +21,6 @@ const inWorker: Argon2id = (...given) =>
 /**
  * Computes Argon2id with WebAssembly in a worker. If the worker does not start, for example because your
  * bundler did not emit it, this computes the same bytes on the page's thread.
- * @example
- * new VaultClient({ ...options, argon2id: browserArgon2id });
  */
 export const browserArgon2id: Argon2id = async (...given) => {
   try {

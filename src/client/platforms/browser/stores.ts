@@ -18,17 +18,12 @@ export interface BrowserStores {
    * Reads the client key of this device. The first call makes it.
    * @returns the key, for the options of a client
    * @throws DOMException if IndexedDB cannot be read
-   * @example
-   * const client = new VaultClient({ ...options, pendingStore: stores.pendingStore, clientKey: await stores.clientKey() });
    */
   clientKey(): Promise<ClientKey>;
   /**
    * Reads the same key as `clientKey`, for a login that binds its tokens to it (DPoP, RFC 9449).
    * @returns the key as a pair of WebCrypto
    * @throws DOMException if IndexedDB cannot be read
-   * @example
-   * const { publicKey } = await stores.clientKeyPair();
-   * const jwk = await crypto.subtle.exportKey('jwk', publicKey);
    */
   clientKeyPair(): Promise<CryptoKeyPair>;
 }
@@ -40,8 +35,6 @@ const TABLE = 'holdfast';
  * @param name name of the database: use another one for each account of this origin
  * @returns the pending operations, the trust store, and the client key, all in IndexedDB
  * @throws `configuration` without IndexedDB; DOMException if it cannot be opened, or has no space
- * @example
- * const { pendingStore, trustStore, clientKey } = await openBrowserStores('holdfast-alice');
  */
 export async function openBrowserStores(name: string): Promise<BrowserStores> {
   const database = new Database(name);

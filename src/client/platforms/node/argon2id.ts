@@ -7,8 +7,6 @@ import type { Argon2id } from '#protocol/client';
 /**
  * Computes Argon2id with WebAssembly, several times as fast as JavaScript. It occupies the calling thread for
  * about 0.4 seconds with the default parameters.
- * @example
- * new VaultClient({ ...options, argon2id: nativeArgon2id });
  */
 export const nativeArgon2id: Argon2id = async (...given) => {
   // Load it only now, because most commands hash no passcode.

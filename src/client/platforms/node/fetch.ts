@@ -15,7 +15,7 @@ export interface Web {
   /**
    * Closes all connections.
    * @example
-   * const status = await client.status(PASSCODE).finally(() => web.close());
+   * const status = await vault.status().finally(() => web.close());
    */
   close(): Promise<void>;
 }
@@ -28,7 +28,7 @@ export interface Web {
  * @throws nothing: it opens no connection before the first request
  * @example
  * const web = fetchWith(await readFile('ca.pem', 'utf8'));
- * new VaultClient({ ...options, fetch: web.fetch });
+ * await connect({ profile, login: () => login(), fetch: web.fetch });
  */
 export function fetchWith(ca?: string): Web {
   const connections = new Connections(ca);

@@ -10,8 +10,6 @@ import { fileStorage } from './files.ts';
  * @returns a store; its `load` throws `configuration` for a damaged file, and `unrecognised` for a file of a
  *   later release
  * @throws nothing: it touches no file before the first `load` or `save`
- * @example
- * new VaultClient({ ...options, pendingStore: filePendingStore(join(homedir(), '.example/pending')) });
  */
 export function filePendingStore(directory: string): PendingStore {
   const files = fileStorage(directory);

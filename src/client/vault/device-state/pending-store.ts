@@ -11,8 +11,6 @@ export interface PendingStore {
    * @param slot the id of the slot
    * @returns what was saved last for this slot; `{}` if nothing was saved
    * @throws if the store cannot be read or is damaged; it must not return `{}` then
-   * @example
-   * const pending = await pendingStore.load(client.slot(PASSCODE));
    */
   load(slot: Id): Promise<PendingOperations>;
   /**
@@ -21,8 +19,6 @@ export interface PendingStore {
    * @param slot the id of the slot
    * @param pending the operations that replace the saved ones
    * @throws if the store cannot be written
-   * @example
-   * await pendingStore.save(slot, await oldStore.load(slot)); // copies them to a new store
    */
   save(slot: Id, pending: PendingOperations): Promise<void>;
 }
@@ -32,9 +28,6 @@ export interface PendingStore {
  * @param text the output of `serialisePending`, from this release or an earlier one
  * @returns the pending operations
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as an empty record.
- * @example
- * const text = await database.get(slot);
- * const pending = text === undefined ? {} : parsePending(text);
  */
 export function parsePending(text: string): PendingOperations {
   return parseRecord<PendingOperations>(
@@ -51,8 +44,6 @@ export function parsePending(text: string): PendingOperations {
  * @returns JSON. Keep it private: it holds the blind of an unfinished guess, with which passcodes can be
  *   tested offline.
  * @throws a plain `Error` if the value is not valid
- * @example
- * const save = (slot: Id, pending: PendingOperations) => database.put(slot, serialisePending(pending));
  */
 export function serialisePending(value: PendingOperations): string {
   return serialiseRecord<PendingOperations>(pendingSchema, value);
@@ -76,8 +67,6 @@ export function pendingStoreIn(storage: TextStorage, prefix: string): PendingSto
  * A store in memory, for tests and for pages that need no persistence. It loses interrupted guesses when the
  * program ends.
  * @returns an empty store
- * @example
- * const client = new VaultClient({ ...options, pendingStore: memoryPendingStore() });
  */
 export function memoryPendingStore(): PendingStore {
   return pendingStoreIn(memoryTexts(), '');

@@ -43,8 +43,6 @@ const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
  * Serialises the fleet keys that a device has verified, for a store that keeps text.
  * @param state what the client passed to `TrustStore.save`
  * @returns JSON
- * @example
- * const save = (state: TrustState) => database.put('trust', serialiseTrustState(state));
  */
 export function serialiseTrustState({ seen, bundle }: TrustState): string {
   return serialiseRecord(schema, { seen: formatSeen(seen), bundle });
@@ -55,9 +53,6 @@ export function serialiseTrustState({ seen, bundle }: TrustState): string {
  * @param text the output of `serialiseTrustState`, from this release or an earlier one
  * @returns what was saved
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as a first visit.
- * @example
- * const text = await database.get('trust');
- * const trustStore = text === undefined ? undefined : parseTrustState(text);
  */
 export function parseTrustState(text: string): TrustState {
   const { seen, bundle } = parseRecord(schema, text, 'what is known of the fleets');
@@ -79,8 +74,7 @@ export function trustStoreIn(storage: TextStorage, name: string): TrustStore {
  * cannot detect a log that was rolled back.
  * @returns an empty store
  * @example
- * const trustStore = memoryTrustStore();
- * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
+ * const { entry } = await loadFleetKeys({ profile, stores: { trustStore: memoryTrustStore } });
  */
 export function memoryTrustStore(): TrustStore {
   return trustStoreIn(memoryTexts(), 'known');

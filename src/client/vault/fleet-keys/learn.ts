@@ -109,9 +109,6 @@ const RECEIVED_MAX = 8;
  * @returns the fleet, for `new VaultClient({ learned, ... })`
  * @throws `untrusted-bundle` naming the check that failed, or two nodes whose bundles show a split log;
  *   `no-quorum` if no node answers and this is the first visit
- * @example
- * const policy = { minCosigners: 1, allowSimulated: false };
- * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
  */
 export async function learnFleet(options: LearnFleetOptions): Promise<LearnedFleet> {
   const { trustStore, urls, purpose, report, callLimitMs = CALL_LIMIT_MS } = options;
@@ -269,8 +266,6 @@ export class LearnedFleet {
    * @param fleet by default this one
    * @returns the keys of that fleet, verified for a recovery
    * @throws `untrusted-bundle` naming the first check that failed
-   * @example
-   * const oldClient = new VaultClient({ learned: learned.in(oldFleetId), tenant, accessToken, clientKey, pendingStore });
    */
   in(fleet: Id = this.trusted.fleet.fleet.id): LearnedFleet {
     if (fleet === this.trusted.fleet.fleet.id) return this;

@@ -18,8 +18,6 @@ export interface ClientKey {
    * @param bytes the message, not hashed
    * @returns the signature, 64 bytes r||s
    * @throws if the key cannot sign
-   * @example
-   * const signature = await clientKey.sign(bytes);
    */
   sign(bytes: Uint8Array): Promise<Uint8Array>;
 }
@@ -29,9 +27,6 @@ export interface ClientKey {
  * @param pair ECDSA over P-256; the private key needs the usage `sign`
  * @returns a client key that is also the key of your login, as with DPoP (RFC 9449)
  * @throws DOMException if the public key cannot be exported
- * @example
- * const pair = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, false, ['sign']);
- * const clientKey = await clientKeyOf(pair);
  */
 export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
   const { publicKey, privateKey } = pair;
@@ -56,9 +51,6 @@ export function generateClientKeyPair(): Promise<CryptoKeyPair> {
  * Makes a client key for one session.
  * @returns a P-256 key; where there is WebCrypto, its private key cannot be read
  * @throws `configuration` without `crypto.getRandomValues`
- * @example
- * const clientKey = await generateClientKey();
- * const accessToken = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
  */
 export async function generateClientKey(): Promise<ClientKey> {
   if (globalThis.crypto?.subtle === undefined) return clientKeyFrom(generateClientScalar());

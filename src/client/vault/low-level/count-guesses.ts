@@ -41,9 +41,6 @@ export interface GuessCounts {
  * @param status from `VaultClient.status`
  * @param events from `VaultClient.events`; only `guessesLeft` and `lockAwaits` are right without them
  * @returns the guesses that are left, used and skipped; zeros if there is no passcode
- * @example
- * const { events } = await vault.client.events(PASSCODE);
- * const { guessesUsed } = countGuesses(vault.fleet, await vault.client.status(PASSCODE), events);
  */
 export function countGuesses(
   at: Pick<EntryFleet, 'fleet' | 'readmitted'>,

@@ -35,8 +35,6 @@ export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[
  * @returns the id of the fleet with the key. If none has one, the fleet in which the account would be created. If a
  *   fleet that may have the key gives no clear answer, that fleet.
  * @throws `pass-refused` if the access token names no account; `not-found` if no fleet takes new accounts
- * @example
- * const client = new VaultClient({ ...options, fleet: await findFleet(options) });
  */
 export async function findFleet(
   options: VaultClientOptions,

@@ -11,8 +11,6 @@ import type { VaultClient } from './vault-client.ts';
  * @param events from `VaultClient.events`
  * @returns the changes that are not active, cancelled or expired, for `VaultClient.cancel`
  * @throws `no-quorum`
- * @example
- * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
  */
 export async function pendingChanges(
   client: VaultClient,
@@ -29,8 +27,6 @@ export async function pendingChanges(
  * @returns the outcome for each change
  * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if another
  *   one has taken effect too
- * @example
- * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
  */
 export async function cancelChanges(
   client: VaultClient,

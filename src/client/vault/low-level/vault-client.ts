@@ -55,10 +55,6 @@ import type { Inputs, Session } from './session.ts';
  * The methods list their own errors. Where a method lists `no-quorum`, it throws the refusal of the nodes
  * instead if most of them give the same one, such as `pass-refused`. Errors of your store and client key
  * pass through.
- * @example
- * const client = new VaultClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
- * await client.deposit(PASSCODE, key, await choosePasscode('271828'));
- * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
 export class VaultClient {
   readonly #options: VaultClientOptions;
@@ -89,8 +85,6 @@ export class VaultClient {
    * Makes calls abortable. An aborted call's progress is saved, as after any other interruption.
    * @param signal aborts the returned client's calls with the error `aborted`
    * @returns a client in the same session
-   * @example
-   * await client.withSignal(AbortSignal.timeout(5000)).status(PASSCODE);
    */
   withSignal(signal: AbortSignal | undefined): this {
     if (signal === undefined) return this;
@@ -109,8 +103,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the id of this recovery method's slot, as `events` names it
    * @throws nothing for a valid tenant and recovery method
-   * @example
-   * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
    */
   slot(method: RecoveryMethodId): Id {
     return slotId(this.place(method));
@@ -122,8 +114,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the active registration, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
-   * @example
-   * const { registration, locked } = await client.status(PASSCODE);
    */
   async status(method: RecoveryMethodId): Promise<SlotStatus> {
     return readSlotStatus(this.#at(method));
@@ -139,8 +129,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the active registration, locked or not; undefined if there is none, or it was deleted
    * @throws `no-quorum` if fewer than a quorum of nodes answer
-   * @example
-   * const hasCode = (await client.registration(RECOVERY_CODE)) !== undefined;
    */
   async registration(method: RecoveryMethodId): Promise<Registration | undefined> {
     const { registration } = await this.status(method);
@@ -158,9 +146,6 @@ export class VaultClient {
    *   cancel it first
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
    *   fleet's bundle failed; `no-quorum`
-   * @example
-   * const done = await client.deposit(PASSCODE, key, await choosePasscode('271828', ['alice']));
-   * if (done.kind === 'waiting') showWait(done.secondsLeft);
    */
   async deposit(
     method: RecoveryMethodId,
@@ -183,9 +168,6 @@ export class VaultClient {
    * @param options what the copy replaces, as for `deposit`
    * @returns as `deposit`
    * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
-   * @example
-   * const { registration } = await oldClient.status(PASSCODE);
-   * if (registration !== undefined) await client.depositAgain(PASSCODE, registration, key);
    */
   depositAgain(
     method: RecoveryMethodId,
@@ -206,8 +188,6 @@ export class VaultClient {
    * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param options a callback that is called if the passcode is from before a fleet restore
    * @throws nothing: if it fails, `recover` asks again
-   * @example
-   * void client.prepare(PASSCODE);
    */
   async prepare(method: RecoveryMethodId, options: Pick<RecoverOptions, 'onRestored'> = {}): Promise<void> {
     return this.#recoveries.prepare(this.#at(method), options);
@@ -220,9 +200,6 @@ export class VaultClient {
    * @param options whether to return the secret before the nodes know of the success
    * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess was made
    * @throws `no-quorum` if too few nodes answer; `record-lost`
-   * @example
-   * const got = await client.recover(PASSCODE, normalisePasscode(typed));
-   * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
   async recover(method: RecoveryMethodId, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
     return this.#recoveries.recover(this.#at(method), input, options);
@@ -231,8 +208,6 @@ export class VaultClient {
   /**
    * Waits until the confirmation of the last recovery with `confirmLater` is sent.
    * @returns false if too few nodes took it: it stays saved, and the next `push` or `recover` sends it
-   * @example
-   * if (!(await client.flush())) tryAgainLater();
    */
   flush(): Promise<boolean> {
     return this.#recoveries.confirming;
@@ -243,9 +218,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey; only a passcode has a wait
    * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
    * @throws nothing if the nodes are unreachable or refuse: the result is then 0
-   * @example
-   * const waitMs = await client.wait(PASSCODE);
-   * if (waitMs > 0) showWait(Math.ceil(waitMs / 1000));
    */
   wait(method: RecoveryMethodId): Promise<number> {
     return this.run(method, fetchGuessDelay);
@@ -258,8 +230,6 @@ export class VaultClient {
    * @param options who approves the deletion, and the fleet to which the key moved
    * @returns as `deposit`
    * @throws `no-quorum`
-   * @example
-   * const removed = await client.remove(PASSCODE, { authority: recovered });
    */
   async remove(method: RecoveryMethodId, options: WithOwnerOrKey<RemoveOptions> = {}): Promise<Deposited> {
     const version1Fleet = version1Of(this.#session);
@@ -272,9 +242,6 @@ export class VaultClient {
    * @param method any recovery method of the account
    * @returns the events of all recovery methods of the account
    * @throws `no-quorum` if fewer than a quorum of nodes answer
-   * @example
-   * const { events } = await client.events(PASSCODE);
-   * const announced = events.filter(({ kind }) => kind === 'announced');
    */
   async events(method: RecoveryMethodId): Promise<AccountEvents> {
     return this.run(method, (await loadOnDemand()).fetchEvents);
@@ -289,9 +256,6 @@ export class VaultClient {
    * @returns `cancelled` when a quorum of nodes has the cancellation; `late` if the change has already taken
    *   effect
    * @throws `no-quorum`
-   * @example
-   * const got = await client.recover(PASSCODE, normalisePasscode(typed));
-   * if (got.kind === 'opened') await client.cancel(PASSCODE, { generation, digest }, got);
    */
   async cancel(
     method: RecoveryMethodId,
@@ -308,8 +272,6 @@ export class VaultClient {
    * @returns `registration` if one is active; `lost` if nodes count one and none shows its record; `votes` if
    *   somebody may hold votes for one that is not active; otherwise `nothing`
    * @throws `no-quorum`
-   * @example
-   * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';
    */
   async holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
     return readContents(this.#at(method));
@@ -340,8 +302,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns true if `finish` has work to do
    * @throws only what the store of pending operations throws
-   * @example
-   * if (await client.hasUnfinished(PASSCODE)) console.log('Your new passcode is not saved yet.');
    */
   async hasUnfinished(method: RecoveryMethodId): Promise<boolean> {
     const { deposit: pending } = await this.#session.pendingStore.load(this.slot(method));
@@ -355,9 +315,6 @@ export class VaultClient {
    * @returns as `deposit`; undefined if there is no such deposit
    * @throws `stale-generation` if another registration overtook it before it was activated: make a new
    *   deposit; `no-quorum`
-   * @example
-   * const done = await client.finish(PASSCODE);
-   * if (done?.kind === 'waiting') showWait(done.secondsLeft);
    */
   async finish(method: RecoveryMethodId, options: SwapOptions = {}): Promise<Deposited | undefined> {
     if (!(await this.hasUnfinished(method))) return undefined;
@@ -369,8 +326,6 @@ export class VaultClient {
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns whether nothing is left to send
    * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
-   * @example
-   * if (!(await client.push(PASSCODE))) tryAgainLater();
    */
   async push(method: RecoveryMethodId): Promise<boolean> {
     const confirmed = await this.run(method, pushConfirmation);
@@ -380,9 +335,6 @@ export class VaultClient {
   /**
    * Checks whether the fleet takes registrations. Call it before you ask a person for a passcode.
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if its bundle failed a check
-   * @example
-   * client.requireRegistering();
-   * const passcode = await choosePasscode(await askForPasscode());
    */
   requireRegistering(): void {
     this.#requireRegistering();

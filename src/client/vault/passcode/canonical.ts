@@ -8,8 +8,6 @@ import { plainSpelling } from './spelling.ts';
  * @param typed the text as the person typed it
  * @returns the text with plain quotes and dashes; for a PIN only the digits
  * @throws as `normalisePasscode`
- * @example
- * const isSame = canonicalPasscode('2718 28') === canonicalPasscode(typed);
  */
 export function canonicalPasscode(typed: string): string {
   return plainSpelling(fromUtf8(normalisePasscode(withoutInvisible(typed)).reveal()));

@@ -40,8 +40,6 @@ export const standInSalt = (random: Random): Uint8Array =>
  * Tells whether a passcode is a random one that nobody knows. Then do not ask for it, and show neither its guesses nor its lock.
  * @param registration of the passcode
  * @returns true in an account that was turned on with only a recovery code or a passkey
- * @example
- * const hasPasscode = (await vault.account.methods()).some(({ method, registration }) => method.kind === 'passcode' && !isStandIn(registration));
  */
 export const isStandIn = (registration: Registration): boolean =>
   startsWith(registration.core.kdf.salt, STAND_IN_TAG);
@@ -134,8 +132,6 @@ function unlessRefused(read: () => string): Input[] {
  * @returns the inputs to try. For a registration without the salt tag, the first is the form that earlier releases
  *   derived from these bytes, because its owner has no other way to enter it. The clean form follows.
  * @throws `malformed`, `too-large`
- * @example
- * const [input] = await passcodeInputs(new TextEncoder().encode(typed), () => client.registration(PASSCODE));
  */
 export async function passcodeInputs(
   typed: Uint8Array,

@@ -27,8 +27,6 @@ const PASSCODE_BYTES_MAX = 1024;
  * @param typed the text as the person typed it
  * @returns UTF-8, 1 to 1024 bytes, for `VaultClient.recover`
  * @throws `malformed` if the text is empty, has control characters or is malformed UTF-16; `too-large`
- * @example
- * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
 export function normalisePasscode(typed: string): Secret<Uint8Array> {
   return new Secret(utf8(normalise(typed)));
@@ -44,8 +42,6 @@ export function normalisePasscode(typed: string): Secret<Uint8Array> {
  * @returns UTF-8, up to 1024 bytes, for `VaultClient.deposit`
  * @throws `malformed` if it is too short or `normalisePasscode` refuses it; `weak-passcode` if it is easy to
  *   guess; `too-large`. Invisible marks and U+FFFD are `malformed` too. Each has the evidence `reason`.
- * @example
- * await client.deposit(PASSCODE, key, await choosePasscode('271828', [name]));
  */
 export async function choosePasscode(
   typed: string,

@@ -76,8 +76,6 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
  * @param text as the person typed it
  * @param about what an attacker may know of the person, such as the name
  * @returns about how many guesses an attacker needs
- * @example
- * const digits = Math.log10(await guessesNeeded(typed, [name]));
  */
 export async function guessesNeeded(text: string, about: readonly string[]): Promise<number> {
   return (await estimator())(text, about).guesses;

@@ -108,9 +108,6 @@ export interface PasskeyOptions {
 
 /**
  * A `VaultClient` that also works with passkeys.
- * @example
- * const client = new PasskeyClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
- * const recovered = await client.recoverByPasskey();
  */
 export class PasskeyClient extends VaultClient {
   readonly #clientKey: ClientKey;
@@ -131,8 +128,6 @@ export class PasskeyClient extends VaultClient {
    * Lists the passkeys that open this account.
    * @returns the active passkeys; empty if there is none
    * @throws `no-quorum`
-   * @example
-   * const names = (await client.passkeys()).map(({ name }) => name);
    */
   async passkeys(): Promise<readonly Passkey[]> {
     return (await this.#activeAmong(PASSKEYS)).flatMap(({ passkey }) => passkey ?? []);
@@ -142,8 +137,6 @@ export class PasskeyClient extends VaultClient {
    * Lists all recovery methods that have an active registration. A locked passcode is among them.
    * @returns the passcode first, then the recovery code, then the passkeys
    * @throws `no-quorum`
-   * @example
-   * const kinds = (await client.activeMethods()).map(({ method }) => method.kind);
    */
   activeMethods(): Promise<readonly ActiveMethod[]> {
     return this.#activeAmong(ALL_METHODS);
@@ -160,10 +153,6 @@ export class PasskeyClient extends VaultClient {
    *   person cancelled; `malformed` for an empty or too long name; `not-allowed` for a ninth passkey, for a
    *   name that another one has, for another key than the account's, and for one that would be the only
    *   recovery method; otherwise as `deposit`
-   * @example
-   * const relyingParty = { id: 'example.org', name: 'Example' };
-   * const user = { name: 'alice', displayName: 'Alice' };
-   * await client.addPasskey(key, { name: 'blue YubiKey', relyingParty, user });
    */
   async addPasskey(key: KeyOrSecret, options: WithOwnerOrKey<NewPasskey>): Promise<Deposited> {
     const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, created, ...permission } =
@@ -232,9 +221,6 @@ export class PasskeyClient extends VaultClient {
    *   answered
    * @throws `passkey-refused` if the person cancelled, or no node accepts the passkey; `passkey-unsuitable`
    *   if the browser gives no value; `no-quorum`
-   * @example
-   * const got = await client.recoverByPasskey();
-   * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
   async recoverByPasskey({ authenticators, relyingParty }: PasskeyOptions = {}): Promise<RecoveredByPasskey> {
     const existing = await this.passkeys();
@@ -275,9 +261,6 @@ export class PasskeyClient extends VaultClient {
    * @param key the backup key. Without it, use `remove`, which takes the waiting time
    * @returns as `deposit`
    * @throws `no-quorum`; as `ownerOf`
-   * @example
-   * const lost = (await client.passkeys()).find(({ name }) => name === 'blue YubiKey');
-   * if (lost !== undefined) await client.removePasskey(lost, key);
    */
   async removePasskey(passkey: Passkey, key: KeyOrSecret): Promise<Deposited> {
     const { relyingParty, id } = passkey;

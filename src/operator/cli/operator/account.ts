@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { ownerFrom } from '#client';
+import { ownerFrom } from '#client/internal';
 import type { MethodReport } from '#node/config';
 import { HttpClient } from '#platform/http';
 import { print, printJson, say } from '#platform/output';

@@ -42,8 +42,6 @@ export function failAsReported(code: Code, message: string, evidence: Evidence =
 
 /**
  * The error for something that the person has typed or chosen, and can correct.
- * @example
- * const reason = await choosePasscode('123456').catch((error) => error instanceof RefusedInput && error.reason);
  */
 export class RefusedInput extends HoldfastError {
   /** Why the input was refused, such as `too-short`. */

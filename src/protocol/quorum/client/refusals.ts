@@ -109,9 +109,6 @@ const NAME = /^[a-zA-Z][a-zA-Z-]{0,23}$/;
  * @param state what was not done, and how the person continues it
  * @returns never
  * @throws the reason that the nodes agree on, else `no-quorum`
- * @example
- * const got = await vault.recover(typed);
- * if (got.kind === 'unfinished') failWithCause(got, 'type the same passcode again');
  */
 export function failWithCause(result: Refusals, state: string): never {
   const { refusals, agreed } = result;

@@ -4,7 +4,9 @@
  */
 import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { normalisePasscode, PASSCODE, Secret } from '../../../../src/client/index.ts';
+import { Secret } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
+import { normalisePasscode } from '../../../../src/client/vault/passcode/passcode.ts';
 import { coreOperations } from '../../../../src/node/core/socket/protocol.ts';
 import { concatBytes, type Id, NO_ID, toBase64url, utf8 } from '../../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../../src/protocol/base/ports.ts';

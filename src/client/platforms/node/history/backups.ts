@@ -42,6 +42,7 @@ export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): Backu
  * @param options the account, the storage, the folder, and the database if there is one
  * @returns the backups; keep them for as long as the account
  * @throws `configuration` if an option is missing or unknown
+ * @group Start here
  * @example
  * const ofPhotos = openBackups({ account, remote: folderStorage('/mnt/backup'), folder: 'photos' });
  */

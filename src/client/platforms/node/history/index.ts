@@ -5,6 +5,5 @@
 export { type NodeBackupsOptions, openBackups } from './backups.ts';
 export { fileItem } from './file-item.ts';
 export { folderStorage } from './folder-storage.ts';
-export { nodePrimitives } from './primitives.ts';
-export { hasUnfinishedRestore, restoreToFolder } from './restore-to-folder.ts';
+export { restoreToFolder } from './restore-to-folder.ts';
 export { type SqliteConnection, type SqliteOptions, sqliteDatabase } from './sqlite.ts';

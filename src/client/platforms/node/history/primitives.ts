@@ -15,7 +15,7 @@ import { deflate, inflate } from './zlib.ts';
  */
 const SLICE_BYTES = 64 << 10;
 
-/** The primitives that `openHistory` uses in Node. Pass them if your bundle lacks the condition `node`. */
+/** The primitives that `openHistory` uses in Node. */
 export const nodePrimitives: Primitives = {
   hmac: (key, data) => createHmac('sha256', key).update(data).digest(),
   encrypt(key, nonce, data) {

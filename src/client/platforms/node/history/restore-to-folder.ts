@@ -10,8 +10,6 @@ import { nodeFileSystem } from './file-system.ts';
  * Tells whether `restoreToFolder` was interrupted in a folder.
  * @param folder the target of the restore
  * @returns true if it should be called again
- * @example
- * if (hasUnfinishedRestore('data')) await restoreToFolder(snapshot, 'data');
  */
 export function hasUnfinishedRestore(folder: string): boolean {
   return existsSync(join(folder, STAGING));
