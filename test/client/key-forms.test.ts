@@ -10,7 +10,7 @@ import { memoryStorage, openHistory } from '../../src/client/history.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import type { Key } from '../../src/client/vault/account.ts';
 import type { OwnerOrKey } from '../../src/client/vault/low-level/owner-or-key.ts';
-import { cancelChanges } from '../../src/client/vault/low-level/pending-calls.ts';
+import { cancelChanges } from '../../src/client/vault/low-level/pending-changes.ts';
 import { choosePasscode } from '../../src/client/vault/passcode/passcode.ts';
 import { clientOf, generateKey } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
@@ -104,10 +104,6 @@ const TAKE_SECRET: Record<string, Call<KeyOrSecret>> = {
   depositAgain: (given, { client, registration }) =>
     isDone(client.depositAgain(PASSCODE, registration, given)),
   'client.addPasskey': (given, { client }) => isDone(client.addPasskey(given, newPasskey())),
-  removePasskey: async (given, { client, key }) => {
-    await client.addPasskey(key, newPasskey());
-    return isDone(client.removePasskey((await client.passkeys())[0]!, given));
-  },
 };
 
 const TAKE_KEY: Record<string, Call<Key>> = {

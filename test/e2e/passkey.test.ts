@@ -98,7 +98,7 @@ describe('a passkey', () => {
     const { client, key } = await protectedBy('removed', authenticators);
     const [old] = await client.passkeys();
     if (old === undefined) return expect.fail('there is no passkey');
-    expect(await client.removePasskey(old, key)).toMatchObject({ kind: 'deposited' });
+    expect(await client.remove(old.method, { owner: key })).toMatchObject({ kind: 'deposited' });
     expect(await client.recoverByPasskey({ authenticators })).toEqual({ kind: 'nothing' });
     const next = { name: 'another', relyingParty, user, authenticators: new SoftwareAuthenticator(ORIGIN) };
     expect(await client.addPasskey(key, next)).toMatchObject({ kind: 'deposited' });
@@ -125,7 +125,7 @@ it('a passkey is removed even if this device never heard that its addition succe
   isLost = false;
   const [passkey] = await client.passkeys();
   if (passkey === undefined) return expect.fail('there is no passkey');
-  expect(await client.removePasskey(passkey, key)).toMatchObject({ kind: 'deposited' });
+  expect(await client.remove(passkey.method, { owner: key })).toMatchObject({ kind: 'deposited' });
   expect(await client.passkeys()).toEqual([]);
 });
 

@@ -7,5 +7,4 @@ export { mergeWithdrawals } from '#protocol/votes';
 export { takeRestorableStatus } from '../fleet-restore/status.ts';
 export { createPasskey } from '../passkeys/create-passkey.ts';
 export { Depositor } from './depositor.ts';
-export { cancelChanges, pendingChanges } from './pending-changes.ts';
 export { withinLimits } from './tenant-limits.ts';

@@ -1,4 +1,4 @@
-/** Finds the announced changes in an account's events, and cancels them. pending-calls.ts documents both. */
+/** Finds the announced changes in an account's events, and cancels them. */
 
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import {
@@ -125,7 +125,11 @@ export interface Cancellation extends Omit<PendingChange, 'fleet'> {
   readonly nodes: number;
 }
 
-/** Cancels all of these changes. It continues even if too few nodes accept one of the cancellations. */
+/**
+ * Cancels all of these changes. It continues even if too few nodes accept one of the cancellations.
+ * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if another
+ *   one has taken effect too
+ */
 export async function cancelChanges(
   client: AccountClient,
   waiting: readonly PendingChange[],

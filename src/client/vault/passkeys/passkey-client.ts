@@ -37,13 +37,7 @@ import { type WithOwnerOrKey, withOwner } from '../low-level/owner-or-key.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
 import { readAll } from '../transport/read-all.ts';
 import type { CreatedPasskey } from './create-passkey.ts';
-import {
-  type Authenticators,
-  browserAuthenticators,
-  forgetPasskey,
-  getAssertion,
-  requireWholeValue,
-} from './webauthn.ts';
+import { type Authenticators, browserAuthenticators, getAssertion, requireWholeValue } from './webauthn.ts';
 
 /** A passkey that opens the account. */
 export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty' | 'origins'> {
@@ -253,20 +247,6 @@ export class PasskeyClient extends VaultClient {
     // these must still open.
     if (got.kind === 'another-value') requireWholeValue(value);
     return got;
-  }
-
-  /**
-   * Removes a passkey at once. Some browsers remove it from the authenticator too.
-   * @param passkey one of those that `passkeys` lists
-   * @param key the backup key. Without it, use `remove`, which takes the waiting time
-   * @returns as `deposit`
-   * @throws `no-quorum`; as `ownerOf`
-   */
-  async removePasskey(passkey: Passkey, key: KeyOrSecret): Promise<Deposited> {
-    const { relyingParty, id } = passkey;
-    const done = await this.remove(passkey.method, { owner: ownerOf(key) });
-    if (done.kind === 'deposited') await forgetPasskey(relyingParty, id);
-    return done;
   }
 
   async #activeAmong(methods: readonly RecoveryMethodId[]): Promise<readonly ActiveMethod[]> {
