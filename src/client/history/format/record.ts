@@ -148,16 +148,11 @@ function asDigests(lineage: object): Id[] {
   return words;
 }
 
-/** @param isDefault whether releases 0.6 to 0.8 restore this snapshot. They refuse a record without it. */
-export function encodeRecord(
-  { lineage, ...record }: Required<SnapshotRecord>,
-  isDefault: boolean,
-): Uint8Array {
-  const { device, continues, ...rest } = lineage;
+export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): Uint8Array {
   const text = serialiseRecord(schema, {
     ...record,
     timeMs: clampTime(record.timeMs),
-    accepted: [...record.accepted, ...asDigests({ device, continues, isDefault, ...rest })],
+    accepted: [...record.accepted, ...asDigests(lineage)],
   });
   return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 }

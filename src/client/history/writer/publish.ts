@@ -9,11 +9,10 @@ import { MANIFEST, RECORD, writeDocument } from '../documents.ts';
 import { keyIdOf, sequenceOf } from '../format/epoch.ts';
 import { sizeOf } from '../format/manifest.ts';
 import { encodeRoot } from '../format/parts.ts';
-import { ACCEPTED_MAX, encodeRecord, type Lineage } from '../format/record.ts';
+import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
 import type { Descent, Published } from '../lineage/descent.ts';
-import { changeTimeOf } from '../lineage/device-backups.ts';
 import { withEarlierDays } from '../lineage/links.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf } from '../session.ts';
@@ -57,21 +56,18 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   }
   const acceptedAtStart = new Set(acceptedIn(atStart));
   const timeMs = clock();
-  const record = encodeRecord(
-    {
-      timeMs,
-      ...sizeOf(manifest),
-      manifest: digest,
-      earlier: keys.epochs.slice(1).map(({ secret }) => idFromBytes(secret.reveal())),
-      accepted: acceptedIn(catalogue).filter((accepted) => acceptedAtStart.has(accepted)),
-      lineage: {
-        ...lineage,
-        continues: withEarlierDays(catalogue, lineage, timeMs),
-        ...describeSharing(atStart),
-      },
+  const record = encodeRecord({
+    timeMs,
+    ...sizeOf(manifest),
+    manifest: digest,
+    earlier: keys.epochs.slice(1).map(({ secret }) => idFromBytes(secret.reveal())),
+    accepted: acceptedIn(catalogue).filter((accepted) => acceptedAtStart.has(accepted)),
+    lineage: {
+      ...lineage,
+      continues: withEarlierDays(catalogue, lineage, timeMs),
+      ...describeSharing(atStart),
     },
-    hasNewestData(catalogue, lineage),
-  );
+  });
   await refuseReplacedKey(session);
   // Update the device's state first, because the record may arrive even if this call never learns of it.
   await judged.beforeRecord();
@@ -107,18 +103,6 @@ async function isSafe(session: Session, id: string): Promise<boolean> {
     isListed ||
     fail('storage-unfaithful', `the storage does not list the snapshot that it has just accepted: ${id}`)
   );
-}
-
-/** Tells whether a new snapshot has the newest data. Data that descends from no earlier snapshot does not count. */
-function hasNewestData(
-  { backups: [first] }: Catalogue,
-  { continues, held = [], change, replaced, isCorrupt }: Lineage,
-): boolean {
-  if (isCorrupt && held.length > 0) return false;
-  if (first?.record === undefined || replaced !== undefined) return replaced === undefined;
-  const ancestors = [...continues, ...held];
-  const isNewer = change === undefined || change.timeMs > changeTimeOf(first.record.content);
-  return ancestors.includes(first.id) || (ancestors.length > 0 && isNewer);
 }
 
 /** Returns the digests of the trusted records under earlier keys. */
