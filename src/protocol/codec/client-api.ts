@@ -45,11 +45,6 @@ export const EVENTS_LENGTH_MAX = 192 * 1024;
  * CORS allows that header by default.
  */
 export const ACCEPTS_CHAINS = 'application/json; chains=1';
-/**
- * The `Accept` value that our client sends. Nodes of release 0.8 report withdrawn spares only if the header asks
- * for them.
- */
-export const ACCEPTS_WITHDRAWALS: string = `${ACCEPTS_CHAINS}; withdrawals=1`;
 
 /**
  * Identifies the caller together with the access token: a recovery method of the token's account, and the

@@ -10,7 +10,6 @@ export {
 } from '../codec/bundle-api.ts';
 export {
   ACCEPTS_CHAINS,
-  ACCEPTS_WITHDRAWALS,
   ACCESS_TOKEN_LENGTH_MAX,
   type Envelope,
   envelope,

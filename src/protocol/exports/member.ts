@@ -75,7 +75,6 @@ export {
 export {
   decodeEvidence,
   epochOf,
-  helloNonce,
   startsId,
   verifyEvidence,
 } from '../quorum/rollback-evidence.ts';

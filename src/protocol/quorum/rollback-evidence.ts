@@ -71,14 +71,6 @@ export function isSameEpoch(a: bigint, b: bigint): boolean {
   return epochOf(a) === epochOf(b);
 }
 
-/** Nodes of release 0.8 sign the remembered statements only if the hello's nonce begins with these bytes. */
-const BINDS_MEMORY = utf8('memory/1');
-
-/** @param random 32 bytes */
-export function helloNonce(random: Uint8Array): Uint8Array {
-  return concatBytes(BINDS_MEMORY, random.subarray(BINDS_MEMORY.length));
-}
-
 /**
  * Returns the nonce that the answer to a hello names. It covers the statements that go with the answer.
  * Otherwise a hostile server could remove the vote that proves a rollback, and the answer would still vouch for the

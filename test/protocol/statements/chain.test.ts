@@ -14,7 +14,7 @@ import {
 import { verifyCertificate, verifyNodeStatement } from '../../../src/protocol/quorum/certificate.ts';
 import { fetchSpares } from '../../../src/protocol/quorum/client/deposit.ts';
 import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';
-import { answerNonce, helloNonce } from '../../../src/protocol/quorum/rollback-evidence.ts';
+import { answerNonce } from '../../../src/protocol/quorum/rollback-evidence.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { PASSCODE, slotId } from '../../../src/protocol/registration/slot.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
@@ -91,7 +91,7 @@ describe('a statement signed by an HSM token that replaced a node’s earlier on
   });
 
   test('invalidates the start-up answer that carries it if a server strips its chain', () => {
-    const [nonce, { chain: _, ...bare }] = [helloNonce(new Uint8Array(32)), byA2];
+    const [nonce, { chain: _, ...bare }] = [new Uint8Array(32), byA2];
     expect(answerNonce(nonce, [bare])).not.toEqual(answerNonce(nonce, [byA2]));
   });
 });

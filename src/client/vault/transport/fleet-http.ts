@@ -5,7 +5,7 @@
  */
 
 import {
-  ACCEPTS_WITHDRAWALS,
+  ACCEPTS_CHAINS,
   type Envelope,
   encodeJson,
   envelope,
@@ -180,7 +180,7 @@ export class FleetHttp {
     const response = await this.#transport.fetch(url, {
       method: 'POST',
       headers: {
-        accept: ACCEPTS_WITHDRAWALS,
+        accept: ACCEPTS_CHAINS,
         authorization: `Bearer ${accessToken.reveal()}`,
         'content-type': 'application/json',
         [REQUEST_ID_HEADER]: traceparentOf(requestId),

@@ -1,12 +1,6 @@
 /** Says hello to the other members: after a start (rejoin.ts), and when this token has recorded a readmission. */
 import type { Id, Random } from '#protocol/base';
-import {
-  type CoordinatorMachine,
-  helloNonce,
-  type RejoinVerdict,
-  type Replies,
-  signStatement,
-} from '#protocol/member';
+import { type CoordinatorMachine, type RejoinVerdict, type Replies, signStatement } from '#protocol/member';
 import type { Message } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { Readmission } from '../counters/readmission.ts';
@@ -45,7 +39,7 @@ export function helloSender(
   let first: HelloFields | undefined;
   return async (fields, isOwn) => {
     if (first?.started !== fields.started) first = fields;
-    const nonce = helloNonce(options.random(32));
+    const nonce = options.random(32);
     const hello = await driver.run([], (member) => signStatement(member, 'node/hello', { ...fields, nonce }));
     const asking = { self, hello, memory: await store.memory(), answers: options.answers, isOwn };
     // A hostile server could pass the hello back to this member. Drop that answer, so that it cannot vouch for itself.
