@@ -1,7 +1,6 @@
 #!/bin/sh
 # Installs or updates one node with Docker Compose, from the folder that "holdfast deploy" wrote for this host.
 # The containers read that folder, so leave it where it is. Only a container that must read a change is replaced.
-# With an image of release 0.5 or earlier, none is: run "docker compose restart" after a change of node.json.
 # It waits until the node is ready, or lacks only its custodians or other nodes. Otherwise it exits with 6.
 #   --wait=SECONDS        how long to wait at most (default: 300)
 #   --overwrite-shares    installs a folder from before a change of custody or a replacement

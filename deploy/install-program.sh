@@ -4,7 +4,7 @@
 home=/var/lib/$user programs=/opt/$user
 
 require_system
-[ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there, of release 0.8 or later"
+[ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there"
 digest=$(sha256sum <release.tar | cut -d' ' -f1)
 [ "${sha256:-$digest}" = "$digest" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
 exec 9>"/run/$user.lock"

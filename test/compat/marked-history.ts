@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { History, Item, openHistory } from '../../src/client/history.ts';
 import type { folderStorage } from '../../src/client/platforms/node/history/index.ts';
 import type { fileStorage } from '../../src/client/platforms/node/index.ts';
+import { isSince } from './releases.ts';
 import { keyOf } from './stored-secrets.ts';
 
 interface Sdk {
@@ -18,6 +19,9 @@ interface Place {
   readonly device: string;
   readonly nowMs: number;
 }
+
+/** The formats of snapshots that a release could write. */
+export const formatsOf = (version: string): readonly (1 | 2)[] => (isSince(version, '0.9') ? [2] : [1, 2]);
 
 export const markedHistory = (sdk: Sdk, { folder, format, device, nowMs }: Place): History =>
   sdk.openHistory({

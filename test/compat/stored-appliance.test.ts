@@ -1,12 +1,16 @@
 /** Today's agent starts on the disks and software TPMs that each release left (stored-appliance-program.ts). */
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type SmallImage, SoftwareHost } from '../appliance/software-host.ts';
+import { CeremonyHistory } from '../../src/operator/deployment/ceremonies/history.ts';
+import { addressedEntry } from '../../src/operator/deployment/certificates/addresses.ts';
+import { readDeployment } from '../../src/operator/deployment/file/read.ts';
+import { type SmallImage, SoftwareHost, smallImage } from '../appliance/software-host.ts';
 import { holdfast } from '../cli/holdfast.ts';
+import { isSince } from './releases.ts';
 import { releasesWith, unpack } from './stored-fixtures.ts';
 
-/** These hosts set no delays between guesses, so they now state today's, and another digest of their settings. */
+/** Hosts before 0.9 set no delays between guesses, so they now state today's, and another digest of their settings. */
 function withDefaultDelays({ login, ...statement }: { login?: { digest: string; tenants: object[] } }) {
   if (login === undefined) return statement;
   const guessDelaysMs = [0, 0, 0, 60_000, 300_000, 21_600_000, 86_400_000];
@@ -37,9 +41,10 @@ describe.each(releasesWith('appliance', '0.4'))('the appliances of $version', ({
 
   test('the image that was staged gets the sealed PIN without custodians, and takes over', async () => {
     const { pin, statement } = readJson('kept.json').byCards;
+    const expected = isSince(version, '0.9') ? statement : withDefaultDelays(statement);
     const host = await boot('by-cards', 2);
     await host.node('open', 'ready');
-    expect(host.agent.statement).toMatchObject({ ...withDefaultDelays(statement), state: 'running' });
+    expect(host.agent.statement).toMatchObject({ ...expected, state: 'running' });
     expect(host.pin).toBe(pin);
     expect(host.asked).toContain('commit');
 
@@ -62,14 +67,23 @@ describe.each(releasesWith('appliance', '0.4'))('the appliances of $version', ({
     expect(await agent.anchor.start()).toEqual(anchor);
   });
 
-  test("the operator's folder generates the same fleet entry again", async () => {
-    const entry = readJson('clients/fleet-entry.json');
-    rmSync(join(folder, 'clients'), { recursive: true });
+  test("the operator's folder has the same fleet entry, and takes the next image", async () => {
+    const entry = readFileSync(join(folder, 'clients/fleet-entry.json'), 'utf8');
     const file = join(folder, 'holdfast.yaml');
-    const migrated = version === '0.8' ? 'has no old keys' : 'appliance.makers is replaced';
+    const migrated = isSince(version, '0.8') ? 'has no old keys' : 'appliance.makers is replaced';
     expect((await holdfast('migrate-config', file)).out).toContain(migrated);
-    const { code, err } = await holdfast('deploy', 'generate', '--file', file);
+    const deployment = readDeployment(file);
+    const { line } = addressedEntry({ deployment, ceremonies: new CeremonyHistory(deployment) });
+    expect(JSON.parse(line)).toEqual(JSON.parse(entry));
+
+    const generated = await holdfast('deploy', 'generate', '--file', file);
+    if (isSince(version, '0.9')) expect(generated.code, generated.err).toBe(0);
+    else expect(generated.err).toContain('this CLI manages only 0.9 and later');
+    expect(readJson('clients/fleet-entry.json')).toEqual(JSON.parse(entry));
+
+    smallImage(join(folder, 'image-3'), 3);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^release: .*/m, 'release: image-3'));
+    const { code, err } = await holdfast('deploy', 'generate', '--dry-run', '--file', file);
     expect(code, err).toBe(0);
-    expect(readJson('clients/fleet-entry.json')).toEqual(entry);
   });
 });

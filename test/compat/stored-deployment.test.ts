@@ -6,28 +6,25 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCheapKdf } from '../cheap-kdf.ts';
-import { Machine, pathWithCommand, Room } from '../docs/machines.ts';
-import { accountService, installHost, programsOf, writeSmallRelease } from './deployed-hosts.ts';
+import { accountService, installHost, programsOf } from './deployed-hosts.ts';
+import { isSince } from './releases.ts';
 import { recoveredKey, storedDevice } from './stored-devices.ts';
 import { releasesWith } from './stored-fixtures.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES } from './stored-secrets.ts';
+import { StoredOperator } from './stored-upgrade.ts';
 
 useCheapKdf();
 
 describe.each(releasesWith('deployment', '0.6'))('the deployment of $version', ({ version }) => {
-  const room = new Room();
   let stored: StoredFleet;
-  let operator: Machine;
+  let operator: StoredOperator;
   const programsAt = (nodes: readonly string[]) => nodes.flatMap((node) => programsOf(stored.folder, node));
   const stopHost = (node: string) => stored.stop(programsAt([node]).map(({ name }) => name));
 
   beforeAll(async () => {
     stored = await StoredFleet.of(version, { part: 'deployment' });
-    for (const [name, card] of Object.entries<string>(stored.readJson('cards.json')))
-      room.cards.set(name, card);
-    operator = new Machine(stored.path('shell'), stored.path('vault'), pathWithCommand(stored.path('shell')));
-    operator.prefix = ['env', ...Object.entries(stored.clock).map((variable) => variable.join('='))];
+    operator = new StoredOperator(stored);
   });
   afterAll(() => stored?.remove());
 
@@ -36,19 +33,28 @@ describe.each(releasesWith('deployment', '0.6'))('the deployment of $version', (
     expect(await recoveredKey(stored, 'alice', PASSCODES.first)).toBe(keyOf('alice'));
   });
 
-  test("the operator's folder generates the same files for clients again", async () => {
-    const ofClients = () =>
-      ['fleet-entry', 'profile'].map((name) => stored.readJson(`vault/clients/${name}.json`));
-    const before = ofClients();
-    await operator.type('rm -r clients && holdfast deploy generate');
-    expect(ofClients()).toMatchObject(before);
-  });
+  const ofClients = () =>
+    ['fleet-entry', 'profile'].map((name) => stored.readJson(`vault/clients/${name}.json`));
 
-  test("the custodians' cards sign the next release", async () => {
-    const release = await writeSmallRelease(stored.path('vault'), '9.0.0');
-    stored.edit(['vault/holdfast.yaml'], (text) => text.replace(/^release: .*/m, `release: ${release}`));
-    await operator.type('cp release-keys earlier-keys && holdfast deploy sign', room.person);
-    await operator.type(`holdfast release verify ${release} --key earlier-keys`);
+  if (isSince(version, '0.9'))
+    test("the operator's folder generates the same files for clients again", async () => {
+      const before = ofClients();
+      await operator.machine.type('rm -r clients && holdfast deploy generate');
+      expect(ofClients()).toMatchObject(before);
+    });
+  else
+    test('no files are generated for its release', async () => {
+      const { screen } = await operator.machine.try('holdfast deploy generate');
+      expect(screen).toContain('this CLI manages only 0.9 and later');
+    });
+
+  test("the custodians' cards sign the next release, and clients get the same files", async () => {
+    const before = ofClients();
+    const release = await operator.nameNextRelease();
+    await operator.machine.type('cp release-keys earlier-keys && rm -r clients');
+    await operator.sign();
+    await operator.machine.type(`holdfast release verify ${release} --key earlier-keys`);
+    expect(ofClients()).toMatchObject(before);
   });
 
   test('a host starts from its new folder without custodians, and takes part in a change', async () => {

@@ -41,6 +41,18 @@ const PARTIAL: Readonly<Record<string, readonly Part[]>> = {
     'own-log',
     'appliance',
   ],
+  '0.9': [
+    'ceremonies',
+    'deployment',
+    'snapshot',
+    'announcements',
+    'fleet',
+    'backup-accounts',
+    'browser-account',
+    'own-log',
+    'appliance',
+    'marked-histories',
+  ],
 };
 
 const isComplete = ({ version }: Release): boolean => !(version in PARTIAL);

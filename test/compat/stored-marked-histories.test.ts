@@ -7,7 +7,7 @@ import { folderStorage } from '../../src/client/platforms/node/history/index.ts'
 import { fileStorage } from '../../src/client/platforms/node/index.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { contentsOf, type SnapshotContents, withoutDefault } from './history-contents.ts';
-import { databaseOf, markedHistory, photo } from './marked-history.ts';
+import { databaseOf, formatsOf, markedHistory, photo } from './marked-history.ts';
 import { releasesThatStored, unpack } from './stored-fixtures.ts';
 
 interface Kept {
@@ -19,7 +19,7 @@ interface Kept {
 
 const TODAY = { openHistory, folderStorage, fileStorage };
 const FIXTURES = releasesThatStored('marked-histories').flatMap(({ version }) =>
-  ([1, 2] as const).map((format) => ({ version, format })),
+  formatsOf(version).map((format) => ({ version, format })),
 );
 
 describe.each(FIXTURES)(

@@ -10,6 +10,7 @@ import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { newDevice, storedDevice } from './stored-devices.ts';
 import { releasesThatStored } from './stored-fixtures.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
+import { StoredOperator } from './stored-upgrade.ts';
 
 describe.each(releasesThatStored('deployment'))("the operator's folder of $version", ({ version }) => {
   let stored: StoredFleet;
@@ -24,18 +25,19 @@ describe.each(releasesThatStored('deployment'))("the operator's folder of $versi
     expect(out).toMatch(/Nobody met.*the cards of Carl, Ada were given/s);
   });
 
-  test('produces a plan that names only the changed key', async () => {
+  test('produces a plan that names only the changed keys', async () => {
+    await new StoredOperator(stored).nameNextRelease();
     stored.edit(['vault/holdfast.yaml'], (text) => text.replace(/(?<=metrics: 127\.0\.0\.1:)\d+/, '9465'));
     const { out } = await stored.succeeds(`${GENERATE} --dry-run`);
-    expect(out.match(/^ +\S+(?=: .* -> )/gm)).toEqual(['  sites[node-1].metrics']);
+    expect(out.match(/^ +\S+(?=: .* -> )/gm)).toEqual(['  release', '  sites[node-1].metrics']);
   });
 
-  test('keeps the snapshot secret of each node', async () => {
+  test('keeps the snapshot secret of each node through an upgrade', async () => {
     const digests = () =>
       NODES.map((node) => stored.readJson(`vault/hosts/${node}/etc/node.json`).snapshotSecretDigest);
     const before = digests();
     expect(new Set(before).size).toBe(NODES.length);
-    await stored.succeeds(GENERATE);
+    await new StoredOperator(stored).sign();
     expect(digests()).toEqual(before);
   });
 });

@@ -7,12 +7,12 @@
 import '../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCheapKdf } from '../cheap-kdf.ts';
-import { Machine, pathWithCommand, Room } from '../docs/machines.ts';
 import { accountService, installPublisher, programsOf, witnessAt } from './deployed-hosts.ts';
 import { recoveredKey, storedDevice } from './stored-devices.ts';
 import { releasesThatStored } from './stored-fixtures.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES } from './stored-secrets.ts';
+import { StoredOperator } from './stored-upgrade.ts';
 
 useCheapKdf();
 
@@ -20,16 +20,12 @@ const ROOT = '--root vault/clients/root.json';
 const PUBLISHER = '--config ../fleet/publisher/etc/operator.json';
 
 describe.each(releasesThatStored('own-log'))('the own log of $version', ({ version }) => {
-  const room = new Room();
   let stored: StoredFleet;
-  let operator: Machine;
+  let operator: StoredOperator;
 
   beforeAll(async () => {
     stored = await StoredFleet.of(version, { part: 'own-log' });
-    for (const [name, card] of Object.entries<string>(stored.readJson('cards.json')))
-      room.cards.set(name, card);
-    operator = new Machine(stored.path('shell'), stored.path('vault'), pathWithCommand(stored.path('shell')));
-    operator.prefix = ['env', ...Object.entries(stored.commandEnvironment).map((pair) => pair.join('='))];
+    operator = new StoredOperator(stored);
     const witnesses = Object.entries<string>(stored.readJson('witnesses.json'));
     await stored.startPrograms([
       accountService(stored.folder),
@@ -45,17 +41,22 @@ describe.each(releasesThatStored('own-log'))('the own log of $version', ({ versi
   });
 
   test("the publisher's folder renews the cosignatures of its entry", async () => {
-    await operator.type(`holdfast operator refresh ${PUBLISHER}`);
+    await operator.machine.type(`holdfast operator refresh ${PUBLISHER}`);
     expect(await recoveredKey(stored, 'alice', PASSCODES.first)).toBe(keyOf('alice'));
   });
 
-  test("the publisher's folder is generated again, and publishes the next entry with the custodians' cards", async () => {
+  test("the publisher's folder is generated again for the next release, and publishes the next entry with the custodians' cards", async () => {
     const before = stored.readJson('vault/publisher/etc/operator.json');
-    await operator.type('rm -r publisher log-host && holdfast deploy generate');
-    expect(stored.readJson('vault/publisher/etc/operator.json')).toMatchObject(before);
+    await operator.machine.type('rm -r publisher log-host');
+    await operator.nameNextRelease();
+    await operator.sign();
+    const fleets = before.fleets.map((fleet: object) => ({ ...fleet, measurements: [expect.anything()] }));
+    expect(stored.readJson('vault/publisher/etc/operator.json')).toMatchObject({ ...before, fleets });
     installPublisher(stored.folder);
     const publish = `holdfast operator publish --renew ${PUBLISHER} --cards ../fleet/publisher/etc/shares`;
-    expect(await operator.type(publish, room.inTurn(['Carl', 'Eve'], 'publishing'))).toContain('entry 2');
+    expect(
+      await operator.machine.type(publish, operator.room.inTurn(['Carl', 'Eve'], 'publishing')),
+    ).toContain('entry 2');
   });
 
   test('a device that knew the first entry registers under the second', async () => {
@@ -64,7 +65,7 @@ describe.each(releasesThatStored('own-log'))('the own log of $version', ({ versi
   });
 
   test("the log's root key signs the next root", async () => {
-    await operator.type('holdfast deploy root --renew', room.person);
+    await operator.machine.type('holdfast deploy root --renew', operator.room.person);
     expect(stored.readJson('vault/roots/2.root.json').signatures).toHaveLength(2);
   });
 });

@@ -106,7 +106,7 @@ test("a user stores a key, and devices of two releases learn the fleet's spares"
   const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
   const root = layOut(folder);
   await pipeline(
-    packRelease(root, collect(root, { ...FACTS, version: '0.5.0' })),
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
     createWriteStream(vault(file.release)),
   );
   file.people.operator.key = (await operator.type('holdfast ceremony key --out ada.key')).trim();

@@ -77,7 +77,10 @@ afterAll(async () => {
 
 test('a logged deployment adds a standby', LONG, async () => {
   const root = layOut(folder);
-  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(at('release.tar')));
+  await pipeline(
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
+    createWriteStream(at('release.tar')),
+  );
   for (const site of file.sites) site.spare = undefined;
   const { deployment, release } = await load();
   const parameters = firstParameters(deployment, release, Date.now());

@@ -56,11 +56,3 @@ test('the overview reports a node as unreachable only if /ready does not answer,
     troubles: ['deaf: no answer'],
   });
 });
-
-test('the overview reads /ready of release 0.8, which also has `standing`', async () => {
-  const state = { ...well, ready: false, membership: 'quarantined', standing: 'quarantined' };
-  const overview = await look({
-    'https://127.0.0.1:1/ready': [503, JSON.stringify(state)],
-  });
-  expect(overview?.nodes[0]).toMatchObject({ ready: false, membership: 'quarantined' });
-});

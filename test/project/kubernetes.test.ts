@@ -141,7 +141,7 @@ test.runIf(isThere)(
   async () => {
     const settings = [{ kubernetes: { namespace: 'guarded', siteGuard: true } }];
     const folderOf = (knownShares: string[], stage = 0) =>
-      writeKustomization(settings, '0.9.0', { shares: knownShares.at(-1)!, knownShares, stage });
+      writeKustomization(settings, { shares: knownShares.at(-1)!, knownShares, stage });
     const [older, newer] = [folderOf(['first']), folderOf(['first', 'second'])];
     kubectl(['apply', '-k', older]);
     kubectl(['apply', '-k', newer]);

@@ -121,11 +121,6 @@ async function installAll(run: Run, steps: readonly Step[]): Promise<string[]> {
     if (!mustWait && (await run.fleet.forbidsRelease())) refuseRelease();
     if (mustWait || !(await installNode(run, step))) left.push(name);
   }
-  // Let the publisher report again if it was installed before the nodes, because nodes of release 0.8 keep no
-  // report.
-  const publisher = steps.findIndex(({ host }) => host.target.kind === PUBLISHER);
-  if (publisher >= 0 && steps.slice(publisher).some(({ host }) => host.target.kind === 'node'))
-    await steps[publisher]?.host.refresh();
   return left;
 }
 

@@ -64,10 +64,8 @@ export class FleetView {
   async #obstacleAt(url: string): Promise<string | undefined> {
     // Read the flag first. In the other order, a whole installation could fail between the two requests.
     const { status, body } = await this.#client.read(`${url}${INSTALLATION_PATH}`);
-    // Nodes of release 0.8 lack this route, and a fleet has such nodes during an upgrade.
-    if (status !== 200 && status !== 404) return `answers with status ${status}`;
-    if (status === 200 && decodeText(installationPage, body.toString(), 'the answer').isInstalling)
-      return 'is being installed';
+    if (status !== 200) return `answers with status ${status}`;
+    if (decodeText(installationPage, body.toString(), 'the answer').isInstalling) return 'is being installed';
     const { ready, membership } = await fetchReadiness(`${url}/ready`, this.#client);
     if (ready) return undefined;
     return membership === 'voting' ? 'is not ready' : `is not ready (${membership})`;

@@ -169,11 +169,6 @@ export class Host {
     await this.#shell.interact(`${holdfast} custodian give --all`);
   }
 
-  /** Runs the publisher's timer now, which also tells the nodes what is installed there. */
-  async refresh(): Promise<void> {
-    await this.#shell.run('systemctl start holdfast-refresh');
-  }
-
   /** Keeps the flag of `announce` fresh while this connection's shell lives, and removes it afterwards. */
   async watchFlag(): Promise<void> {
     const refresh = `while kill -0 $$; do touch -c ${this.#flag}; sleep 1; done; rm -f ${this.#flag}`;

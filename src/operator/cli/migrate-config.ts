@@ -30,7 +30,7 @@ export function migrateConfigCommand(): Command {
     .addHelpText(
       'after',
       `
-The files keep their meaning, and release 0.8 reads them too. So run this before you upgrade.
+The files keep their meaning, and the last release reads them too. So run this before you upgrade.
 
 Examples:
   holdfast migrate-config holdfast.yaml

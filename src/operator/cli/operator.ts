@@ -27,6 +27,6 @@ Examples:
   holdfast operator page
   holdfast operator shares --metrics http://127.0.0.1:9464
   holdfast operator account --key ada.key --tenant acme --issuer https://login.acme.org --user carol --reason 'ticket 4711'
-  holdfast operator roll --entry fleet-entry.json -- ssh {} sudo /usr/local/sbin/turn-release 0.2.0`,
+  holdfast operator roll --entry fleet-entry.json -- ssh {} sudo /usr/local/sbin/turn-release 0.10.0`,
   );
 }

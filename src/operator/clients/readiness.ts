@@ -1,7 +1,6 @@
 /** Queries the readiness endpoints of a fleet's nodes and services. */
 import { HttpClient } from '#platform/http';
 import * as v from '#protocol/schema';
-import { parseReadyJson } from './ready-json.ts';
 
 /** The timeout of a readiness request. A healthy program answers much sooner. */
 const READINESS_TIMEOUT_MS = 2000;
@@ -34,7 +33,7 @@ export async function fetchReadiness(
   client: HttpClient,
 ): Promise<v.Output<typeof answer> & { readonly ready: boolean }> {
   const { status, body } = await client.read(url);
-  return { ...v.parse(answer, parseReadyJson(body.toString())), ready: status === 200 };
+  return { ...v.parse(answer, JSON.parse(body.toString())), ready: status === 200 };
 }
 
 const REACH_TIMEOUT_MS = 10_000;

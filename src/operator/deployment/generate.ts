@@ -35,7 +35,6 @@ import { requireNoRollback, type Summary, saveSummary, withSummary } from './fle
 import { clientProfile } from './hosts/configs.ts';
 import { requirePinnedImage } from './hosts/containers.ts';
 import { hostFiles, type SignedRelease } from './hosts/host-folder.ts';
-import { requireReleaseForPinStore } from './hosts/pin-store.ts';
 import {
   CLIENTS,
   type Files,
@@ -59,10 +58,9 @@ import { requireSameAccounts } from './plan/accounts.ts';
 import { recordOf, stalePaths } from './plan/digests.ts';
 import { type Plan, planBetween, showChanges } from './plan/plan.ts';
 import { type GenerationRecord, readRecord, saveRecord } from './plan/record.ts';
-import { requireReleaseForExpiry } from './release/expiry.ts';
 import { noteOf, type Release, releaseKeyOf } from './release/release.ts';
+import { requireSupportedRelease } from './release/supported.ts';
 import { snapshotJobFiles } from './snapshots/job.ts';
-import { requireReleaseForSecrets } from './snapshots/secrets.ts';
 
 export interface GenerationOptions {
   /** Whether the plan is only shown. A preview needs neither the release's signature nor the operator's secrets. */
@@ -89,10 +87,11 @@ export class Generation {
   /**
    * Generates the files in memory.
    * @throws `configuration` if the deployment file contradicts the fleet entry or hides accounts, or its release is
-   * not signed
+   * too old or not signed
    */
   constructor(source: Source, { isPreview = false, hidesAccounts = false }: GenerationOptions = {}) {
     const { deployment, ceremonies, release } = source;
+    requireSupportedRelease(release);
     requireSameFleet(deployment, ceremonies);
     if (!hidesAccounts) requireSameAccounts(source);
     const lineage = readFleetLineage(source);
@@ -100,9 +99,6 @@ export class Generation {
     requireNoRollback(own);
     requirePublishableUrls(own);
     requirePinnedImage(deployment);
-    requireReleaseForPinStore(deployment, release);
-    requireReleaseForSecrets(deployment, release);
-    requireReleaseForExpiry(deployment, release);
     const note = noteOf(release, ceremonies);
     if (note === undefined && !isPreview)
       fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);

@@ -15,8 +15,7 @@ import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployme
 import { clientProfile } from '../deployment/hosts/configs.ts';
 import { reachSites } from '../deployment/hosts/node-access.ts';
 import { ANY_CEREMONY } from '../deployment/layout.ts';
-import type { Release } from '../deployment/release/release.ts';
-import { hasSecretPerNode, takesSecretPerNode } from '../deployment/snapshots/secrets.ts';
+import { hasSecretPerNode } from '../deployment/snapshots/secrets.ts';
 import { describe, type Report } from '../report.ts';
 import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
@@ -92,8 +91,8 @@ export async function listenersOf(
   return found;
 }
 
-export function checkSnapshotSecrets(report: Report, deployment: Deployment, release: Release): void {
-  if (hasSecretPerNode(deployment) || !takesSecretPerNode(release)) return;
+export function checkSnapshotSecrets(report: Report, deployment: Deployment): void {
+  if (hasSecretPerNode(deployment)) return;
   report.add(
     'warning',
     'snapshots',

@@ -15,8 +15,8 @@ import type { Deployment } from '../deployment/deployment.ts';
 import { readDeployment } from '../deployment/file/read.ts';
 import { publisherOf } from '../deployment/fleet-lineage/links.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
-import { requireReleaseForExpiry } from '../deployment/release/expiry.ts';
 import { readRelease } from '../deployment/release/release.ts';
+import { requireSupportedRelease } from '../deployment/release/supported.ts';
 import { Report } from '../report.ts';
 import { checkAddresses } from './addresses.ts';
 import { checkAppliances } from './appliances.ts';
@@ -38,7 +38,7 @@ import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
 import { checkRestore } from './restore.ts';
-import { checkReleaseForAlerts, checkWebhookAndAlerts } from './silence.ts';
+import { checkWebhookAndAlerts } from './silence.ts';
 import { checkStandbyWitness } from './standby-witness.ts';
 
 export interface DoctorOptions extends HostOptions {
@@ -118,18 +118,20 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const deployment = readDeployment(file);
   const release = await report.check(
     'release',
-    () => readRelease(deployment),
+    async () => {
+      const found = await readRelease(deployment);
+      requireSupportedRelease(found);
+      return found;
+    },
     `${deployment.release} is intact`,
   );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
   if (!(await checkFleetLineage(report, deployment))) return;
-  if (release) await report.check('announcements', () => requireReleaseForExpiry(deployment, release));
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
   checkWebhookAndAlerts(report, deployment);
-  if (release) checkReleaseForAlerts(report, deployment, release);
-  if (release) checkSnapshotSecrets(report, deployment, release);
+  checkSnapshotSecrets(report, deployment);
   const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
   const cards =
     ceremonies &&

@@ -14,7 +14,6 @@ import { tryVerify } from '#protocol/statements';
 import { describeSpread, openRoot, type Root } from '#protocol/trust';
 import { hostOf, isExample } from '../clients/https.ts';
 import type { Endpoint } from '../clients/node-pages.ts';
-import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCounts } from '../clients/shares.ts';
 import { fetchCertificate, validityOf } from '../clients/tls-certificate.ts';
 import { snapshotDuties } from '../fleet-snapshots/duties.ts';
@@ -236,7 +235,7 @@ export async function checkRunningNode(
   const client = new HttpClient({ timeoutMs: ANSWER_MS });
   const state = await client
     .read(`${url}/ready`)
-    .then(({ body }) => parse(readiness, parseReadyJson(body.toString())))
+    .then(({ body }) => parse(readiness, JSON.parse(body.toString())))
     .catch(() => undefined);
   await client.close();
   if (state === undefined) return false;

@@ -33,8 +33,6 @@ async function ask(url: string, ca: string | undefined): Promise<Answer> {
   const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
   try {
     const { status, body } = await client.read(`${url}${INSTALLATION_PATH}`);
-    // Release 0.8 lacks this route.
-    if (status === 404) return {};
     return status === 200 ? decodeText(installationPage, body.toString(), 'the answer') : `status ${status}`;
   } catch (error) {
     return describe(error);
@@ -52,15 +50,9 @@ export async function checkMachines(
   report: Report,
   folder: Folder & { readonly release: Release },
 ): Promise<void> {
-  const { deployment, release } = folder;
+  const { deployment } = folder;
   const revisions = ownRevisions(folder, new Generation(folder, { isPreview: true }).revisions);
   if (revisions.length === 0) return;
-  if (/^0\.[1-8]\./.test(release.version))
-    return report.add(
-      'warning',
-      'machines',
-      `not compared: release ${release.version} does not say what is installed`,
-    );
 
   const nodes = await askNodes(deployment);
   for (const revision of revisions) {

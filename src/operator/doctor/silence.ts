@@ -1,9 +1,6 @@
 /** Warns of a deployment that would not notify users of an account takeover, or the operator of a failure. */
 import { propertiesOf } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
-import { urlIn } from '../deployment/file/values.ts';
-import type { Release } from '../deployment/release/release.ts';
-import { hasDailyCheck } from '../deployment/snapshots/secrets.ts';
 import type { Report } from '../report.ts';
 
 /** Whether these extra keys for node.json name a webhook. */
@@ -23,14 +20,4 @@ export function checkWebhookAndAlerts(report: Report, { webhook, alerts, node, s
     );
   if (alerts === undefined)
     report.add('warning', 'alerts', 'no daily check tells you when the fleet fails', addKey('alerts'));
-}
-
-export function checkReleaseForAlerts(report: Report, { alerts }: Deployment, release: Release): void {
-  if (urlIn(alerts) !== undefined && !hasDailyCheck(release))
-    report.add(
-      'warning',
-      'alerts',
-      `the job of release ${release.version} reports nothing`,
-      'Upgrade to 0.9.',
-    );
 }

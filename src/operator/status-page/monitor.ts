@@ -13,7 +13,6 @@ import { parse } from '#protocol/schema';
 import { verifyP256 } from '#protocol/statements';
 import { verifyBundle } from '#protocol/trust';
 import { type Endpoint, pageUrl, readPage } from '../clients/node-pages.ts';
-import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCertificate, validityOf } from '../clients/tls-certificate.ts';
 import { MetricSamples, type Metrics, parseMetrics, sumOf } from './metrics.ts';
 import type { Expiry, NodeOverview, Overview } from './overview.ts';
@@ -91,7 +90,7 @@ export class FleetMonitor {
     try {
       // A node that is not ready answers 503 with the reason.
       const text = await this.#read(new URL('/ready', url).href, 503);
-      const { ready, token, store, membership, inReach, ...rest } = parse(readiness, parseReadyJson(text));
+      const { ready, token, store, membership, inReach, ...rest } = parse(readiness, JSON.parse(text));
       this.measurements.set(name, rest.measurement);
       const troubles = rest.troubles && ((await this.#fetchTroubles(name)) ?? rest.troubles);
       const { about, ...measured } = await this.#measure(name);
@@ -119,7 +118,7 @@ export class FleetMonitor {
     if (endpoint === undefined) return undefined;
     // Ignore errors: the troubles are only details, so a proxy's error page must not hide the node's state.
     return this.#readPage(endpoint, '/ready', 503)
-      .then((text) => parse(readiness, parseReadyJson(text)).troubles)
+      .then((text) => parse(readiness, JSON.parse(text)).troubles)
       .catch(() => undefined);
   }
 

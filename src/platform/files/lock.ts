@@ -83,7 +83,7 @@ export function tryLock(file: string): Lock | undefined {
 
 /**
  * Runs the work while holding a lock.
- * @param name the path of the lock, to which `.held` is added. Commands of release 0.8 lock the same file.
+ * @param name the path of the lock, to which `.held` is added.
  * @throws `overloaded` while another command holds the lock
  */
 export async function withLockFile<T>(name: string, work: () => Promise<T>): Promise<T> {

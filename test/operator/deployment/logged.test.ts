@@ -91,7 +91,10 @@ async function signRoot(changes: object = {}): Promise<string | undefined> {
 
 beforeAll(async () => {
   const root = layOut(folder);
-  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(at('release.tar')));
+  await pipeline(
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
+    createWriteStream(at('release.tar')),
+  );
   for (const site of file.sites.slice(1)) site.spare = undefined;
   const { deployment, release } = await load();
   const parameters = firstParameters(deployment, release, Date.now());

@@ -46,7 +46,7 @@ const contextWith = (...edits: object[]): Context => ({
 
 async function generated(...edits: object[]): Promise<Plan> {
   const context = contextWith(...edits);
-  makeSnapshotSecrets(context.deployment, context.release);
+  makeSnapshotSecrets(context.deployment);
   const generation = new Generation(context);
   generation.write();
   if (generation.plan.hosts.some(({ certificate }) => certificate === 'issue'))

@@ -271,7 +271,7 @@ export function troublesIn({ troubles = [] }: Readiness): readonly string[] {
 }
 
 /**
- * Returns the remedies for a node's problems. They go only to the log, because the tools of 0.8 refuse a
+ * Returns the remedies for a node's problems. They go only to the log, because the operator's tools refuse a
  * `/ready` answer with an unknown JSON member.
  */
 function adviceFor(state: Readiness): readonly string[] {

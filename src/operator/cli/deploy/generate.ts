@@ -20,12 +20,7 @@ import { listenersAt, siteNodes } from '../../deployment/hosts/node-access.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
 import { type HostPlan, type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
 import { noteOf } from '../../deployment/release/release.ts';
-import {
-  hasSecretPerNode,
-  hasSnapshots,
-  missingSecretFiles,
-  secretFileOf,
-} from '../../deployment/snapshots/secrets.ts';
+import { hasSecretPerNode, missingSecretFiles, secretFileOf } from '../../deployment/snapshots/secrets.ts';
 import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { nextSteps, showNext } from './next-steps.ts';
 import type { AccessOptions } from './snapshot.ts';
@@ -74,8 +69,8 @@ function showDryRun(context: Context, plan: Plan): void {
 }
 
 /** Returns the plan as it will be once each node has its own secret for snapshots. */
-function withNewSecrets(plan: Plan, { deployment, release }: Context): Plan {
-  const missing = hasSecretPerNode(deployment) && hasSnapshots(release) ? missingSecretFiles(deployment) : [];
+function withNewSecrets(plan: Plan, { deployment }: Context): Plan {
+  const missing = hasSecretPerNode(deployment) ? missingSecretFiles(deployment) : [];
   if (missing.length === 0) return plan;
   const hosts = plan.hosts.map((host): HostPlan => {
     const isNew = missing.includes(secretFileOf(deployment, host.site));

@@ -32,7 +32,7 @@ import type { Plan } from '../../deployment/plan/plan.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
 import { copySteps } from '../../deployment/snapshots/operator-backup.ts';
-import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshots/secrets.ts';
+import { lacksSharedSecret } from '../../deployment/snapshots/secrets.ts';
 import { applySteps, certificateSteps, hostSteps, nodeChanges } from './host-steps.ts';
 
 /** Lists the steps that apply a plan, in their order. */
@@ -66,7 +66,7 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   ];
   // For appliances, `deploy up` does the remaining steps.
   if (isPending && deployment.runtime === 'appliance') return preparation;
-  const hasNewJob = has('snapshotJob') && hasSnapshotJob(release) && !lacksSharedSecret(deployment, release);
+  const hasNewJob = has('snapshotJob') && !lacksSharedSecret(deployment);
   const machines = [
     ...(plan.parts.includes('logHost') ? [LOG_HOST] : []),
     ...nodeChanges(deployment, plan, showsAll),
@@ -126,8 +126,8 @@ export function showNext(done: string, steps: readonly string[]): void {
   print(`\n${done} Next:\n${steps.map((step) => `  * ${step}`).join('\n')}`);
 }
 
-function snapshotSteps(deployment: Deployment, release: Release, hasNewJob: boolean): string[] {
-  if (lacksSharedSecret(deployment, release))
+function snapshotSteps(deployment: Deployment, _release: Release, hasNewJob: boolean): string[] {
+  if (lacksSharedSecret(deployment))
     return [
       `Daily snapshots need ${SNAPSHOT_SECRET}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
     ];

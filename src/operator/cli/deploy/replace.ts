@@ -1,6 +1,5 @@
 /** `holdfast deploy replace`: chooses the ceremony in which a site's spare takes over. */
 import { say } from '#platform/output';
-import { fail } from '#protocol/base';
 import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
 import {
   type Context,
@@ -9,7 +8,6 @@ import {
   takeOverParameters,
 } from '../../deployment/ceremonies/later-ceremonies.ts';
 import { hasGate } from '../../deployment/custody/spares.ts';
-import { hasSnapshots } from '../../deployment/snapshots/secrets.ts';
 import { requireReplaceable } from '../../deployment/spares/replacement-guard.ts';
 import { type HoldOptions, hold, type LoadOptions, load, requireCopiesOf } from './steps.ts';
 
@@ -36,14 +34,7 @@ export async function replaceToken(node: string, options: ReplaceOptions): Promi
 }
 
 function leavesOutSpare(loaded: Context, node: string, { spare }: ReplaceOptions): boolean {
-  const { ceremonies, release } = loaded;
+  const { ceremonies } = loaded;
   if (hasGate(ceremonies, ceremonies.tokensOf(node).spare)) return true;
-  if (spare !== false && siteNamed(loaded, node).spare !== undefined) return false;
-  // A spare can take over without getting a spare of its own only in releases that support snapshots.
-  if (!hasSnapshots(release))
-    fail(
-      'configuration',
-      `release ${release.version} needs a next spare: give ${node} a blank token as "spare" in the file`,
-    );
-  return true;
+  return spare === false || siteNamed(loaded, node).spare === undefined;
 }

@@ -35,7 +35,7 @@ export async function startSpares(
   dead: readonly string[],
 ): Promise<SnapshotNode[] | undefined> {
   const { snapshot, options } = run.request;
-  const { deployment, ceremonies, release } = run.context;
+  const { deployment, ceremonies } = run.context;
   requireSameFleet(deployment, ceremonies);
   const { plan, sites } = planFromCeremonies(ceremonies, snapshot, { dead, without: options.without ?? [] });
   const due = sites.filter(({ needsTakeover }) => needsTakeover);
@@ -55,7 +55,7 @@ export async function startSpares(
   const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
   showPlan(snapshot, plan);
-  makeSnapshotSecrets(deployment, release);
+  makeSnapshotSecrets(deployment);
   for (const names of batches) {
     await perform(run.context, TAKE_OVER, takeOverParameters(run.context, names), options);
     run.rereadCeremonies();

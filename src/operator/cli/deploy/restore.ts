@@ -8,6 +8,7 @@ import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { isSameRestore } from '#transparency/admission';
 import { servedEntry } from '../../deployment/hosts/site-state.ts';
+import { requireSupportedRelease } from '../../deployment/release/supported.ts';
 import { endReadmissionStep, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
 import { abandonRestore, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { endPinnedReadmission, isPinned } from '../../deployment/snapshots/snapshots.ts';
@@ -63,6 +64,7 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
 
 async function restore(run: RestoreRun): Promise<void> {
   const { path, snapshot, options } = run.request;
+  requireSupportedRelease(run.context.release);
   // Read the ceremonies again, because another command may have held one while this command read the
   // snapshot.
   run.rereadCeremonies();
@@ -134,7 +136,7 @@ async function getApproval(
 }
 
 async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly SnapshotNode[]): Promise<void> {
-  const { deployment, ceremonies, release } = run.context;
+  const { deployment, ceremonies } = run.context;
   // Keep the readmission while a node is absent, because the remaining nodes then need it at each start.
   const endsReadmission = plan.absent.length === 0;
   if (endsReadmission && isPinned(deployment)) {
@@ -148,9 +150,6 @@ async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly Snapsh
     nodes.map(({ url }) => url),
   );
   if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(deployment));
-  // Only release 0.5 needs this step. Nodes of later releases end the readmission by themselves.
-  else if (endsReadmission && release.version.startsWith('0.5.'))
-    print(`${INSTALL} once more, one at a time. That ends the readmission.`);
   for (const { name } of run.sitesOf(plan))
     if (ceremonies.tokensOf(name).spare === undefined) print(spareStep(name));
 }

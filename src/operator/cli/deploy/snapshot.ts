@@ -11,7 +11,7 @@ import { generate } from '../../deployment/generate.ts';
 import { listenersAt, siteNodes } from '../../deployment/hosts/node-access.ts';
 import { HOSTS } from '../../deployment/layout.ts';
 import { readRelease } from '../../deployment/release/release.ts';
-import { hasSnapshots, makeSnapshotSecrets, snapshotSecretsOf } from '../../deployment/snapshots/secrets.ts';
+import { makeSnapshotSecrets, snapshotSecretsOf } from '../../deployment/snapshots/secrets.ts';
 import { recordSnapshot } from '../../deployment/snapshots/snapshots.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { takeSnapshot } from '../../fleet-snapshots/take.ts';
@@ -67,8 +67,6 @@ async function snapshot(path: string, options: AccessOptions): Promise<void> {
 export async function loadForSnapshots({ file, without }: AccessOptions): Promise<Context> {
   const deployment = readDeployment(file);
   const release = await readRelease(deployment);
-  if (!hasSnapshots(release))
-    fail('not-allowed', `release ${release.version} has no snapshots: upgrade first`);
   requireSites(deployment, '--without', without);
   return { deployment, ceremonies: new CeremonyHistory(deployment), release, softHsms: new Map() };
 }
@@ -86,7 +84,7 @@ export function reachNodes(context: Context, options: AccessOptions): SnapshotNo
 }
 
 export function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
-  if (!makeSnapshotSecrets(deployment, release)) return false;
+  if (!makeSnapshotSecrets(deployment)) return false;
   generate(deployment, ceremonies, release);
   exitWaiting(`${snapshotSecretsOf(deployment)} is new, and the nodes must know it. ${INSTALL}.`);
   return true;

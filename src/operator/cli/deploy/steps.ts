@@ -93,7 +93,7 @@ export function writeFiles(
     const ceremonies = new CeremonyHistory(deployment);
     await writeOperatorSecrets(deployment, ceremonies);
     if (deployment.logged?.log) await fetchSignedRoots(deployment, ceremonies);
-    if (hasSecretPerNode(deployment)) makeSnapshotSecrets(deployment, release);
+    if (hasSecretPerNode(deployment)) makeSnapshotSecrets(deployment);
     const generation = new Generation({ deployment, ceremonies, release }, options);
     generation.write();
     showChanges(generation.plan);
@@ -212,14 +212,14 @@ export async function perform(
   wanted: object,
   options: HoldOptions,
 ): Promise<void> {
-  const { ceremonies, release } = loaded;
+  const { ceremonies } = loaded;
   const { prompter, key = new Map() } = options;
   const { folder, parameters, changes } = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
   // Make the secrets before the ceremony, because a command that is interrupted after the last signature does not
   // run this function again.
-  if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment, release);
+  if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment);
   const corrects = changes.length > 0;
   // The path is relative, because a socket's path must be short.
   const socket = relative('.', loaded.deployment.at(SIGNING_SOCKET));

@@ -20,6 +20,7 @@ import {
 } from '../../deployment/fleet-lineage/lineage.ts';
 import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
+import { requireSupportedRelease } from '../../deployment/release/supported.ts';
 import { hasSecretPerNode } from '../../deployment/snapshots/secrets.ts';
 import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { publishStep, showNext } from './next-steps.ts';
@@ -62,7 +63,7 @@ async function succeed({ file, without = [] }: AccessOptions): Promise<void> {
   if (own.state === 'planned') {
     // Run every check before linking the fleets, which cannot be undone.
     await requireAllReady(own);
-    for (const { deployment } of running) await load(deployment);
+    for (const { deployment } of running) requireSupportedRelease((await load(deployment)).release);
     await link(predecessor, own, false);
   }
   if (!takesUsers(own)) {

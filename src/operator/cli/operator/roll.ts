@@ -67,7 +67,7 @@ You may interrupt it and run it again: it starts with a node that does not vote.
 already changed. Change a fleet from one place at a time.
 
 Examples:
-  holdfast operator roll --entry fleet-entry.json -- ssh {} sudo /usr/local/sbin/turn-release 0.2.0
+  holdfast operator roll --entry fleet-entry.json -- ssh {} sudo /usr/local/sbin/turn-release 0.10.0
   holdfast operator roll --entry fleet-entry.json --only node-2 -- sh -c 'read -p "Change $0, then press Enter " _' {}`,
     );
 }

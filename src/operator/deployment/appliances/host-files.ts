@@ -66,15 +66,6 @@ export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocat
   };
 }
 
-function policyFor(
-  deployment: Deployment,
-  { version }: Release,
-  ceremonies: CeremonyHistory | undefined,
-): ApplianceLocation['policy'] {
-  if (ceremonies?.tpmCustody.length) return ceremonies.policy;
-  return version.startsWith('0.4.') ? undefined : policyInFile(deployment);
-}
-
 /**
  * Describes the appliance that keeps a token of a site with `custody: tpm`. All tokens of a deployment share the
  * fixed policy of the first token.
@@ -105,7 +96,7 @@ export function applianceFor(
     provider,
     uncloneable,
     terms: fixedPolicy,
-    policy: policyFor(deployment, release, ceremonies),
+    policy: ceremonies?.tpmCustody.length ? ceremonies.policy : policyInFile(deployment),
   };
 }
 

@@ -8,10 +8,10 @@ import { ownAuthority } from '../certificates/certificates.ts';
 import { LOGGED_ROLES } from '../deployment.ts';
 import { isPublished, publisherOf } from '../fleet-lineage/links.ts';
 import { Generation } from '../generate.ts';
-import { requireReleaseForPinStore } from '../hosts/pin-store.ts';
 import { ROOTS, readAuthority, SNAPSHOT_SECRET } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
 import { requireSameAccounts } from '../plan/accounts.ts';
+import { requireSupportedRelease } from '../release/supported.ts';
 import { lacksSharedSecret } from '../snapshots/secrets.ts';
 import type { Context } from './later-ceremonies.ts';
 
@@ -43,7 +43,7 @@ function checkInputs(context: Context, kind: string, wanted: object): void {
     const { caFile } = deployment[key];
     if (caFile !== undefined) readAuthority(deployment.at(caFile), `${key}.caFile`);
   }
-  requireReleaseForPinStore(deployment, release);
+  requireSupportedRelease(release);
   if (ceremonies.nextNumber === 1) return;
   requireSameAccounts(context);
   requireRoots(context);
@@ -52,7 +52,7 @@ function checkInputs(context: Context, kind: string, wanted: object): void {
   const { plan } = new Generation(context, { isPreview: true });
   if (NEW_CERTIFICATE.includes(kind) || plan.hosts.some(({ certificate }) => certificate === 'issue'))
     ownAuthority(deployment);
-  if (plan.hosts.length > 0 && lacksSharedSecret(deployment, release))
+  if (plan.hosts.length > 0 && lacksSharedSecret(deployment))
     say(`warning: ${SNAPSHOT_SECRET} is missing, so nodes with the new files give no snapshots: put it back`);
 }
 

@@ -228,7 +228,7 @@ const snapshots = v.strictObject({
   ),
   secrets: described(
     v.optional(v.picklist(['shared', 'per-node']), 'shared'),
-    'Whether each node has its own secret for the snapshot job and `doctor`. With `shared`, one node can stop all snapshots. `per-node` needs release 0.7.',
+    'Whether each node has its own secret for the snapshot job and `doctor`. With `shared`, one node can stop all snapshots.',
   ),
 });
 
@@ -335,7 +335,7 @@ export const deploymentSchema = v.strictObject({
       v.strictObject({
         expirySeconds: described(
           v.optional(v.int(1, 365 * 86_400)),
-          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. Without this key, nodes take 30 days. It needs release 0.8.',
+          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. Without this key, nodes take 30 days.',
         ),
       }),
     ),
@@ -374,7 +374,7 @@ export const deploymentSchema = v.strictObject({
   ),
   alerts: described(
     v.optional(urlOrNone),
-    'The ping URL of a service such as Healthchecks, to which the snapshot job reports its daily check of the fleet. `none` goes without. It needs release 0.9.',
+    'The ping URL of a service such as Healthchecks, to which the snapshot job reports its daily check of the fleet. `none` goes without.',
   ),
   snapshots: v.optional(snapshots, {}),
   logged: v.optional(logged),

@@ -1,10 +1,8 @@
-/** Generates the files that run one node with Docker Compose (docs/operate/nodes.md). */
-import { fail } from '#protocol/base';
 import { TLS_VOLUME } from '../certificates/acme.ts';
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files } from '../layout.ts';
 import { innerPorts, outerPorts } from './configs.ts';
-import { type ContainerNode, clientMounts, hasOldImage, isGroupNumber, yamlText } from './containers.ts';
+import { type ContainerNode, clientMounts, isGroupNumber, yamlText } from './containers.ts';
 import { PIN_VOLUME } from './pin-store.ts';
 import { settingsDigests } from './restarts.ts';
 
@@ -40,11 +38,9 @@ function nodeService(part: 'core' | 'server', node: ContainerNode) {
   return {
     command: ['node', part, '--config', '/etc/holdfast/node.json'],
     ...EVERY_SERVICE,
-    ...(!hasOldImage(node) && {
-      labels: { 'holdfast.settings': settingsDigests(node.etc)[part] },
-      // Without a grace period, Podman 4.3 kills at once, and running requests get no answer.
-      stop_grace_period: '60s',
-    }),
+    labels: { 'holdfast.settings': settingsDigests(node.etc)[part] },
+    // Without a grace period, Podman 4.3 kills at once, and running requests get no answer.
+    stop_grace_period: '60s',
   };
 }
 
@@ -89,17 +85,9 @@ function serverService(node: ContainerNode, hasAcme: boolean) {
   };
 }
 
-/**
- * Generates compose.yaml and copy-token.sh.
- * @throws `configuration` if the image lacks a feature that the deployment file asks for
- */
-export function composeFiles({ file, image, tls }: Deployment, node: ContainerNode): Files {
+/** Generates compose.yaml and copy-token.sh. */
+export function composeFiles({ image, tls }: Deployment, node: ContainerNode): Files {
   const hasAcme = tls.acme !== undefined;
-  if (hasAcme && hasOldImage(node))
-    fail(
-      'configuration',
-      `${file}: tls.acme: the image of release ${node.release.version} has no ACME client (lego): upgrade it`,
-    );
   const compose = {
     name: `holdfast-${node.site.name}`,
     services: {

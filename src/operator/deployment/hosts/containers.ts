@@ -4,7 +4,6 @@ import { stringify } from 'yaml';
 import { fail } from '#protocol/base';
 import type { Deployment, Site } from '../deployment.ts';
 import type { Files } from '../layout.ts';
-import type { Release } from '../release/release.ts';
 
 export interface ContainerNode {
   readonly site: Site;
@@ -12,18 +11,11 @@ export interface ContainerNode {
   readonly fleet: string;
   /** The host names and IP addresses that the node's certificate must have. */
   readonly hosts: readonly string[];
-  readonly release: Pick<Release, 'version'>;
   /** The environment variables of the HSM's module. */
   readonly environment: Readonly<Record<string, string>>;
   /** The files for /etc/holdfast. */
   readonly etc: Files;
 }
-
-/**
- * Whether the node runs release 0.5 or earlier. Its container must stay exactly as that release's `deploy`
- * described it. Otherwise an operator who only renews a certificate would restart the core, which needs custodians.
- */
-export const hasOldImage = ({ release }: ContainerNode): boolean => /^0\.[1-5]\./.test(release.version);
 
 /**
  * Formats YAML documents under a comment. YAML 1.1 quotes strings that older parsers would read as numbers or

@@ -66,7 +66,7 @@ export function hostFiles(
   const etc: Files = {
     'node.json': jsonText(
       nodeConfig(
-        withSnapshotSecret(deployment, site, release),
+        withSnapshotSecret(deployment, site),
         site.name,
         tokenConfig(token, custody.ceremony),
         root !== undefined,
@@ -117,7 +117,6 @@ export function hostFiles(
     site,
     fleet: shortFleetId(ceremonies.fleetId),
     hosts: hostsOf({ deployment, ceremonies }, site),
-    release,
     environment,
     etc,
   };

@@ -5,11 +5,9 @@
 import { join } from 'node:path';
 import { type PinProtection, pinProtection } from '#hsm/config';
 import { readText } from '#platform/system';
-import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment, Site } from '../deployment.ts';
 import { type Files, HOSTS, PROJECT } from '../layout.ts';
-import type { Release } from '../release/release.ts';
 
 /** The risk of each kind of PIN storage. Custodians read it on their sheets, and before they type their cards. */
 export const STORAGE_NOTICES: Readonly<Record<PinProtection, string>> = {
@@ -45,18 +43,6 @@ export function pinStoreFiles({ storePin }: Site): Files {
     'units/holdfast-pin.socket': source('holdfast-pin.socket'),
     'units/holdfast-pin@.service': source('holdfast-pin@.service'),
   };
-}
-
-/**
- * Refuses `storePin` for a release whose nodes would reject it.
- * @throws `configuration`
- */
-export function requireReleaseForPinStore({ file, sites }: Deployment, { version }: Release): void {
-  if (/^0\.[1-5]\./.test(version) && sites.some(({ storePin }) => storePin !== undefined))
-    fail(
-      'configuration',
-      `${file}: storePin: nodes of release ${version} cannot store their PIN: upgrade them`,
-    );
 }
 
 const generatedConfig = v.object({ pinStore: v.object({ protection: pinProtection }) });

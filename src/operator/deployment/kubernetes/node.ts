@@ -2,7 +2,7 @@
 
 import type { Deployment } from '../deployment.ts';
 import { outerPorts } from '../hosts/configs.ts';
-import { type ContainerNode, hasOldImage, yamlText } from '../hosts/containers.ts';
+import { type ContainerNode, yamlText } from '../hosts/containers.ts';
 import { settingsDigests } from '../hosts/restarts.ts';
 import { deployFile, type Files } from '../layout.ts';
 import { certManager } from './cert-manager.ts';
@@ -95,7 +95,6 @@ function disruptionBudget({ site }: ContainerNode): Addition {
 }
 
 function restarts(node: ContainerNode): Addition {
-  if (hasOldImage(node)) return {};
   const annotations = { 'holdfast/core-settings': settingsDigests(node.etc).core };
   return {
     patches: [

@@ -25,13 +25,7 @@ import {
 import { signedRoots } from '../logged/roots.ts';
 import { reportFile } from '../machines/reports.ts';
 import type { Release } from '../release/release.ts';
-import {
-  hasDailyCheck,
-  hasSecretPerNode,
-  hasSnapshotJob,
-  missingSecretFiles,
-  secretFileOf,
-} from './secrets.ts';
+import { hasSecretPerNode, missingSecretFiles, secretFileOf } from './secrets.ts';
 
 const ADDRESSED_ENTRY = 'addressed-entry.json';
 
@@ -44,8 +38,8 @@ export function snapshotJobFiles(
   release: Release,
 ): Files {
   const { runtime, snapshots } = deployment;
-  if (!hasSnapshotJob(release) || missingSecretFiles(deployment).length > 0) return {};
-  const etc = within('etc', configFiles(deployment, ceremonies, release));
+  if (missingSecretFiles(deployment).length > 0) return {};
+  const etc = within('etc', configFiles(deployment, ceremonies));
   const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
@@ -59,9 +53,9 @@ export function snapshotJobFiles(
   };
 }
 
-function configFiles(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): Files {
+function configFiles(deployment: Deployment, ceremonies: CeremonyHistory): Files {
   const { entry, fleetId } = ceremonies;
-  const check = hasDailyCheck(release) ? dailyCheck(deployment, ceremonies) : undefined;
+  const check = dailyCheck(deployment, ceremonies);
   const { at, sites, snapshots, tls, login } = deployment;
   const secretFiles = sites.map((site) => secretFileOf(deployment, site));
   const config: JobConfig = {

@@ -5,27 +5,11 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { readSecret, writeAtomically } from '#platform/system';
-import { fail, propertiesOf, systemRandom, toHex, utf8 } from '#protocol/base';
+import { propertiesOf, systemRandom, toHex, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 import { secretFileIn } from '../../fleet-snapshots/client.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { SNAPSHOT_SECRET, SNAPSHOT_SECRETS } from '../layout.ts';
-import type { Release } from '../release/release.ts';
-
-/** Whether a release supports snapshots. Nodes before 0.5 refuse a configuration with the secret's digest. */
-export const hasSnapshots = ({ version }: Release): boolean => !/^0\.[1-4]\./.test(version);
-
-/**
- * Whether a release supports the daily job. Before 0.6, nodes refuse `public.operatorRoutes`, and the job's command
- * is missing.
- */
-export const hasSnapshotJob = ({ version }: Release): boolean => !/^0\.[1-5]\./.test(version);
-
-/** Whether a release supports a secret for each node. Before 0.7, the job sends one secret to all nodes. */
-export const takesSecretPerNode = ({ version }: Release): boolean => !/^0\.[1-6]\./.test(version);
-
-/** Whether a release's job checks the fleet. Before 0.9, the job refuses a configuration with `alerts`. */
-export const hasDailyCheck = ({ version }: Release): boolean => !/^0\.[1-8]\./.test(version);
 
 export const hasSecretPerNode = ({ snapshots }: Deployment): boolean => snapshots.secrets === 'per-node';
 
@@ -43,22 +27,12 @@ export const missingSecretFiles = (deployment: Deployment): string[] =>
   deployment.sites.map((site) => secretFileOf(deployment, site)).filter((file) => !existsSync(file));
 
 /**
- * Refuses `snapshots.secrets: per-node` for a release whose job does not support it.
- * @throws `configuration`
- */
-export function requireReleaseForSecrets(deployment: Deployment, release: Release): void {
-  if (hasSecretPerNode(deployment) && hasSnapshotJob(release) && !takesSecretPerNode(release))
-    fail('configuration', `snapshots.secrets: "per-node" needs release 0.7, not ${release.version}`);
-}
-
-/**
  * Creates the missing snapshot secrets. A node's own secret is random, and not derived from the shared one, which
  * every node has seen.
  * @returns whether any secret is new
  */
-export function makeSnapshotSecrets(deployment: Deployment, release: Release): boolean {
-  requireReleaseForSecrets(deployment, release);
-  const missing = new Set(hasSnapshots(release) ? missingSecretFiles(deployment) : []);
+export function makeSnapshotSecrets(deployment: Deployment): boolean {
+  const missing = new Set(missingSecretFiles(deployment));
   for (const file of missing) {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     writeAtomically(file, `${toHex(systemRandom(32))}\n`);
@@ -70,18 +44,18 @@ export function makeSnapshotSecrets(deployment: Deployment, release: Release): b
  * Whether the shared secret is missing. Generating files recreates a node's own secret, but not the shared one,
  * which an installed job may still use.
  */
-export const lacksSharedSecret = (deployment: Deployment, release: Release): boolean =>
-  hasSnapshotJob(release) && !hasSecretPerNode(deployment) && missingSecretFiles(deployment).length > 0;
+export const lacksSharedSecret = (deployment: Deployment): boolean =>
+  !hasSecretPerNode(deployment) && missingSecretFiles(deployment).length > 0;
 
 /** Returns the deployment with the digest of this site's secret added to the node settings. */
-export function withSnapshotSecret(deployment: Deployment, site: Site, release: Release): Deployment {
+export function withSnapshotSecret(deployment: Deployment, site: Site): Deployment {
   const file = secretFileOf(deployment, site);
-  if (!hasSnapshots(release) || !existsSync(file)) return deployment;
+  if (!existsSync(file)) return deployment;
   const digest = { snapshotSecretDigest: hash(utf8(readSecret(file, 'the snapshot secret'))) };
   // With a secret for each node, its digest overrides one in the deployment file, which would apply to all nodes.
   const node: Deployment['node'] = hasSecretPerNode(deployment)
     ? { ...deployment.node, ...digest }
     : { ...digest, ...deployment.node };
-  if (hasSnapshotJob(release)) node['public'] = { operatorRoutes: true, ...propertiesOf(node['public']) };
+  node['public'] = { operatorRoutes: true, ...propertiesOf(node['public']) };
   return { ...deployment, node };
 }

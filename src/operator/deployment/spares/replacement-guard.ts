@@ -5,7 +5,6 @@
 import { DAY_MS, fail } from '#protocol/base';
 import type { Context } from '../ceremonies/later-ceremonies.ts';
 import { latestRestore, unfinishedRestore } from '../restore/progress.ts';
-import { hasSnapshots } from '../snapshots/secrets.ts';
 import { hasSnapshotFor } from '../snapshots/snapshots.ts';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 
@@ -48,13 +47,13 @@ export async function requireReplaceable(context: Context, node: string, evidenc
  * import the stores are empty, so no spare lacks a share.
  */
 function whySnapshotNeedsIt(context: Context, node: string): string | undefined {
-  const { deployment, ceremonies, release } = context;
+  const { deployment, ceremonies } = context;
   const { active } = ceremonies.tokensOf(node);
   const restore = latestRestore(deployment);
   const isNamed = restore?.sites.some(({ token, imports }) => imports && token === active);
   if (isNamed && unfinishedRestore(deployment))
     return `an unfinished restore needs ${active}: go on with "${restore?.command}"`;
-  if (!hasSnapshots(release) || !isRecentSuccessor(context, node)) return undefined;
+  if (!isRecentSuccessor(context, node)) return undefined;
   const recent = deployment.sites.filter(({ name }) => isRecentSuccessor(context, name));
   return isNamed || 2 * recent.length > deployment.sites.length
     ? `${active} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first: this folder does not know the snapshots of the daily job`

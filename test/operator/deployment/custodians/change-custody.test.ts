@@ -88,7 +88,10 @@ function behind(): string[] {
 
 beforeAll(async () => {
   const root = layOut(folder);
-  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(join(folder, 'release.tar')));
+  await pipeline(
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
+    createWriteStream(join(folder, 'release.tar')),
+  );
   const { deployment } = load();
   release = await readRelease(deployment);
   await hold('deployment', firstParameters(deployment, release, Date.now()));

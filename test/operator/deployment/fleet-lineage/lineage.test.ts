@@ -56,7 +56,10 @@ const statesIn = (path: string) => entryIn(path).fleets.map(({ state }) => state
 
 beforeAll(async () => {
   const root = layOut(folder);
-  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(at('release.tar')));
+  await pipeline(
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
+    createWriteStream(at('release.tar')),
+  );
   for (const name of ['old', 'new']) {
     const context = await loaded(name);
     const parameters = firstParameters(context.deployment, context.release, Date.now());

@@ -23,8 +23,7 @@ const withModule = (settings: object) => ({
 });
 
 /** Builds the first site's kustomization, and returns its objects by kind. */
-const build = (settings: readonly object[], version = '0.6.0') =>
-  byKind(writeKustomization(settings, version));
+const build = (settings: readonly object[]) => byKind(writeKustomization(settings));
 
 function byKind(folder: string) {
   const documents = parseAllDocuments(String(execFileSync(KUBECTL, ['kustomize', folder])));
@@ -80,11 +79,6 @@ describe.runIf(existsSync(KUBECTL))("a site's kustomization", () => {
       return kubernetesSecret;
     });
     expect(first).not.toBe(second);
-  });
-
-  test('adds nothing to the pod of release 0.5', () => {
-    const { StatefulSet } = build([withModule({ groups: ['hsm'] })], '0.5.0');
-    expect(StatefulSet.spec).toEqual(byKind(join(ROOT, 'deploy/kubernetes/base')).StatefulSet.spec);
   });
 
   test("combines all settings, and mounts none of the core's volumes into the server", () => {

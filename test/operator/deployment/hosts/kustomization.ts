@@ -11,7 +11,6 @@ import { example, save } from '../example.ts';
 /** @returns the folder of the first site, which lasts until the end of the test */
 export function writeKustomization(
   settings: readonly object[],
-  version: string,
   history: FolderHistory = { shares: 'first', knownShares: ['first'], stage: 0 },
 ): string {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-kustomize-'));
@@ -24,7 +23,6 @@ export function writeKustomization(
     site,
     fleet: 'abc',
     hosts: ['north.example', '192.0.2.1', 'old.example'],
-    release: { version },
     environment: {},
     etc: { 'node.json': config },
   };

@@ -1,4 +1,4 @@
-/** Tests that announced changes expire in every deployment, and which releases take a setting for that. */
+/** Tests that announced changes expire in every deployment. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,6 @@ import { rulesOf, tenants } from '../../../../src/node/core/config/tenants.ts';
 import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { template } from '../../../../src/operator/deployment/file/template.ts';
 import { nodeConfig } from '../../../../src/operator/deployment/hosts/configs.ts';
-import { requireReleaseForExpiry } from '../../../../src/operator/deployment/release/expiry.ts';
 import * as v from '../../../../src/protocol/base/schema.ts';
 import { example, save } from '../example.ts';
 
@@ -50,12 +49,4 @@ test("the settings digest in an appliance's quote covers expirySeconds", () => {
     loginSettingsOf(v.parse(tenants, tenantsOf(keys)), {}),
   );
   expect(after?.digest).not.toBe(before?.digest);
-});
-
-test('only a release before 0.8 refuses expirySeconds', () => {
-  const check = (version: string, keys: object) => () =>
-    requireReleaseForExpiry(withLogin(keys), { version });
-  expect(check('0.8.0', { coolingOff })).not.toThrow();
-  expect(check('0.7.0', {})).not.toThrow();
-  expect(check('0.7.0', { coolingOff })).toThrow('needs release 0.8');
 });

@@ -115,7 +115,7 @@ beforeAll(async () => {
   save(vault, content);
   const root = layOut(folder);
   await pipeline(
-    packRelease(root, collect(root, { ...FACTS, version: '0.7.0' })),
+    packRelease(root, collect(root, { ...FACTS, version: '1.0.0' })),
     createWriteStream(join(vault, 'release.tar')),
   );
   const context = await load({ file });
