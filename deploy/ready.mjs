@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 
-/** install-common.sh and src/operator/apply/host.ts have the same numbers. */
+/** install-common.sh and src/operator/apply/remote-node.ts have the same numbers. */
 const STATES = {
   ready: 0,
   /** It does not answer, or may become ready by itself. */

@@ -3,30 +3,9 @@ import { fail } from '#protocol/base';
 import type { Checksums } from '../deployment/machines/checksums.ts';
 import { isTokenFile } from '../deployment/machines/delivered-tokens.ts';
 import type { Target } from '../deployment/machines/inventory.ts';
+import type { MachineState } from './machine-state.ts';
 
-/** What a machine has. */
-export interface Found {
-  /** The revision that was last installed to its end, and the one that was last begun. */
-  readonly revision: string | undefined;
-  readonly attempted: string | undefined;
-  /** Whether a folder was sent, and its installer has not succeeded since. */
-  readonly isPending: boolean;
-  /** The files in the machine's copy of the folder. */
-  readonly files: Checksums;
-  /** The checksums of the files that were generated or sent for that copy. */
-  readonly known: ReadonlySet<string>;
-  /** The checksum of the configuration file that the program reads. */
-  readonly config: string | undefined;
-  /** For a host with a node: how often the token had been replaced when the node was installed. */
-  readonly replaced: number | undefined;
-  /** The name of the token that the host has installed, and of one that waits in its copy of the folder. */
-  readonly installedToken: string | undefined;
-  readonly stagedToken: string | undefined;
-  /** Whether a node under Compose has volumes. */
-  readonly hasVolumes: boolean;
-}
-
-export interface Changes {
+export interface MachineChanges {
   readonly send: readonly string[];
   readonly remove: readonly string[];
   /** Where the node's token is. Undefined if the machine needs no token's files. */
@@ -50,54 +29,79 @@ const KEPT = /^(etc\/tls\.pem$|compose\.override\.|job\.env$|release\.tar$|softh
  * @param files the machine's folder here. It has the token only if that may still be sent.
  * @throws `not-allowed` for an older folder, an edit on the machine, or a host that has lost its token
  */
-export function changesFor(target: Target, files: Checksums, found: Found, overrides: Overrides): Changes {
-  const { name, revisions, inherited, remoteFolder, config } = target;
-  if (found.attempted !== undefined && !revisions.includes(found.attempted) && !overrides.allowOlder)
-    fail(
-      'not-allowed',
-      `${name}: this folder is older than the installed revision ${found.attempted}, or is for another machine. Use the newest copy of the deployment's folder. If that is lost, pass --allow-older`,
-    );
+export function changesFor(
+  target: Target,
+  files: Checksums,
+  state: MachineState,
+  overrides: Overrides,
+): MachineChanges {
+  if (!overrides.allowOlder) requireNotOlder(target, state);
+  const paths = [...files.keys()];
+  const differing = paths.filter((path) => !isTokenFile(path) && files.get(path) !== state.files.get(path));
+  if (!overrides.discardEdits) requireNoEdits(target, differing, state);
 
-  const isKnown = (checksum: string): boolean => found.known.has(checksum) || inherited.includes(checksum);
-  const differing = [...files.keys()].filter(
-    (path) => !isTokenFile(path) && files.get(path) !== found.files.get(path),
-  );
-  const edited = [...found.files].find(
-    ([path, checksum]) => differing.includes(path) && SETTINGS.test(path) && !isKnown(checksum),
-  );
-  if (edited !== undefined && !overrides.discardEdits)
-    fail(
-      'not-allowed',
-      `${name}: ${remoteFolder}/${edited[0]} was edited, and this folder would erase that edit. Put the change into the deployment file, and then pass --discard-edits`,
-    );
-
-  const remove = [...found.files]
-    .filter(
-      ([path, checksum]) =>
-        !files.has(path) && (UNLISTED.test(path) || (isKnown(checksum) && !KEPT.test(path))),
-    )
-    .map(([path]) => path);
-  const token = tokenState(target, files, found);
-  const send = token === 'to-send' ? [...differing, ...[...files.keys()].filter(isTokenFile)] : differing;
-  const isCurrent =
-    found.revision === revisions.at(-1) &&
-    found.attempted === found.revision &&
-    found.config === files.get(config.generated) &&
-    !found.isPending;
+  const token = tokenLocation(target, files, state);
+  const send = token === 'to-send' ? [...differing, ...paths.filter(isTokenFile)] : differing;
   return {
     send,
-    remove,
+    remove: obsoleteFiles(target, files, state),
     token,
-    needsInstaller: !isCurrent || send.length > 0 || overrides.discardEdits === true,
+    needsInstaller: !isUpToDate(target, files, state) || send.length > 0 || overrides.discardEdits === true,
   };
 }
 
-function tokenState({ name, token }: Target, files: Checksums, found: Found): Changes['token'] {
+function requireNotOlder({ name, revisions }: Target, { attempted }: MachineState): void {
+  if (attempted !== undefined && !revisions.includes(attempted))
+    fail(
+      'not-allowed',
+      `${name}: this folder is older than the installed revision ${attempted}, or is for another machine. Use the newest copy of the deployment's folder. If that is lost, pass --allow-older`,
+    );
+}
+
+/** Whether a file with this checksum was generated for the machine, and so is nobody's edit. */
+function wasGenerated({ inherited }: Target, { known }: MachineState, checksum: string): boolean {
+  return known.has(checksum) || inherited.includes(checksum);
+}
+
+/** @param differing the files that would be overwritten */
+function requireNoEdits(target: Target, differing: readonly string[], state: MachineState): void {
+  for (const [path, checksum] of state.files)
+    if (differing.includes(path) && SETTINGS.test(path) && !wasGenerated(target, state, checksum))
+      fail(
+        'not-allowed',
+        `${target.name}: ${target.remoteFolder}/${path} was edited, and this folder would erase that edit. Put the change into the deployment file, and then pass --discard-edits`,
+      );
+}
+
+/** Lists the files on the machine that are left from an earlier folder. */
+function obsoleteFiles(target: Target, files: Checksums, state: MachineState): string[] {
+  function isObsolete(path: string, checksum: string): boolean {
+    if (files.has(path)) return false;
+    if (UNLISTED.test(path)) return true;
+    return wasGenerated(target, state, checksum) && !KEPT.test(path);
+  }
+  return [...state.files].filter(([path, checksum]) => isObsolete(path, checksum)).map(([path]) => path);
+}
+
+function isUpToDate({ revisions, config }: Target, files: Checksums, state: MachineState): boolean {
+  return (
+    state.revision === revisions.at(-1) &&
+    state.attempted === state.revision &&
+    state.config === files.get(config.generated) &&
+    !state.isPending
+  );
+}
+
+function tokenLocation(
+  { name, token }: Target,
+  files: Checksums,
+  state: MachineState,
+): MachineChanges['token'] {
   if (!token?.isInFiles) return undefined;
   // The installers of release 0.8 did not record the token's name.
-  const hasOldInstallation = found.attempted === undefined && found.replaced === token.replaced;
-  if (found.installedToken === token.name || hasOldInstallation) return 'installed';
-  if (found.stagedToken === token.name) return 'staged';
+  const hasOldInstallation = state.attempted === undefined && state.replaced === token.replaced;
+  if (state.installedToken === token.name || hasOldInstallation) return 'installed';
+  if (state.stagedToken === token.name) return 'staged';
   if ([...files.keys()].some(isTokenFile)) return 'to-send';
   return fail(
     'not-allowed',

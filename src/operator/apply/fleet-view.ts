@@ -24,25 +24,21 @@ export class FleetView {
    */
   async obstacles(names: readonly string[]): Promise<string[]> {
     const nodes = this.#inventory.nodes.filter(({ name }) => names.includes(name));
-    const found = await Promise.all(
-      nodes.map(async ({ name, url }) => {
-        const why = await this.#obstacleAt(url).catch(
-          (error: unknown) => `does not answer (${describe(error)})`,
-        );
-        return why === undefined ? [] : `${name} ${why}`;
-      }),
-    );
-    return found.flat();
+    const obstacles = await Promise.all(nodes.map(({ name, url }) => this.#describeObstacle(name, url)));
+    return obstacles.filter((obstacle) => obstacle !== undefined);
   }
 
   /** Returns whether each node that answers is ready, by name. */
   async readiness(): Promise<ReadonlyMap<string, boolean>> {
-    const answers = await Promise.allSettled(
-      this.#inventory.nodes.map(
-        async ({ name, url }) => [name, (await fetchReadiness(`${url}/ready`, this.#client)).ready] as const,
-      ),
+    const readiness = new Map<string, boolean>();
+    // A node that does not answer is left out.
+    await Promise.allSettled(
+      this.#inventory.nodes.map(async ({ name, url }) => {
+        const { ready } = await fetchReadiness(`${url}/ready`, this.#client);
+        readiness.set(name, ready);
+      }),
     );
-    return new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])));
+    return readiness;
   }
 
   /** Whether a node serves an entry of the log that does not permit the release. A node refuses to start with that. */
@@ -59,6 +55,15 @@ export class FleetView {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#client.close();
+  }
+
+  async #describeObstacle(name: string, url: string): Promise<string | undefined> {
+    try {
+      const obstacle = await this.#obstacleAt(url);
+      return obstacle === undefined ? undefined : `${name} ${obstacle}`;
+    } catch (error) {
+      return `${name} does not answer (${describe(error)})`;
+    }
   }
 
   async #obstacleAt(url: string): Promise<string | undefined> {

@@ -8,7 +8,7 @@ import { isTokenFile } from '../deployment/machines/delivered-tokens.ts';
 import type { Inventory, Target } from '../deployment/machines/inventory.ts';
 
 /** The folder in which `holdfast deploy apply` runs. */
-export interface Source {
+export interface SourceFolder {
   readonly folder: string;
   readonly inventory: Inventory;
   /** Whether a node's token, if its files are there, has gone to a host before. */
@@ -24,11 +24,11 @@ export interface LocalFolder {
 }
 
 export class LocalFolders {
-  readonly #source: Source;
+  readonly #source: SourceFolder;
   /** The checksums of releases, by inode. All machines' folders link to one large archive. */
   readonly #releases = new Map<bigint, string>();
 
-  constructor(source: Source) {
+  constructor(source: SourceFolder) {
     this.#source = source;
   }
 

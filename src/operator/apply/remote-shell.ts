@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { fail } from '#protocol/base';
+import { fail, utf8 } from '#protocol/base';
 
 /** The remote shell ends after this long without a command, so that a vanished laptop does not keep its lock. */
 const IDLE_SECONDS = 120;
@@ -22,7 +22,7 @@ export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''"
 
 const asRoot = (script: string): string => `sh -c ${quoted(AS_ROOT)} sh sh -c ${quoted(script)}`;
 
-export interface Outcome {
+export interface CommandResult {
   readonly status: number;
   /** Standard output and standard error. */
   readonly output: string;
@@ -49,10 +49,12 @@ export class RemoteShell {
     this.#ssh.stderr.on('data', (text: Buffer) => {
       this.#errors += text;
     });
-    // A broken pipe also ends the output, and `#outcome` reports that with ssh's own words.
+    // A broken pipe also ends the output, and `#readResult` reports that with ssh's own words.
     this.#ssh.stdin.on('error', () => undefined);
     this.#lines = createInterface({ input: this.#ssh.stdout })[Symbol.asyncIterator]();
-    this.#keepAlive = setInterval(() => this.#isBusy || this.#ssh.stdin.write('\n'), KEEP_ALIVE_MS).unref();
+    this.#keepAlive = setInterval(() => {
+      if (!this.#isBusy) this.#ssh.stdin.write('\n');
+    }, KEEP_ALIVE_MS).unref();
   }
 
   /**
@@ -60,9 +62,9 @@ export class RemoteShell {
    * @param onLine gets the output as it arrives
    * @throws `unreachable` if the connection ends
    */
-  run(command: string, onLine?: (line: string) => void): Promise<Outcome> {
+  run(command: string, onLine?: (line: string) => void): Promise<CommandResult> {
     this.#send(`{ ${command}\n} </dev/null 2>&1`);
-    return this.#outcome(onLine);
+    return this.#readResult(onLine);
   }
 
   /**
@@ -71,7 +73,14 @@ export class RemoteShell {
    */
   async read(command: string): Promise<string> {
     const { status, output } = await this.run(command);
-    return status === 0 ? output : fail('path', `${this.#destination}: ${output}`);
+    if (status !== 0) fail('path', `${this.#destination}: ${output}`);
+    return output;
+  }
+
+  /** @returns the text of a file, or undefined if it is missing or empty */
+  async readFile(file: string): Promise<string | undefined> {
+    const text = await this.read(`[ ! -e ${file} ] || cat ${file}`);
+    return text === '' ? undefined : text;
   }
 
   /** Copies a file, with the time of its last change. The folder above `to` must exist. */
@@ -81,11 +90,8 @@ export class RemoteShell {
     this.#send(
       `head -c ${size} >${quoted(to)} || exit; touch -d @${Math.floor(mtimeMs / 1000)} ${quoted(to)}`,
     );
-    for await (const piece of size > 0 ? createReadStream(from, { end: size - 1 }) : []) {
-      const error = await new Promise((resolve) => this.#ssh.stdin.write(piece, resolve));
-      if (error) break;
-    }
-    await this.#outcome();
+    if (size > 0) await this.#sendBytes(from, size);
+    await this.#readResult();
   }
 
   /**
@@ -108,10 +114,18 @@ export class RemoteShell {
   #send(command: string): void {
     this.#isBusy = true;
     const marked = `${command}; printf '\\n%s %s\\n' ${this.#marker} $?`;
-    this.#ssh.stdin.write(`${Buffer.from(marked).toString('base64')}\n`);
+    this.#ssh.stdin.write(`${utf8(marked).toBase64()}\n`);
   }
 
-  async #outcome(onLine?: (line: string) => void): Promise<Outcome> {
+  /** Stops at a broken pipe, which `#readResult` then reports. */
+  async #sendBytes(file: string, size: number): Promise<void> {
+    for await (const piece of createReadStream(file, { end: size - 1 })) {
+      const error = await new Promise((resolve) => this.#ssh.stdin.write(piece, resolve));
+      if (error) return;
+    }
+  }
+
+  async #readResult(onLine?: (line: string) => void): Promise<CommandResult> {
     const lines: string[] = [];
     for (;;) {
       const { done, value: line } = await this.#lines.next();

@@ -7,10 +7,10 @@
  */
 import { fail } from '#protocol/base';
 
-export interface Turn {
+export interface TurnOptions {
   readonly name: string;
-  announce(): Promise<void>;
-  withdraw(): Promise<void>;
+  raiseFlag(): Promise<void>;
+  lowerFlag(): Promise<void>;
   /** Lists why the node must not be installed now. */
   obstacles(): Promise<readonly string[]>;
   /** Waits for a random time. @returns false if the time for waiting is over */
@@ -22,24 +22,30 @@ export interface Turn {
  * Waits until the node may be installed, and returns with its flag raised.
  * @throws `cooling-off` if that takes too long
  */
-export async function takeTurn({ name, announce, withdraw, obstacles, pause, say }: Turn): Promise<void> {
-  let said = '';
+export async function takeTurn(options: TurnOptions): Promise<void> {
+  const { name, pause, say } = options;
+  let shownReason = '';
   for (;;) {
-    // Look before raising the flag, so that an admin who only waits hinders nobody.
-    let found = await obstacles();
-    if (found.length === 0) {
-      await announce();
-      found = await obstacles();
-      if (found.length === 0) return;
-      await withdraw();
-    }
-    const why = found.join(', and ');
-    if (why !== said) say(`${name} waits, because ${why}.`);
-    said = why;
+    const obstacles = await tryToTakeTurn(options);
+    if (obstacles.length === 0) return;
+    const reason = obstacles.join(', and ');
+    if (reason !== shownReason) say(`${name} waits, because ${reason}.`);
+    shownReason = reason;
     if (!(await pause()))
       fail(
         'cooling-off',
-        `${name} is left as it is, because ${why}. Run this again later. To go on without a node that stays down, pass --without NODE`,
+        `${name} is left as it is, because ${reason}. Run this again later. To go on without a node that stays down, pass --without NODE`,
       );
   }
+}
+
+/** @returns the obstacles. If there are none, the flag stays raised. */
+async function tryToTakeTurn({ raiseFlag, lowerFlag, obstacles }: TurnOptions): Promise<readonly string[]> {
+  // Look before raising the flag, so that an admin who only waits hinders nobody.
+  const before = await obstacles();
+  if (before.length > 0) return before;
+  await raiseFlag();
+  const after = await obstacles();
+  if (after.length > 0) await lowerFlag();
+  return after;
 }

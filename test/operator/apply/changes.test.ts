@@ -1,6 +1,7 @@
 /** What `holdfast deploy apply` sends to a machine, and when it refuses. */
 import { describe, expect, test } from 'vitest';
-import { changesFor, type Found } from '../../../src/operator/apply/changes.ts';
+import { changesFor } from '../../../src/operator/apply/changes.ts';
+import type { MachineState } from '../../../src/operator/apply/machine-state.ts';
 import type { Target } from '../../../src/operator/deployment/machines/inventory.ts';
 
 const TARGET: Target = {
@@ -20,7 +21,7 @@ const FILES = { 'etc/node.json': 'settings', 'release.tar': 'release' };
 const TOKEN = { 'softhsm/tokens/a/token.object': 'token' };
 const mapOf = (files: object) => new Map<string, string>(Object.entries(files));
 
-const CURRENT: Found = {
+const CURRENT: MachineState = {
   revision: '2-b',
   attempted: '2-b',
   isPending: false,
@@ -41,8 +42,12 @@ const BLANK = {
   installedToken: undefined,
 };
 
-const changes = (files: object, found: Partial<Found> = {}, overrides = {}, target: Partial<Target> = {}) =>
-  changesFor({ ...TARGET, ...target }, mapOf(files), { ...CURRENT, ...found }, overrides);
+const changes = (
+  files: object,
+  found: Partial<MachineState> = {},
+  overrides = {},
+  target: Partial<Target> = {},
+) => changesFor({ ...TARGET, ...target }, mapOf(files), { ...CURRENT, ...found }, overrides);
 
 test('nothing is sent to or installed on a machine that already has all files of its folder', () => {
   expect(changes({ ...FILES, ...TOKEN })).toEqual({
@@ -60,7 +65,7 @@ test('only the files that differ are sent', () => {
   });
 });
 
-test.each<[string, Partial<Found>]>([
+test.each<[string, Partial<MachineState>]>([
   ['its installer was interrupted', { revision: '1-a' }],
   ['an installation of another revision was begun', { attempted: '1-a' }],
   ['its installer has not run since files were sent', { isPending: true }],
@@ -102,7 +107,7 @@ describe('a token', () => {
     expect(changes({ ...FILES, ...TOKEN }, {}, {}, successor).token).toBe('to-send');
   });
 
-  test.each<[string, Partial<Found>]>([
+  test.each<[string, Partial<MachineState>]>([
     ['installed', {}],
     ['installed', { installedToken: undefined, revision: undefined, attempted: undefined }],
     ['staged', { ...BLANK, attempted: '2-b', stagedToken: 'node-1', replaced: 0 }],

@@ -30,8 +30,8 @@ async function installAtOnce(
     }
     await takeTurn({
       name: `node-${i}`,
-      announce: () => setFlag(true),
-      withdraw: () => setFlag(false),
+      raiseFlag: () => setFlag(true),
+      lowerFlag: () => setFlag(false),
       obstacles: async () => (await Promise.all(nodes.filter((node) => node !== own).map(obstacleAt))).flat(),
       pause: () => step().then(() => pauses++ < 200),
       say: () => undefined,
