@@ -148,11 +148,15 @@ function asDigests(lineage: object): Id[] {
   return words;
 }
 
+/**
+ * Encodes a record. Nothing reads its `isDefault` any more. But releases 0.6 to 0.8 take a record without it for
+ * damaged, so a forgotten device with such a release would prune the other devices' backups.
+ */
 export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): Uint8Array {
   const text = serialiseRecord(schema, {
     ...record,
     timeMs: clampTime(record.timeMs),
-    accepted: [...record.accepted, ...asDigests(lineage)],
+    accepted: [...record.accepted, ...asDigests({ ...lineage, isDefault: true })],
   });
   return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 }
