@@ -7,7 +7,7 @@
 import '../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCheapKdf } from '../cheap-kdf.ts';
-import { releasesSince } from './releases.ts';
+import { isSince, releasesSince } from './releases.ts';
 import { newDevice, recoveredKey, storedDevice } from './stored-devices.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES, SEED } from './stored-secrets.ts';
@@ -93,6 +93,9 @@ describe.each(releasesSince('0.7'))('changes that were announced with $version',
     expect(deletions.map(({ secondsLeft }) => secondsLeft)).toEqual([undefined, undefined, undefined]);
     expect(await methodsOf('delete')).toEqual([]);
   });
+
+  // Later releases change a key only by a rotation or a reset.
+  if (isSince(version, '0.9')) return;
 
   describe('a replacement of the key', () => {
     test('is finished by the same call', async () => {

@@ -4,10 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import type { Vault } from '../../../src/client/index.ts';
+import { isSince } from '../releases.ts';
 import { keyOf, PASSCODES, SEED } from '../stored-secrets.ts';
-import { connect, importClient, writeJson } from './release-sdk.ts';
+import { connect, importClient, VERSION, writeJson } from './release-sdk.ts';
 
-const { memoryTexts } = await importClient('index.ts');
+const { memoryTexts } = await importClient('');
 const MONTH = { policy: { coolingOffSeconds: 30 * 86_400 } };
 
 /** What the apps and the backend have kept, for each user. */
@@ -53,6 +54,9 @@ await write('start-over-cancelled', startOver);
 await write('handle', deleteByBackend);
 await write('handle-waiting', deleteByBackend, MONTH);
 await write('delete', deleteByLogin);
-await write('replace', replace);
-await write('replace-resumed', replace);
+// Later releases change a key only by a rotation or a reset.
+if (!isSince(VERSION, '0.9')) {
+  await write('replace', replace);
+  await write('replace-resumed', replace);
+}
 writeJson('kept.json', kept);

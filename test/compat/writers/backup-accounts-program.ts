@@ -14,7 +14,7 @@ import { type Account, type Device, OPEN_ON, openInNode, type Platform } from '.
 import { PASSCODES } from '../stored-secrets.ts';
 import { importClient, RELEASE, readProfile, sdk, writeJson } from './release-sdk.ts';
 
-const { openBackups, folderStorage }: typeof History = await importClient('history/node/index.ts');
+const { openBackups, folderStorage }: typeof History = await importClient('/history/node');
 const { tenant, entryFile, caFile, accounts } = readProfile();
 const profile = { tenant, entry: readFileSync(entryFile, 'utf8').trim(), allowSimulated: true };
 const { fetch } = sdk.fetchWith(readFileSync(caFile, 'utf8'));

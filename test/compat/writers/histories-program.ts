@@ -110,7 +110,7 @@ async function pruned(): Promise<void> {
 
 /** After the rotation a thief adds a snapshot under the old key, and a `tablet` learns that this key was replaced. */
 async function rotated(): Promise<void> {
-  const { MemoryFleet }: typeof Testing = await importClient('testing/index.ts');
+  const { MemoryFleet }: typeof Testing = await importClient('/testing');
   const vault = await new MemoryFleet().connect('history');
   await vault.store(PASSCODES.first, keyOf('history'));
   const phone = new Phone('rotated');

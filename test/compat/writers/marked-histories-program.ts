@@ -7,7 +7,7 @@ import type { BackupOptions } from '../../../src/client/history.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { contentsOf } from '../history-contents.ts';
 import { databaseOf, formatsOf, markedHistory, photo } from '../marked-history.ts';
-import { folderStorage, openHistory, sdk, writeJson } from './release-sdk.ts';
+import { folderStorage, openHistory, sdk, VERSION, writeJson } from './release-sdk.ts';
 
 const release = { openHistory, folderStorage, fileStorage: sdk.fileStorage };
 
@@ -43,4 +43,4 @@ async function write(format: 1 | 2): Promise<void> {
   writeJson(`${folder}/kept.json`, { marks, nowMs, ids, contents: await contentsOf(on('reader')) });
 }
 
-for (const format of formatsOf(process.argv[3]!)) await write(format);
+for (const format of formatsOf(VERSION)) await write(format);

@@ -3,22 +3,25 @@
  * fixture's folder, with the release's checkout as its first argument.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename } from 'node:path';
 import type * as History from '../../../src/client/history.ts';
 import type { ConnectOptions, Vault } from '../../../src/client/index.ts';
 import type * as HistoryFiles from '../../../src/client/platforms/node/history/index.ts';
 import type * as Sdk from '../../../src/client/platforms/node/index.ts';
 import type { MarkingHistory } from '../../client/history/site.ts';
+import { sdkEntry } from '../../sdk-entry.ts';
 import { loginAt } from '../login.ts';
+import { RELEASES } from '../releases.ts';
 
 export const RELEASE = process.argv[2]!;
-export const importClient = (file: string) => import(join(RELEASE, 'src/client', file));
+/** As in releases.ts, such as 0.9. */
+export const VERSION = RELEASES.find(({ commit }) => commit === basename(RELEASE))!.version;
+export const importClient = (entry: string) => import(sdkEntry(entry, RELEASE));
 
-export const sdk: typeof Sdk = await importClient('node/index.ts');
+export const sdk: typeof Sdk = await importClient('/node');
 export const { openHistory }: { openHistory(options: History.HistoryOptions): MarkingHistory } =
-  await importClient('history/node/main.ts');
-export const { folderStorage, restoreToFolder }: typeof HistoryFiles =
-  await importClient('history/node/index.ts');
+  await importClient('/history');
+export const { folderStorage, restoreToFolder }: typeof HistoryFiles = await importClient('/history/node');
 
 const PROFILE = 'fleet/profile.json';
 export const readProfile = () => JSON.parse(readFileSync(PROFILE, 'utf8'));
