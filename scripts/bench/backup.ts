@@ -150,50 +150,48 @@ export async function backupBesideRelease(checkout: string, sizeMiB: number): Pr
 export async function backup(sizeMiB: number): Promise<void> {
   const { folder, remove } = temporaryFolder();
   const at = (...path: string[]) => join(folder, ...path);
-  try {
-    const { archive, folderTarget, restore, writeVersion, program } = await loadProgram(PROJECT);
-    await writeSource(at('source'), sizeMiB);
-    const key = new Secret(new Uint8Array(randomBytes(32)));
-    const recipient = await x25519RecipientOf(key);
-    writeFileSync(at('key'), `${x25519IdentityOf(key).reveal()}\n`, { mode: 0o600 });
-    const [from, file] = [at('store'), at('source', 'file')];
-    const { bytes, digest, files } = await archive(at('source'), recipient, from, nothing);
-    const none = { count: 0, first: [] };
-    const record = {
-      device: '',
-      folder,
-      files,
-      bytes,
-      archive: digest,
-      leftOut: none,
-      changed: none,
-      notKept: {},
-    };
-    const age = (to: string) => run('age', ['-r', recipient, '-o', to, file]);
-    const ms = await fastest(at('output'), {
-      holdfast: (to) => archive(at('source'), recipient, to, nothing),
-      verified: (to) => writeVersion(at('source'), folderTarget(to), { recipient }, AUTHOR, nothing),
-      age,
-      ageSynced: (to) => age(to).then(() => run('sync', [to])),
-      bareCipher: (to) => bareCipher(file, to),
-      holdfastRestore: (to) => restore({ from, key }, to, nothing),
-      recordedRestore: (to) => restore({ from, key, record }, to, nothing),
-      ageRestore: (to) => run('age', ['-d', '-i', at('key'), '-o', to, join(from, ARCHIVE_FILE)]),
-    });
-    report('backup', {
-      sizeMiB,
-      turns: TURNS,
-      mibPerSecond: ratesOf(ms, sizeMiB),
-      ofAge: round(ms.age / ms.holdfast),
-      // A backup counts as made only when it is on the disk, so compare it with an `age` that syncs as well.
-      ofAgeSynced: round(ms.ageSynced / ms.holdfast),
-      verifiedOfAge: round(ms.age / ms.verified),
-      ofBareCipher: round(ms.bareCipher / ms.holdfast),
-      restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
-      recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),
-      kibPerFile: round(await kibPerFile(program, at('files'), recipient, 200 * sizeMiB)),
-    });
-  } finally {
-    await remove();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(remove);
+  const { archive, folderTarget, restore, writeVersion, program } = await loadProgram(PROJECT);
+  await writeSource(at('source'), sizeMiB);
+  const key = new Secret(new Uint8Array(randomBytes(32)));
+  const recipient = await x25519RecipientOf(key);
+  writeFileSync(at('key'), `${x25519IdentityOf(key).reveal()}\n`, { mode: 0o600 });
+  const [from, file] = [at('store'), at('source', 'file')];
+  const { bytes, digest, files } = await archive(at('source'), recipient, from, nothing);
+  const none = { count: 0, first: [] };
+  const record = {
+    device: '',
+    folder,
+    files,
+    bytes,
+    archive: digest,
+    leftOut: none,
+    changed: none,
+    notKept: {},
+  };
+  const age = (to: string) => run('age', ['-r', recipient, '-o', to, file]);
+  const ms = await fastest(at('output'), {
+    holdfast: (to) => archive(at('source'), recipient, to, nothing),
+    verified: (to) => writeVersion(at('source'), folderTarget(to), { recipient }, AUTHOR, nothing),
+    age,
+    ageSynced: (to) => age(to).then(() => run('sync', [to])),
+    bareCipher: (to) => bareCipher(file, to),
+    holdfastRestore: (to) => restore({ from, key }, to, nothing),
+    recordedRestore: (to) => restore({ from, key, record }, to, nothing),
+    ageRestore: (to) => run('age', ['-d', '-i', at('key'), '-o', to, join(from, ARCHIVE_FILE)]),
+  });
+  report('backup', {
+    sizeMiB,
+    turns: TURNS,
+    mibPerSecond: ratesOf(ms, sizeMiB),
+    ofAge: round(ms.age / ms.holdfast),
+    // A backup counts as made only when it is on the disk, so compare it with an `age` that syncs as well.
+    ofAgeSynced: round(ms.ageSynced / ms.holdfast),
+    verifiedOfAge: round(ms.age / ms.verified),
+    ofBareCipher: round(ms.bareCipher / ms.holdfast),
+    restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
+    recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),
+    kibPerFile: round(await kibPerFile(program, at('files'), recipient, 200 * sizeMiB)),
+  });
 }

@@ -56,50 +56,46 @@ export async function built(options: FleetLoad, restMs: number): Promise<void> {
   const folder = join(main, '../../..');
   startsAlone(main, folder);
 
-  const at = await DevelopmentFleet.make(options.nodes, moduleAt(options.deviceMs), {}, main);
-  try {
-    await at.up();
-    const startCpuSeconds = round(at.spent().nodes / options.nodes);
-    logProgress(`they rest, ${(2 * restMs) / 1000} s`);
-    await sleep(restMs);
-    const before = at.spent().nodes;
-    await sleep(restMs);
-    const cpuPercent = round((100_000 * (at.spent().nodes - before)) / restMs / options.nodes);
-    const idleMiB = most(at.residentMiB());
-    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    await clients.call('prepare', clientSetupOf(at, options));
-    requireAllDone(await clients.call<LoadResult>('register', { inFlight: options.inFlight }));
-    let recoveries = 0;
-    const loadedForAThird = async (): Promise<number> => {
-      const samples: number[] = [];
-      const sampling = setInterval(() => samples.push(most(at.residentMiB())), SAMPLE_MS).unref();
-      const loaded = await clients.call<LoadResult>('recover', {
-        inFlight: options.inFlight,
-        durationMs: options.durationMs / 3,
-      });
-      clearInterval(sampling);
-      requireAllDone(loaded);
-      recoveries += loaded.done;
-      return percentile([...samples.slice(-SAMPLES), most(at.residentMiB())], 0.5);
-    };
-    const firstThirdMiB = await loadedForAThird();
-    await loadedForAThird();
-    const loadedMiB = await loadedForAThird();
-    report('node', {
-      nodes: options.nodes,
-      startCpuSeconds,
-      idleMiB,
-      idleCpuPercent: cpuPercent,
-      recoveries,
-      firstThirdMiB,
-      loadedMiB,
-      ofFirstThird: round(loadedMiB / firstThirdMiB),
+  await using at = await DevelopmentFleet.make(options.nodes, moduleAt(options.deviceMs), {}, main);
+  await at.up();
+  const startCpuSeconds = round(at.spent().nodes / options.nodes);
+  logProgress(`they rest, ${(2 * restMs) / 1000} s`);
+  await sleep(restMs);
+  const before = at.spent().nodes;
+  await sleep(restMs);
+  const cpuPercent = round((100_000 * (at.spent().nodes - before)) / restMs / options.nodes);
+  const idleMiB = most(at.residentMiB());
+  const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+  await clients.call('prepare', clientSetupOf(at, options));
+  requireAllDone(await clients.call<LoadResult>('register', { inFlight: options.inFlight }));
+  let recoveries = 0;
+  const loadedForAThird = async (): Promise<number> => {
+    const samples: number[] = [];
+    const sampling = setInterval(() => samples.push(most(at.residentMiB())), SAMPLE_MS).unref();
+    const loaded = await clients.call<LoadResult>('recover', {
+      inFlight: options.inFlight,
+      durationMs: options.durationMs / 3,
     });
-    await clients.end();
-    startsWithFleet(main, folder, at);
-  } finally {
-    await at.remove();
-  }
+    clearInterval(sampling);
+    requireAllDone(loaded);
+    recoveries += loaded.done;
+    return percentile([...samples.slice(-SAMPLES), most(at.residentMiB())], 0.5);
+  };
+  const firstThirdMiB = await loadedForAThird();
+  await loadedForAThird();
+  const loadedMiB = await loadedForAThird();
+  report('node', {
+    nodes: options.nodes,
+    startCpuSeconds,
+    idleMiB,
+    idleCpuPercent: cpuPercent,
+    recoveries,
+    firstThirdMiB,
+    loadedMiB,
+    ofFirstThird: round(loadedMiB / firstThirdMiB),
+  });
+  await clients.end();
+  startsWithFleet(main, folder, at);
 }
 
 const most = (values: readonly number[]): number => Math.max(...values);

@@ -28,35 +28,31 @@ interface Handshakes {
 
 /** Without a warm-up, because a node's first crowd is the hardest. */
 async function handshakes({ nodes }: FleetLoad, main: string): Promise<Handshakes> {
-  const at = await DevelopmentFleet.make(
+  await using at = await DevelopmentFleet.make(
     nodes,
     moduleAt(SLOW.deviceMs),
     { tokenSessions: SLOW.sessions },
     main,
   );
-  try {
-    await at.up();
-    const authority = readFileSync(at.profile.caFile, 'utf8');
-    const url = new URL('/health', at.fleet.nodes[0]?.url).href;
-    // In one process, the request on the open connection would also wait for the clients' half of all handshakes.
-    const program = new URL('./health-process.ts', import.meta.url);
-    const [fresh, open] = [Child.start(program), Child.start(program)];
-    await fresh.call('prepare', { url, authority, connections: 'new' });
-    await open.call('prepare', { url, authority, connections: 1 });
-    const [crowd, watcher] = await Promise.all([
-      fresh.call<LoadResult>('ask', { inFlight: SLOW.atOnce, everyMs: 0, durationMs: CROWD_MS }),
-      open.call<LoadResult>('ask', { inFlight: 1, everyMs: ASK_EVERY_MS, durationMs: CROWD_MS }),
-    ]);
-    await Promise.all([fresh.end(), open.end()]);
-    return {
-      perSecond: round(crowd.done / crowd.seconds),
-      failed: sumOf(
-        [crowd, watcher].flatMap(({ failed }) => Object.values(failed)),
-        Number,
-      ),
-      openWaitMs: percentile(watcher.latenciesMs, 1),
-    };
-  } finally {
-    await at.remove();
-  }
+  await at.up();
+  const authority = readFileSync(at.profile.caFile, 'utf8');
+  const url = new URL('/health', at.fleet.nodes[0]?.url).href;
+  // In one process, the request on the open connection would also wait for the clients' half of all handshakes.
+  const program = new URL('./health-process.ts', import.meta.url);
+  const [fresh, open] = [Child.start(program), Child.start(program)];
+  await fresh.call('prepare', { url, authority, connections: 'new' });
+  await open.call('prepare', { url, authority, connections: 1 });
+  const [crowd, watcher] = await Promise.all([
+    fresh.call<LoadResult>('ask', { inFlight: SLOW.atOnce, everyMs: 0, durationMs: CROWD_MS }),
+    open.call<LoadResult>('ask', { inFlight: 1, everyMs: ASK_EVERY_MS, durationMs: CROWD_MS }),
+  ]);
+  await Promise.all([fresh.end(), open.end()]);
+  return {
+    perSecond: round(crowd.done / crowd.seconds),
+    failed: sumOf(
+      [crowd, watcher].flatMap(({ failed }) => Object.values(failed)),
+      Number,
+    ),
+    openWaitMs: percentile(watcher.latenciesMs, 1),
+  };
 }

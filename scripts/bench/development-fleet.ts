@@ -123,6 +123,10 @@ export class DevelopmentFleet {
     await this.#remove();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.remove();
+  }
+
   spent(): Spent {
     const cpuOf = (members: readonly Member[]) =>
       members.reduce((sum, member) => sum + cpuSeconds(pidOf(member) ?? 0), 0);

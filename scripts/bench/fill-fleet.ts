@@ -27,7 +27,7 @@ import { logProgress } from './report.ts';
 
 const BATCH = 200;
 /** RFC 5649, section 3. */
-const KWP_IV = Buffer.from('a65959a6', 'hex');
+const KWP_IV = Uint8Array.fromHex('a65959a6');
 
 type Deposit = Omit<ProvenRegistration, 'votes'>;
 

@@ -52,52 +52,48 @@ export async function fleetRecoveries(
 ): Promise<{ registrations: number; recoveries: number }> {
   const { nodes, accounts, inFlight, durationMs, warmUpMs, ceilingMs, raw, deviceMs, profileInto } = options;
   const { sessions = POOL_DEFAULTS.workers } = options;
-  const at = await DevelopmentFleet.make(
+  await using at = await DevelopmentFleet.make(
     nodes,
     moduleAt(deviceMs),
     { tokenSessions: sessions },
     options.main,
   );
-  try {
-    const before = await tokenCeiling(at, ceilingMs, sessions);
-    await at.up(profileInto);
-    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    const people = (1 + NEWCOMERS) * accounts;
-    logProgress(`${people} people prepare`);
-    await clients.call('prepare', clientSetupOf(at, { ...options, accounts: people }));
-    logProgress(`${accounts} of them warm the nodes up`);
-    requireAllDone(await clients.call('register', { inFlight, count: accounts }));
-    await clients.call('recover', { inFlight, durationMs: warmUpMs });
-    logProgress(`they recover, ${durationMs / 1000} s`);
-    const recovering = await measured(at, clients, 'recover', { inFlight, durationMs });
-    const residentMiB = at.residentMiB();
-    logProgress('the others register');
-    const registering = await measured(at, clients, 'register', { inFlight });
-    await clients.end();
-    await at.down();
-    const after = await tokenCeiling(at, ceilingMs, sessions);
-    const ceiling = {
-      perSecond: (before.perSecond + after.perSecond) / 2,
-      cpuMsEach: (before.cpuMsEach + after.cpuMsEach) / 2,
-    };
-    const connections = options.reusesConnections ? 'reused' : 'new';
-    const common = {
-      nodes,
-      connections,
-      clients: raw ? 'raw' : 'full',
-      inFlight,
-      accounts,
-      deviceMs,
-      sessions,
-    };
-    report('fleet-registrations', { ...common, ...figuresOf(registering, ceiling, 'registrations') });
-    report('fleet-recoveries', { ...common, ...figuresOf(recovering, ceiling, 'recoveries'), residentMiB });
-    for (const { loaded } of [registering, recovering]) requireAllDone(loaded);
-    const rateOf = ({ loaded }: Phase) => loaded.done / loaded.seconds;
-    return { registrations: rateOf(registering), recoveries: rateOf(recovering) };
-  } finally {
-    await at.remove();
-  }
+  const before = await tokenCeiling(at, ceilingMs, sessions);
+  await at.up(profileInto);
+  const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+  const people = (1 + NEWCOMERS) * accounts;
+  logProgress(`${people} people prepare`);
+  await clients.call('prepare', clientSetupOf(at, { ...options, accounts: people }));
+  logProgress(`${accounts} of them warm the nodes up`);
+  requireAllDone(await clients.call('register', { inFlight, count: accounts }));
+  await clients.call('recover', { inFlight, durationMs: warmUpMs });
+  logProgress(`they recover, ${durationMs / 1000} s`);
+  const recovering = await measured(at, clients, 'recover', { inFlight, durationMs });
+  const residentMiB = at.residentMiB();
+  logProgress('the others register');
+  const registering = await measured(at, clients, 'register', { inFlight });
+  await clients.end();
+  await at.down();
+  const after = await tokenCeiling(at, ceilingMs, sessions);
+  const ceiling = {
+    perSecond: (before.perSecond + after.perSecond) / 2,
+    cpuMsEach: (before.cpuMsEach + after.cpuMsEach) / 2,
+  };
+  const connections = options.reusesConnections ? 'reused' : 'new';
+  const common = {
+    nodes,
+    connections,
+    clients: raw ? 'raw' : 'full',
+    inFlight,
+    accounts,
+    deviceMs,
+    sessions,
+  };
+  report('fleet-registrations', { ...common, ...figuresOf(registering, ceiling, 'registrations') });
+  report('fleet-recoveries', { ...common, ...figuresOf(recovering, ceiling, 'recoveries'), residentMiB });
+  for (const { loaded } of [registering, recovering]) requireAllDone(loaded);
+  const rateOf = ({ loaded }: Phase) => loaded.done / loaded.seconds;
+  return { registrations: rateOf(registering), recoveries: rateOf(recovering) };
 }
 
 export function clientSetupOf(

@@ -37,51 +37,47 @@ async function lowerPriority({ layout }: DevelopmentFleet): Promise<void> {
 
 export async function overload(options: FleetLoad): Promise<void> {
   const { nodes, inFlight, durationMs, warmUpMs, deviceMs } = options;
-  const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
-  try {
-    await at.up();
-    await lowerPriority(at);
-    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    const completed = async (call: string, argument: object): Promise<LoadResult> => {
-      const loaded = await clients.call<LoadResult>(call, argument);
-      requireAllDone(loaded);
-      return loaded;
-    };
-    await clients.call('prepare', clientSetupOf(at, options));
-    await completed('register', { inFlight });
-    logProgress('finding the capacity');
-    await completed('recover', { inFlight, durationMs: warmUpMs });
-    const capacity = rateOf(await completed('recover', { inFlight, durationMs }));
-    logProgress(`people come at ${TIMES_CAPACITY} times that rate`);
-    const perSecond = TIMES_CAPACITY * capacity;
-    const crowd = (await completed('arrive', { perSecond, durationMs })) as OpenLoadResult;
-    const afterwards = await completed('recover', { inFlight, durationMs: AFTERWARDS_MS });
-    logProgress('a thief floods with one login');
-    const theft = Child.start(new URL('./theft-process.ts', import.meta.url));
-    await theft.call('prepare', clientSetupOf(at, options));
-    const before = await completed('recover', { inFlight, durationMs });
-    const [during, { thiefServed, owner }] = await Promise.all([
-      completed('recover', { inFlight, durationMs }),
-      theft.call<TheftResult>('flood', durationMs),
-    ]);
-    requireAllDone(owner);
-    await theft.end();
-    report('overload', {
-      nodes,
-      deviceMs,
-      capacity: round(capacity),
-      offeredOfCapacity: round((crowd.done + crowd.refusalsMs.length) / (durationMs / 1000) / capacity),
-      servedOfCapacity: round(rateOf(crowd) / capacity),
-      servedP99Ms: percentile(crowd.latenciesMs, 0.99),
-      refusalP50Ms: percentile(crowd.refusalsMs, 0.5),
-      refusalP99Ms: percentile(crowd.refusalsMs, 0.99),
-      afterwardsOfCapacity: round(rateOf(afterwards) / capacity),
-      othersInFloodOfRate: round(rateOf(during) / rateOf(before)),
-      thiefServedPerSecond: round(thiefServed / (durationMs / 1000)),
-      ownerInFloodP50Ms: percentile(owner.latenciesMs, 0.5),
-    });
-    await clients.end();
-  } finally {
-    await at.remove();
-  }
+  await using at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
+  await at.up();
+  await lowerPriority(at);
+  const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+  const completed = async (call: string, argument: object): Promise<LoadResult> => {
+    const loaded = await clients.call<LoadResult>(call, argument);
+    requireAllDone(loaded);
+    return loaded;
+  };
+  await clients.call('prepare', clientSetupOf(at, options));
+  await completed('register', { inFlight });
+  logProgress('finding the capacity');
+  await completed('recover', { inFlight, durationMs: warmUpMs });
+  const capacity = rateOf(await completed('recover', { inFlight, durationMs }));
+  logProgress(`people come at ${TIMES_CAPACITY} times that rate`);
+  const perSecond = TIMES_CAPACITY * capacity;
+  const crowd = (await completed('arrive', { perSecond, durationMs })) as OpenLoadResult;
+  const afterwards = await completed('recover', { inFlight, durationMs: AFTERWARDS_MS });
+  logProgress('a thief floods with one login');
+  const theft = Child.start(new URL('./theft-process.ts', import.meta.url));
+  await theft.call('prepare', clientSetupOf(at, options));
+  const before = await completed('recover', { inFlight, durationMs });
+  const [during, { thiefServed, owner }] = await Promise.all([
+    completed('recover', { inFlight, durationMs }),
+    theft.call<TheftResult>('flood', durationMs),
+  ]);
+  requireAllDone(owner);
+  await theft.end();
+  report('overload', {
+    nodes,
+    deviceMs,
+    capacity: round(capacity),
+    offeredOfCapacity: round((crowd.done + crowd.refusalsMs.length) / (durationMs / 1000) / capacity),
+    servedOfCapacity: round(rateOf(crowd) / capacity),
+    servedP99Ms: percentile(crowd.latenciesMs, 0.99),
+    refusalP50Ms: percentile(crowd.refusalsMs, 0.5),
+    refusalP99Ms: percentile(crowd.refusalsMs, 0.99),
+    afterwardsOfCapacity: round(rateOf(afterwards) / capacity),
+    othersInFloodOfRate: round(rateOf(during) / rateOf(before)),
+    thiefServedPerSecond: round(thiefServed / (durationMs / 1000)),
+    ownerInFloodP50Ms: percentile(owner.latenciesMs, 0.5),
+  });
+  await clients.end();
 }

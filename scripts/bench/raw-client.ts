@@ -174,7 +174,11 @@ export function rawClients(
         visit(async (dispatcher) => {
           givesUp = once;
           const [first] = await status(dispatcher);
-          if (first && decodeMessage('node/status', Buffer.from(first.signed, 'base64url')).tried > tried)
+          if (
+            first &&
+            decodeMessage('node/status', Uint8Array.fromBase64(first.signed, { alphabet: 'base64url' }))
+              .tried > tried
+          )
             throw new Error('a refused request cost a guess');
           await confirm(dispatcher, await attempt(dispatcher));
         }),

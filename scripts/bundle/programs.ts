@@ -12,7 +12,7 @@ import {
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -137,7 +137,8 @@ async function bundle(sources: Sources, folder: string): Promise<void> {
       .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path)))
       .replaceAll('import.meta.dirname', JSON.stringify(dirname(path)))
       .replaceAll('import.meta.filename', JSON.stringify(path));
-  const unfinished = mkdtempSync(`${folder}-`);
+  using temporary = mkdtempDisposableSync(`${folder}-`);
+  const unfinished = temporary.path;
   const options: BuildOptions = {
     outbase: ROOT,
     outdir: join(unfinished, 'bundle'),
@@ -178,7 +179,5 @@ async function bundle(sources: Sources, folder: string): Promise<void> {
   } catch (error) {
     // Another run made the same bundle meanwhile.
     if (!existsSync(folder)) throw error;
-  } finally {
-    rmSync(unfinished, { recursive: true });
   }
 }

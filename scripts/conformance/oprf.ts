@@ -14,7 +14,7 @@ const INPUTS = ['271828', 'horse staple', ''].map(utf8);
 const DST = 'HashToGroup-OPRFV1-\x00-P256-SHA256';
 
 export async function scalars(): Promise<Vectors> {
-  const big = (value: bigint) => Uint8Array.from(Buffer.from(value.toString(16).padStart(96, '0'), 'hex'));
+  const big = (value: bigint) => Uint8Array.fromHex(value.toString(16).padStart(96, '0'));
   const seeds: readonly (readonly [string, Uint8Array])[] = [
     ['48 random bytes', bytesOf('scalar', 48)],
     ['zero becomes one', big(0n)],

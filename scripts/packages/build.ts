@@ -182,14 +182,12 @@ function emit(
     typeRoots: [join(PROJECT, 'node_modules/@types')],
   };
   writeFileSync(config, JSON.stringify({ extends: base, compilerOptions, include: [], files }));
-  try {
-    // Threads meet types in varying order, and that becomes the order of a union in a declaration.
-    execFileSync(join(BIN, 'tsc'), ['--singleThreaded', '-p', config], {
-      stdio: ['ignore', 'inherit', 'inherit'],
-    });
-  } finally {
-    rmSync(config);
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => rmSync(config));
+  // Threads meet types in varying order, and that becomes the order of a union in a declaration.
+  execFileSync(join(BIN, 'tsc'), ['--singleThreaded', '-p', config], {
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
 }
 
 /** Matches imports as the compiler writes them (on one line, or their last line), and those of load-x509.ts. */

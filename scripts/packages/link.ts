@@ -82,9 +82,7 @@ export function linkedCopy(root: string): string {
 
 export function withLinked<T>(root: string, use: (linked: string) => T): T {
   const folder = linkedCopy(root);
-  try {
-    return use(folder);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => rmSync(folder, { recursive: true }));
+  return use(folder);
 }

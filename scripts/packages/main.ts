@@ -6,7 +6,7 @@
  * `npm publish FILE`. With --unpacked it builds only `holdfast`, into an empty folder.
  */
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -18,15 +18,12 @@ const { values } = parseArgs({
 });
 
 function pack(plan: PackagePlan): void {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-package-'));
-  try {
-    process.stderr.write(`packages: ${plan.name}\n`);
-    const file = packPackage(buildPackage(plan, folder), resolve(values.out));
-    const sha256 = createHash('sha256').update(readFileSync(file)).digest('hex');
-    process.stdout.write(`${JSON.stringify({ name: plan.name, file, sha256 })}\n`);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-package-'));
+  const folder = temporary.path;
+  process.stderr.write(`packages: ${plan.name}\n`);
+  const file = packPackage(buildPackage(plan, folder), resolve(values.out));
+  const sha256 = createHash('sha256').update(readFileSync(file)).digest('hex');
+  process.stdout.write(`${JSON.stringify({ name: plan.name, file, sha256 })}\n`);
 }
 
 if (values.unpacked === undefined) packages.forEach(pack);

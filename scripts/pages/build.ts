@@ -50,7 +50,7 @@ function onePage(project: string, entry: string, styles: readonly string[], skel
 /** The typeface of the web client, inside the page, with the notice that its licence asks for. */
 function typeface(project: string): string {
   const read = (file: string) => readFileSync(join(project, 'node_modules/@fontsource-variable/inter', file));
-  const font = read('files/inter-latin-wght-normal.woff2').toString('base64');
+  const font = read('files/inter-latin-wght-normal.woff2').toBase64();
   return `/* Inter. ${read('LICENSE')} */\n@font-face{font-family:Inter;font-weight:100 900;src:url(data:font/woff2;base64,${font})}`;
 }
 

@@ -5,7 +5,7 @@
  * (named in its manifest) give the same bytes on every machine. Prints its measurements. `holdfast release
  * sign` signs it, on another machine (docs/operate/releases.md).
  */
-import { createWriteStream, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createWriteStream, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -24,18 +24,15 @@ const { values } = parseArgs({
 });
 const say = (what: string) => process.stderr.write(`release: ${what}\n`);
 
-const work = mkdtempSync(join(resolve(values.work), 'holdfast-release-'));
-try {
-  const { root, facts } = await stage(values.commit, work, say);
-  const manifest = collect(root, facts);
-  mkdirSync(values.out, { recursive: true });
-  const file = join(values.out, `holdfast-${facts.version}-${facts.platform}.tar`);
-  await pipeline(packRelease(root, manifest), createWriteStream(file));
-  const measurement = measure(Buffer.from(formatManifest(manifest)));
-  const coreMeasurement = measureCore(readFileSync(join(root, CORE_FILE)), manifest.files);
-  say(`${manifest.files.length} files`);
-  say('next: name it as "release" in the deployment file');
-  process.stdout.write(`${JSON.stringify({ file, measurement, coreMeasurement, commit: facts.commit })}\n`);
-} finally {
-  rmSync(work, { recursive: true, force: true });
-}
+using temporary = mkdtempDisposableSync(join(resolve(values.work), 'holdfast-release-'));
+const work = temporary.path;
+const { root, facts } = await stage(values.commit, work, say);
+const manifest = collect(root, facts);
+mkdirSync(values.out, { recursive: true });
+const file = join(values.out, `holdfast-${facts.version}-${facts.platform}.tar`);
+await pipeline(packRelease(root, manifest), createWriteStream(file));
+const measurement = measure(Buffer.from(formatManifest(manifest)));
+const coreMeasurement = measureCore(readFileSync(join(root, CORE_FILE)), manifest.files);
+say(`${manifest.files.length} files`);
+say('next: name it as "release" in the deployment file');
+process.stdout.write(`${JSON.stringify({ file, measurement, coreMeasurement, commit: facts.commit })}\n`);

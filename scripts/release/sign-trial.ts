@@ -14,7 +14,7 @@ const archive = process.argv[2] ?? '';
 const manifest = execFileSync('tar', ['-xOf', archive, MANIFEST_FILE], { maxBuffer: MANIFEST_BYTES_MAX });
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
 const { note, vkey } = await signManifest(manifest, 'trial', {
-  publicKey: Buffer.from(publicKey.export({ format: 'jwk' }).x ?? '', 'base64url'),
+  publicKey: Uint8Array.fromBase64(publicKey.export({ format: 'jwk' }).x ?? '', { alphabet: 'base64url' }),
   sign: async (bytes) => sign(null, bytes, privateKey),
 });
 writeFileSync(`${archive}.note`, note);

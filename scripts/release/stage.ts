@@ -10,6 +10,7 @@ import {
   cpSync,
   globSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -247,17 +248,14 @@ function productionBill(root: string): Bill {
   const locked = Object.fromEntries(
     Object.entries(packagesIn(root, 'package-lock.json')).filter(([, { dev }]) => !dev),
   );
-  const folder = mkdtempSync(join(root, 'bill-'));
-  try {
-    writeFileSync(join(folder, 'package.json'), JSON.stringify(own));
-    writeFileSync(
-      join(folder, 'package-lock.json'),
-      JSON.stringify({ lockfileVersion: 3, packages: { ...locked, '': own } }),
-    );
-    return JSON.parse(run(folder, 'npm', 'sbom', '--sbom-format=cyclonedx', '--package-lock-only')) as Bill;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(root, 'bill-'));
+  const folder = temporary.path;
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(own));
+  writeFileSync(
+    join(folder, 'package-lock.json'),
+    JSON.stringify({ lockfileVersion: 3, packages: { ...locked, '': own } }),
+  );
+  return JSON.parse(run(folder, 'npm', 'sbom', '--sbom-format=cyclonedx', '--package-lock-only')) as Bill;
 }
 
 /** Returns NAME@VERSION of each package under a folder, as the package itself says. */

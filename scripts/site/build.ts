@@ -3,7 +3,7 @@
  * @needs site
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buildReference } from '../reference/main.ts';
@@ -18,21 +18,18 @@ const TOOLS = join(ROOT, 'node_modules/.site/node_modules');
  */
 export function buildSite(out: string, base: string): void {
   buildReference();
-  const stage = mkdtempSync(join(tmpdir(), 'holdfast-site-'));
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-site-'));
+  const stage = temporary.path;
   const write = (path: string, content: string | Uint8Array): void => {
     mkdirSync(dirname(join(stage, path)), { recursive: true });
     writeFileSync(join(stage, path), content);
   };
-  try {
-    for (const [path, content] of collectFiles()) write(path, content);
-    cpSync(join(import.meta.dirname, 'vitepress'), join(stage, '.vitepress'), { recursive: true });
-    write('.vitepress/sidebar.json', JSON.stringify(navigationOf(readFileSync(join(ROOT, INDEX), 'utf8'))));
-    // It is a finished bundle, which only pages with a diagram load.
-    write('public/mermaid.js', readFileSync(join(TOOLS, '@mermaid-js/tiny/dist/mermaid.tiny.js')));
-    symlinkSync(TOOLS, join(stage, 'node_modules'));
-    const command = [join(TOOLS, 'vitepress/bin/vitepress.js'), 'build', '--outDir', out, '--base', base];
-    execFileSync(process.execPath, command, { cwd: stage, stdio: 'inherit' });
-  } finally {
-    rmSync(stage, { recursive: true });
-  }
+  for (const [path, content] of collectFiles()) write(path, content);
+  cpSync(join(import.meta.dirname, 'vitepress'), join(stage, '.vitepress'), { recursive: true });
+  write('.vitepress/sidebar.json', JSON.stringify(navigationOf(readFileSync(join(ROOT, INDEX), 'utf8'))));
+  // It is a finished bundle, which only pages with a diagram load.
+  write('public/mermaid.js', readFileSync(join(TOOLS, '@mermaid-js/tiny/dist/mermaid.tiny.js')));
+  symlinkSync(TOOLS, join(stage, 'node_modules'));
+  const command = [join(TOOLS, 'vitepress/bin/vitepress.js'), 'build', '--outDir', out, '--base', base];
+  execFileSync(process.execPath, command, { cwd: stage, stdio: 'inherit' });
 }

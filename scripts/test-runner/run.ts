@@ -23,12 +23,10 @@ export async function runVitest(
   const settings: RunSettings = { ...given, temporaryFolder, cgroup: createRunCgroup() };
   const settingsFile = join(RESULTS, `running-${process.pid}.json`);
   writeAtomically(settingsFile, JSON.stringify(settings));
-  try {
-    const env = { ...process.env, TMPDIR: temporaryFolder, [SETTINGS_VARIABLE]: settingsFile };
-    return await succeeds('vitest', ['run', ...REPORTERS, ...args], signal, env);
-  } finally {
-    await cleanUp(settingsFile);
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => cleanUp(settingsFile));
+  const env = { ...process.env, TMPDIR: temporaryFolder, [SETTINGS_VARIABLE]: settingsFile };
+  return await succeeds('vitest', ['run', ...REPORTERS, ...args], signal, env);
 }
 
 /** Their fleets would go on running, and keep their ports. */

@@ -123,7 +123,7 @@ export async function writeRequest(
 
 function signedPem(label: string, body: Uint8Array, signature: Uint8Array): string {
   const pair = sequence(integer(signature.subarray(0, 32)), integer(signature.subarray(32)));
-  const base64 = sequence(body, ECDSA_WITH_SHA256, bitString(pair)).toString('base64');
+  const base64 = sequence(body, ECDSA_WITH_SHA256, bitString(pair)).toBase64();
   return `-----BEGIN ${label}-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END ${label}-----`;
 }
 

@@ -9,7 +9,7 @@ import {
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -106,40 +106,32 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
     lock,
     options.lock ? readFileSync(options.lock) : await lockPackages(options.kernel, options.packages),
   );
-  const work = mkdtempSync(join(out, WORK));
-  try {
-    const root = join(work, 'root');
-    say('Debian packages');
-    await unpackPackages(lock, root, cache, mirror);
-    mkdirSync(join(root, 'opt/holdfast'), { recursive: true });
-    await runTool('tar', ['-xf', release, '-C', join(root, 'opt/holdfast'), '--exclude=share/packages']);
-    const [kernel = fail('configuration', `${lock} names no kernel`)] = globSync(
-      join(root, 'boot/vmlinuz-*'),
-    );
-    renameSync(kernel, join(work, '.linux'));
-    renameSync(join(root, 'usr/lib/systemd/boot/efi/linuxx64.efi.stub'), join(work, 'stub'));
-    const kernelVersion = basename(kernel).replace('vmlinuz-', '');
-    const contents = contentsOf(manifest.version);
-    removeUnusedModules(root, contents);
-    writeFileSync(
-      join(work, '.initrd'),
-      await makeInitrd(root, join(work, 'initrd'), kernelVersion, contents),
-    );
-    finishRoot(root, { serial, ...module }, contents);
-    if (add) cpSync(add, root, { recursive: true, verbatimSymlinks: true });
-    say('root file system');
-    const located = await packRoot(root, join(out, IMAGE.root));
-    writeFileSync(join(work, '.cmdline'), [contents.consoles, ...COMMAND_LINE, located].join(' '));
-    writeFileSync(join(work, '.osrel'), `ID=holdfast\nVERSION_ID=${manifest.version}\n`);
-    const sections = SECTIONS.toSorted((a, b) => ADDRESSES[a] - ADDRESSES[b]).flatMap((name) => [
-      `--add-section=${name}=${name}`,
-      `--change-section-vma=${name}=${ADDRESSES[name]}`,
-    ]);
-    // Without -p, objcopy writes the time into the file.
-    await runTool('objcopy', ['-p', ...sections, 'stub', join(out, IMAGE.kernel)], { cwd: work });
-  } finally {
-    rmSync(work, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(out, WORK));
+  const work = temporary.path;
+  const root = join(work, 'root');
+  say('Debian packages');
+  await unpackPackages(lock, root, cache, mirror);
+  mkdirSync(join(root, 'opt/holdfast'), { recursive: true });
+  await runTool('tar', ['-xf', release, '-C', join(root, 'opt/holdfast'), '--exclude=share/packages']);
+  const [kernel = fail('configuration', `${lock} names no kernel`)] = globSync(join(root, 'boot/vmlinuz-*'));
+  renameSync(kernel, join(work, '.linux'));
+  renameSync(join(root, 'usr/lib/systemd/boot/efi/linuxx64.efi.stub'), join(work, 'stub'));
+  const kernelVersion = basename(kernel).replace('vmlinuz-', '');
+  const contents = contentsOf(manifest.version);
+  removeUnusedModules(root, contents);
+  writeFileSync(join(work, '.initrd'), await makeInitrd(root, join(work, 'initrd'), kernelVersion, contents));
+  finishRoot(root, { serial, ...module }, contents);
+  if (add) cpSync(add, root, { recursive: true, verbatimSymlinks: true });
+  say('root file system');
+  const located = await packRoot(root, join(out, IMAGE.root));
+  writeFileSync(join(work, '.cmdline'), [contents.consoles, ...COMMAND_LINE, located].join(' '));
+  writeFileSync(join(work, '.osrel'), `ID=holdfast\nVERSION_ID=${manifest.version}\n`);
+  const sections = SECTIONS.toSorted((a, b) => ADDRESSES[a] - ADDRESSES[b]).flatMap((name) => [
+    `--add-section=${name}=${name}`,
+    `--change-section-vma=${name}=${ADDRESSES[name]}`,
+  ]);
+  // Without -p, objcopy writes the time into the file.
+  await runTool('objcopy', ['-p', ...sections, 'stub', join(out, IMAGE.kernel)], { cwd: work });
   if (release !== join(out, IMAGE.release)) copyFileSync(release, join(out, IMAGE.release));
   if (add) await runTool('tar', ['-cf', join(out, IMAGE.add), '-C', add, '.']);
   // Sync the files first: image.json, written next, marks the image as complete, even after a power cut.

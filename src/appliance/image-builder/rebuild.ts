@@ -4,7 +4,7 @@ import {
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -77,18 +77,15 @@ export async function reproduceImage(
   await requireBuiltFrom(folder, own.release);
   const ownPackages = own.lock ? readText(own.lock) : await lockPackages(own.kernel, own.packages);
   const packages = requireSamePackages(ownPackages, readText(join(folder, IMAGE.lock)));
-  const out = mkdtempSync(join(tmpdir(), 'holdfast-rebuild-'));
-  try {
-    const lock = join(out, IMAGE.lock);
-    writeFileSync(lock, packages);
-    const built = await buildImage({ ...own, out, serial: serialOf(claimed), lock }, say);
-    if (built.measurement !== claimed.measurement)
-      fail('release-refused', `your build differs from ${folder}: do not confirm that image`, {
-        got: built.measurement,
-        expected: claimed.measurement,
-      });
-    return built;
-  } finally {
-    rmSync(out, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-rebuild-'));
+  const out = temporary.path;
+  const lock = join(out, IMAGE.lock);
+  writeFileSync(lock, packages);
+  const built = await buildImage({ ...own, out, serial: serialOf(claimed), lock }, say);
+  if (built.measurement !== claimed.measurement)
+    fail('release-refused', `your build differs from ${folder}: do not confirm that image`, {
+      got: built.measurement,
+      expected: claimed.measurement,
+    });
+  return built;
 }

@@ -55,7 +55,7 @@ export class CustodyStore {
     // it back once this change has sealed the secrets, to return to an earlier state.
     if (isCounted && current && oldKey && !this.#isSound.anchor) await this.#writeAnchor(oldKey, current);
 
-    const secrets = secretsPartOf(next, this.#secrets, randomBytes(32).toString('hex'));
+    const secrets = secretsPartOf(next, this.#secrets, randomBytes(32).toHex());
     const { anchorKey } = secrets;
     // The order matters if the power fails. With a new key, write the anchor first, so that the sealed key always
     // has its file. Otherwise write the secrets first, so that the anchor never exceeds the sealed ceiling.

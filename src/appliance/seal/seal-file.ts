@@ -50,7 +50,7 @@ export function encodeSeal({ pin, sealedFor }: HeldPin, key: Buffer, sealed: Sea
     cipher.getAuthTag(),
     Buffer.from(JSON.stringify(label)),
   ];
-  return [sealed.limit, ...fields.map((field) => field.toString('base64'))].join(' ');
+  return [sealed.limit, ...fields.map((field) => field.toBase64())].join(' ');
 }
 
 /** @throws `malformed` */

@@ -3,7 +3,7 @@
  * spare.
  */
 import { type KeyObject, X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compress } from '#platform/openssl';
@@ -152,15 +152,12 @@ export async function makeCredential(
   input: Uint8Array,
 ): Promise<Buffer> {
   const { publicKey } = parseCertificate(fromBase64url(certificate));
-  const name = attestationKeyName(fromBase64url(attestationKey)).toString('hex');
+  const name = attestationKeyName(fromBase64url(attestationKey)).toHex();
   const algorithm = algorithmOf(publicKey);
-  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-enrol-'));
-  try {
-    writeFileSync(join(cwd, 'ek.pem'), publicKey.export({ type: 'spki', format: 'pem' }));
-    const args = `makecredential -T none -u ek.pem -G ${algorithm} -s - -n ${name} -o credential`;
-    await runTool('tpm2', args.split(' '), { cwd, input });
-    return readFileSync(join(cwd, 'credential'));
-  } finally {
-    rmSync(cwd, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-enrol-'));
+  const cwd = temporary.path;
+  writeFileSync(join(cwd, 'ek.pem'), publicKey.export({ type: 'spki', format: 'pem' }));
+  const args = `makecredential -T none -u ek.pem -G ${algorithm} -s - -n ${name} -o credential`;
+  await runTool('tpm2', args.split(' '), { cwd, input });
+  return readFileSync(join(cwd, 'credential'));
 }

@@ -119,7 +119,7 @@ export class Tpm {
 
   quote(digest: Buffer): Promise<{ attest: Buffer; signature: Buffer }> {
     return this.#inTurn(async () => {
-      await this.#run(`quote -c ak -l ${bank(QUOTED)} -q ${digest.toString('hex')} -m attest -s signature`);
+      await this.#run(`quote -c ak -l ${bank(QUOTED)} -q ${digest.toHex()} -m attest -s signature`);
       return { attest: this.#read('attest'), signature: parseSignature(this.#read('signature')) };
     });
   }
@@ -201,7 +201,7 @@ export class Tpm {
     if (this.#hasEndedUnsealing) return;
     // Not every TPM has HMAC keys, and only TPM custody needs one.
     this.imageKey ??= await this.#retrying(() => this.#deriveImageKey()).catch(() => undefined);
-    await this.#retrying(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${ZERO_DIGEST.toString('hex')}`));
+    await this.#retrying(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${ZERO_DIGEST.toHex()}`));
     this.#hasEndedUnsealing = true;
   }
 
@@ -214,7 +214,7 @@ export class Tpm {
   async #provideCounter(counter: Counter): Promise<void> {
     const handle = nvHandle(COUNTERS[counter]);
     const isOurs = async (): Promise<boolean> =>
-      (await this.#run(`nvreadpublic ${handle}`)).includes(counterName(counter).toString('hex'));
+      (await this.#run(`nvreadpublic ${handle}`)).includes(counterName(counter).toHex());
     if ((await nvIndices(this.#tpm2)).includes(COUNTERS[counter])) {
       // Ask twice. If one garbled answer made the agent delete the real counter, its seal would never open again.
       if ((await isOurs()) || (await isOurs())) return;

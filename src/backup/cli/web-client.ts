@@ -45,7 +45,9 @@ export async function askWebClient(home: DeviceHome, does: Handoff['does']): Pro
     }
   });
   const listener = await listen(server, { host: LOOPBACK, port: 0 });
-  const late = setTimeout(
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => listener.close(1000));
+  using _late = setTimeout(
     () => answered.reject(new HoldfastError('timeout', 'the web client did not answer')),
     WAIT_MS,
   );
@@ -54,12 +56,7 @@ export async function askWebClient(home: DeviceHome, does: Handoff['does']): Pro
   say(`Go on in a browser on this computer:\n${address}`);
   if (does === 'key') say(`Its page shows these words: ${handoffWords({ recipient }).join(' ')}`);
   if (process.stderr.isTTY) openBrowser(address);
-  try {
-    return await whileAsking(() => answered.promise);
-  } finally {
-    clearTimeout(late);
-    await listener.close(1000);
-  }
+  return await whileAsking(() => answered.promise);
 }
 
 /**

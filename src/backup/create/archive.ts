@@ -139,19 +139,15 @@ async function storeArchive(
   ciphertext: AsyncIterable<Uint8Array>,
   progress: (stored: number, produced: number) => void,
 ): Promise<Pick<ArchiveResult, 'digest' | 'checksum'>> {
-  const hash = new ThreadedSha256({ withChecksum: true });
+  await using hash = new ThreadedSha256({ withChecksum: true });
   const digest = new ArchiveDigest(hash);
   let stored = 0;
   const chunks = tap(digest.through(ciphertext), () => progress(stored, digest.bytes));
-  try {
-    await storage.write(ARCHIVE_FILE, chunks, (total) => {
-      stored = total;
-      progress(stored, digest.bytes);
-    });
-    return { digest: await digest.finish(), checksum: hash.checksum };
-  } finally {
-    await hash.close();
-  }
+  await storage.write(ARCHIVE_FILE, chunks, (total) => {
+    stored = total;
+    progress(stored, digest.bytes);
+  });
+  return { digest: await digest.finish(), checksum: hash.checksum };
 }
 
 export interface BackupPaths {

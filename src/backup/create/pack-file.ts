@@ -68,19 +68,17 @@ export async function* packFile(
   const path = names.join('/');
   const fd = openFile(absolute, path, observer);
   if (fd === undefined) return false;
-  try {
-    const stat = fstatSync(fd, { bigint: true });
-    if (!stat.isFile()) {
-      observer.leftOut({ path, why: 'its file type changed during the backup' });
-      return false;
-    }
-    const file = { fd, path, attributes };
-    return yield* databases && isDatabase(absolute, fd, stat)
-      ? packDatabase(file, absolute, databases, observer)
-      : packContent(file, stat, observer);
-  } finally {
-    closeSync(fd);
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => closeSync(fd));
+  const stat = fstatSync(fd, { bigint: true });
+  if (!stat.isFile()) {
+    observer.leftOut({ path, why: 'its file type changed during the backup' });
+    return false;
   }
+  const file = { fd, path, attributes };
+  return yield* databases && isDatabase(absolute, fd, stat)
+    ? packDatabase(file, absolute, databases, observer)
+    : packContent(file, stat, observer);
 }
 
 function packContent(
@@ -105,15 +103,13 @@ async function* packDatabase(
   for (const suffix of [...JOURNALS, WAL_INDEX]) databases.covered.add(path + suffix);
   const snapshot = await snapshotOf(absolute, databases.scratch);
   if (snapshot !== undefined) {
-    try {
-      for (const { suffix, fd, stat: original } of snapshot) {
-        const part = { ...(suffix === '' && file), fd, path: path + suffix, original };
-        if (!(yield* packContent(part, fstatSync(fd, { bigint: true }), observer))) return false;
-      }
-      return true;
-    } finally {
-      for (const { fd } of snapshot) closeSync(fd);
+    using copies = new DisposableStack();
+    for (const { fd } of snapshot) copies.adopt(fd, closeSync);
+    for (const { suffix, fd, stat: original } of snapshot) {
+      const part = { ...(suffix === '' && file), fd, path: path + suffix, original };
+      if (!(yield* packContent(part, fstatSync(fd, { bigint: true }), observer))) return false;
     }
+    return true;
   }
   const before = databaseFiles(absolute);
   const quietObserver = { ...observer, changed: () => undefined };

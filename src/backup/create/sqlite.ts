@@ -89,14 +89,10 @@ async function onlineBackup(path: string | Buffer, copy: string): Promise<void> 
   const { backup, DatabaseSync } = await import('node:sqlite');
   // Read-only, so that SQLite neither rolls back a journal nor checkpoints the log of somebody else's
   // database.
-  const source = new DatabaseSync(path, { readOnly: true, timeout: BUSY_MS });
-  try {
-    // Without a read transaction, the backup would begin again after every commit.
-    source.exec('BEGIN; PRAGMA schema_version');
-    await backup(source, copy, { rate: 1 << 16 });
-  } finally {
-    source.close();
-  }
+  using source = new DatabaseSync(path, { readOnly: true, timeout: BUSY_MS });
+  // Without a read transaction, the backup would begin again after every commit.
+  source.exec('BEGIN; PRAGMA schema_version');
+  await backup(source, copy, { rate: 1 << 16 });
 }
 
 export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })[];

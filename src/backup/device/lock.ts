@@ -16,12 +16,8 @@ const PATIENCE_MS = 120_000;
 export async function withLock<T>(folder: string, run: () => Promise<T>): Promise<T> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += RETRY_MS) {
-    const lock = tryLock(join(folder, 'device.lock'));
-    try {
-      if (lock !== undefined) return await run();
-    } finally {
-      lock?.release();
-    }
+    using lock = tryLock(join(folder, 'device.lock'));
+    if (lock !== undefined) return await run();
     await pause(RETRY_MS);
   }
   return fail('overloaded', `another command is using ${folder}: let it go on, or end it`);

@@ -187,8 +187,7 @@ export async function writeAttributes(
 }
 
 /** setfattr fails on an empty value in Base64, although getfattr prints one so. */
-const encodeValue = (value: Uint8Array): string =>
-  value.length === 0 ? '""' : `0s${Buffer.from(value).toString('base64')}`;
+const encodeValue = (value: Uint8Array): string => (value.length === 0 ? '""' : `0s${value.toBase64()}`);
 
 /** Removes the access lists that a new folder got from its parent, and would pass on to every file. */
 export function removeInheritedAcls(folder: string): void {

@@ -184,7 +184,7 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010];
  */
 export async function* readUncached(file: FileHandle, from = 0): AsyncGenerator<Uint8Array> {
   const path = `/proc/self/fd/${file.fd}`;
-  const direct = await statfs(path)
+  await using direct = await statfs(path)
     .then(({ type }) => (LOCAL_FILE_SYSTEMS.includes(type) ? open(path, constants.O_DIRECT) : undefined))
     .catch(() => undefined);
   if (direct === undefined) return yield* readChunks(file, from);
@@ -204,8 +204,6 @@ export async function* readUncached(file: FileHandle, from = 0): AsyncGenerator<
     // The file system refuses the alignment.
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
     yield* readChunks(file, position);
-  } finally {
-    await direct.close();
   }
 }
 

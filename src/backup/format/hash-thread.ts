@@ -93,6 +93,10 @@ export class ThreadedSha256 implements Sha256 {
     await this.#thread?.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async #freeBlock(): Promise<Block> {
     if (this.#thread === undefined && this.#unsent.length < BLOCKS_MAX) return new Uint8Array(BLOCK_BYTES);
     this.#thread ??= new HashThread(this.#key);

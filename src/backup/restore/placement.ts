@@ -168,10 +168,6 @@ export class Placement {
 
 /** Unlike `copyFile`, does not fail where permissions cannot be set. */
 async function copy(from: string, to: string): Promise<void> {
-  const file = await open(fsPath(from));
-  try {
-    await writeFile(fsPath(to), file.createReadStream({ autoClose: false }), { flag: 'wx', mode: 0o600 });
-  } finally {
-    await file.close();
-  }
+  await using file = await open(fsPath(from));
+  await writeFile(fsPath(to), file.createReadStream({ autoClose: false }), { flag: 'wx', mode: 0o600 });
 }

@@ -95,7 +95,7 @@ export async function restore(
   // permissions.
   await chmod(staging, 0o700).catch(() => undefined);
   // Shows other machines that the folder is in use.
-  const touching = setInterval(
+  using _touching = setInterval(
     () => void utimes(staging, new Date(), new Date()).catch(() => undefined),
     TOUCH_MS,
   ).unref();
@@ -143,8 +143,6 @@ export async function restore(
     } else await removeStaging(staging);
     addPathIfDiskFull(error, parent);
     throw error;
-  } finally {
-    clearInterval(touching);
   }
 }
 
@@ -170,20 +168,18 @@ async function unpackDamaged(
   only: readonly string[],
 ) {
   const { tar, lost, close } = await salvageArchive(source, progress);
-  try {
-    const concerning = lost.filter(({ path }) => overlaps(only, path));
-    const choice = createPathFilter(only);
-    // A path that is not found may be among the lost ones.
-    const filter = concerning.length === 0 ? choice : { ...choice, end: () => [] };
-    // The header of the archive ties it to its record. Without its digest, only the whole archive would.
-    const vouched = source.record?.archive.header !== undefined;
-    return [
-      ...concerning,
-      ...(await unpack(tar(), root, { ...options, filter, vouched, reread: () => readTar(tar()) })),
-    ];
-  } finally {
-    await close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(close);
+  const concerning = lost.filter(({ path }) => overlaps(only, path));
+  const choice = createPathFilter(only);
+  // A path that is not found may be among the lost ones.
+  const filter = concerning.length === 0 ? choice : { ...choice, end: () => [] };
+  // The header of the archive ties it to its record. Without its digest, only the whole archive would.
+  const vouched = source.record?.archive.header !== undefined;
+  return [
+    ...concerning,
+    ...(await unpack(tar(), root, { ...options, filter, vouched, reread: () => readTar(tar()) })),
+  ];
 }
 
 /** Whether to keep the partial restore: a retry may succeed, and the disk is not full. */

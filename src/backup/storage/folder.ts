@@ -55,15 +55,11 @@ export function folderTarget(
     },
 
     async *read(name, from, uncached) {
-      const file = await open(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
+      await using file = await open(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
         if (error.code === 'ENOENT') return fail('path', `${join(folder, name)} is missing`);
         throw error;
       });
-      try {
-        yield* (uncached ? readUncached : readChunks)(file, from);
-      } finally {
-        await file.close();
-      }
+      yield* (uncached ? readUncached : readChunks)(file, from);
     },
 
     stat: (name) => statObject(folder, name),
@@ -125,10 +121,6 @@ async function removeAbandoned(folder: string, name: string, clock: Clock): Prom
  * backup too.
  */
 async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(folder);
+  await handle.sync();
 }

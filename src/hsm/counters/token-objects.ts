@@ -141,7 +141,7 @@ export class Pkcs11Storage extends TokenStorage {
    */
   #search(template: Template): Handle[] {
     const handles = [...this.#session.find(template), ...this.#session.find(template)];
-    return [...new Map(handles.map((handle) => [handle.toString('hex'), handle])).values()];
+    return [...new Map(handles.map((handle) => [handle.toHex(), handle])).values()];
   }
 
   /** @returns undefined if the object is not one of Holdfast's counter objects */

@@ -23,8 +23,7 @@ export async function unlessRefused<T extends { readonly died: Promise<unknown> 
   { label, pin }: { readonly label: string; readonly pin: Secret<string> },
   logIn: () => Promise<T>,
 ): Promise<T> {
-  const lineFor = (salt: string): string =>
-    `${salt} ${scryptSync(pin.reveal(), salt + label, 32).toString('hex')}`;
+  const lineFor = (salt: string): string => `${salt} ${scryptSync(pin.reveal(), salt + label, 32).toHex()}`;
   const lines = existsSync(file) ? (readFileSync(file, 'utf8').match(/.+/g) ?? []) : [];
   if (lines.some((line) => line === lineFor(line.split(' ')[0] ?? '')))
     fail(
@@ -34,7 +33,7 @@ export async function unlessRefused<T extends { readonly died: Promise<unknown> 
   const remember = (error: unknown): void => {
     if (!isWrongPin(error)) return;
     try {
-      writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toString('hex'))].join('\n')}\n`);
+      writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toHex())].join('\n')}\n`);
     } catch {
       // Ignore a failed write. The program must still exit with the code for a refused PIN, which also keeps
       // systemd from restarting it.

@@ -141,7 +141,7 @@ export function readCode(typed: string, expected: PinId): Omit<Share, 'custodian
       token: expected.token,
       pin: expected.pin,
     });
-  return { ...expected, ...numbers, set: Buffer.from(set).toString('hex'), value: new Secret(value) };
+  return { ...expected, ...numbers, set: set.toHex(), value: new Secret(value) };
 }
 
 /** Whether the text is a complete code. It may still belong to another token. */

@@ -69,16 +69,14 @@ export async function waitForCustodians(
     storesPin,
   );
   waiting();
-  try {
-    return await new Promise((resolve, reject) => {
-      const aborted = () => reject(stop.reason);
-      if (stop.aborted) aborted();
-      stop.addEventListener('abort', aborted, { once: true });
-      void unlock.pin.then(resolve);
-    });
-  } finally {
-    await unlock.close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => unlock.close());
+  return await new Promise((resolve, reject) => {
+    const aborted = () => reject(stop.reason);
+    if (stop.aborted) aborted();
+    stop.addEventListener('abort', aborted, { once: true });
+    void unlock.pin.then(resolve);
+  });
 }
 
 /** @throws `configuration` if others can write to the socket's folder, or another program uses the socket */

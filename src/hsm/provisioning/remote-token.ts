@@ -26,7 +26,7 @@ type TokenProcess = Remote<TokenApi, readonly string[]>;
 /** The operations that a ceremony can use on any token, including an appliance's. */
 export type CeremonyToken = Omit<
   RemoteToken,
-  'finishInitialisation' | 'findProblems' | 'listLacking' | 'clear' | 'tryWrongPin'
+  'finishInitialisation' | 'findProblems' | 'listLacking' | 'clear' | 'tryWrongPin' | typeof Symbol.dispose
 >;
 
 export class RemoteToken {
@@ -150,6 +150,10 @@ export class RemoteToken {
     void this.#child?.process.close();
     this.#child = undefined;
     this.#opened = false;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #call<Op extends keyof TokenApi>(op: Op, ...args: Parameters<TokenApi[Op]>): ResultOf<TokenApi, Op> {

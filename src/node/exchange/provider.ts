@@ -1,7 +1,7 @@
 /** The exchange's requests to the OpenID provider, and the check of the provider's ID tokens. */
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import * as oauth from 'oauth4webapi';
-import { clientAuth } from '#platform/http';
+import { clientAuth } from '#platform/oauth';
 import { DAY_MS } from '#protocol/base';
 import { spellingsOf } from '../core/login/access-token.ts';
 import { issuerKeys } from '../core/login/issuer-keys.ts';

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { openForReading } from './descriptor.ts';
 
 export interface WriteOptions {
   /** Makes the file world-readable. By default only its owner may read it. */
@@ -62,10 +63,6 @@ function makeFolder(folder: string, mode: number): void {
 
 /** Syncs a file or a folder to disk. Blocks meanwhile. */
 export function sync(path: string): void {
-  const handle = openSync(path, 'r');
-  try {
-    fsyncSync(handle);
-  } finally {
-    closeSync(handle);
-  }
+  using opened = openForReading(path);
+  fsyncSync(opened.fd);
 }

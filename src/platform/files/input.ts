@@ -4,18 +4,9 @@
  * it accepts only UTF-8. All other code uses saved-files.ts.
  */
 
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fstatSync,
-  lstatSync,
-  openSync,
-  readdirSync,
-  readSync,
-  statSync,
-} from 'node:fs';
+import { constants, existsSync, fstatSync, lstatSync, readdirSync, readSync, statSync } from 'node:fs';
 import { asConfiguration, decodeAs, fail, refuseUnreadable, secretLines } from '#protocol/base';
+import { openForReading } from './descriptor.ts';
 
 /** A path, or an open file descriptor. */
 export type Source = string | number;
@@ -56,12 +47,8 @@ function refuseSize(name: string, bytesMax: number): never {
 }
 
 function readFile(file: string, length: number): Buffer {
-  const fd = openSync(file, 'r');
-  try {
-    return readUpTo(fd, length);
-  } finally {
-    closeSync(fd);
-  }
+  using opened = openForReading(file);
+  return readUpTo(opened.fd, length);
 }
 
 function readInherited(fd: number, length: number): Buffer {

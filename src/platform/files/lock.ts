@@ -8,7 +8,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { fail } from '#protocol/base';
 
-export interface Lock {
+export interface Lock extends Disposable {
   release(): void;
 }
 
@@ -75,7 +75,7 @@ export function tryLock(file: string): Lock | undefined {
     closeSync(fd);
   };
   held.set(name, database);
-  if (hasName()) return { release };
+  if (hasName()) return { release, [Symbol.dispose]: release };
   // The previous holder removed the file after this process opened it, so try again.
   release();
   return tryLock(file);
@@ -88,12 +88,9 @@ export function tryLock(file: string): Lock | undefined {
  */
 export async function withLockFile<T>(name: string, work: () => Promise<T>): Promise<T> {
   const file = `${name}.held`;
-  const lock = tryLock(file) ?? fail('overloaded', 'another command is changing this folder', { lock: file });
-  try {
-    return await work();
-  } finally {
-    lock.release();
-  }
+  using _lock =
+    tryLock(file) ?? fail('overloaded', 'another command is changing this folder', { lock: file });
+  return await work();
 }
 
 /**

@@ -128,6 +128,10 @@ export class HttpClient {
     for (const socket of this.#tunnels) socket.destroy(failure('ECANCELED', 'the client is closed'));
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #agentFor(protocol: string, proxy: HttpProxy | undefined): Agent {
     const address = proxy?.url.href;
     const known = this.#agents.get(`${protocol} ${address}`);

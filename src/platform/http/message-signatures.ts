@@ -38,7 +38,7 @@ export async function signedHeaders(
     'content-type': 'application/json',
     'content-digest': digest,
     ...(chain && { [CHAIN_HEADER]: toBase64url(chain) }),
-    signature: `holdfast=:${Buffer.from(signature).toString('base64')}:`,
+    signature: `holdfast=:${signature.toBase64()}:`,
     'signature-input': `holdfast=${input}`,
   };
 }

@@ -37,5 +37,5 @@ function convert(bytes: Uint8Array, form: 'compressed' | 'uncompressed'): Uint8A
 
 /** The base point G (SEC 2, section 2.4.2), 65 bytes. */
 export const GENERATOR = uncompress(
-  Buffer.from('036b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296', 'hex'),
+  Uint8Array.fromHex('036b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296'),
 );

@@ -9,7 +9,7 @@ import { fail, LruCache } from '#protocol/base';
 import { tryVerify, type Verify } from '#protocol/statements';
 
 /** SubjectPublicKeyInfo of a compressed P-256 point (RFC 5480, section 2.2) without the point. */
-const SPKI = Buffer.from('3039301306072a8648ce3d020106082a8648ce3d030107032200', 'hex');
+const SPKI = Uint8Array.fromHex('3039301306072a8648ce3d020106082a8648ce3d030107032200');
 const POINT_BYTES = 33;
 
 /**

@@ -141,11 +141,9 @@ function withTerminal<T>(
   return whileAsking(async () => {
     if (!given && process.stdin.isTTY) return work(process.stdin);
     const input = openTerminal(given ? `/dev/fd/${given}` : '/dev/tty', option);
-    try {
-      return await work(input);
-    } finally {
-      input.destroy();
-    }
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => input.destroy());
+    return await work(input);
   });
 }
 

@@ -43,7 +43,7 @@ function parseBinary(received: Buffer): Parsed {
   if (bytes < V2.fixedBytes + 2 * addressBytes + 4) return 'invalid';
   const source = received.subarray(V2.fixedBytes, V2.fixedBytes + addressBytes);
   if (addressBytes === 4) return { bytes, client: source.join('.') };
-  const address = source.toString('hex').replace(/.{4}(?!$)/g, '$&:');
+  const address = source.toHex().replace(/.{4}(?!$)/g, '$&:');
   return { bytes, client: new SocketAddress({ address, family: 'ipv6' }).address };
 }
 

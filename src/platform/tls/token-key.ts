@@ -28,7 +28,7 @@ export function tokenKey(publicKey: Uint8Array, sign: Sign): TokenKey {
   native();
   const id = count++;
   signers.set(id, sign);
-  const point = Buffer.from(uncompress(publicKey)).toString('hex');
+  const point = uncompress(publicKey).toHex();
   return {
     key: `-----BEGIN HOLDFAST TOKEN KEY-----\n${id} ${point}\n-----END HOLDFAST TOKEN KEY-----\n`,
     close: () => void signers.delete(id),

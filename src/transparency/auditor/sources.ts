@@ -23,7 +23,7 @@ export interface Web {
 }
 
 /** @param caFile PEM file with a certificate authority that the system does not trust, for development */
-export async function openWeb(caFile: string | undefined): Promise<Web> {
+export async function openWeb(caFile: string | undefined): Promise<Web & AsyncDisposable> {
   const ca = caFile === undefined ? undefined : readText(caFile, { key: '--ca' });
   const { fetch, close } = fetchWith(ca);
   const get = async (url: string): Promise<Uint8Array | undefined> => {
@@ -36,7 +36,7 @@ export async function openWeb(caFile: string | undefined): Promise<Web> {
   };
   const text = async (url: string): Promise<string> =>
     Buffer.from((await get(url)) ?? throwNotFound(url)).toString('utf8');
-  return { get, text, close };
+  return { get, text, close, [Symbol.asyncDispose]: close };
 }
 
 /**

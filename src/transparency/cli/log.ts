@@ -77,26 +77,22 @@ ${AUDIT_EXIT_CODES}`,
 
 async function run(options: Options): Promise<void> {
   const { root, log, mirror = [], seen, ca, explain, json } = options;
-  const web = await openWeb(ca);
-  try {
-    const report = await auditLog({
-      root: readJsonLine(root, '--root'),
-      log: logSource(log, web),
-      mirrors: mirror.map((place) => logSource(place, web)),
-      // Ask the cosigners only for a log at a URL. A copy in a folder may be old, and is audited without the
-      // network.
-      openUrl: isUrl(log) ? (url) => logSource(url, web) : undefined,
-      seen: await readSeen(seen),
-      minCosigners: options.minCosigners,
-      nowMs: systemClock(),
-      verify: verifyP256,
-    });
-    if (!json) showChanges(report.changes);
-    showReport(report, { json, explain });
-    if (report.outcome === 'good') await writeSeen(seen, report.seenAfter);
-  } finally {
-    await web.close();
-  }
+  await using web = await openWeb(ca);
+  const report = await auditLog({
+    root: readJsonLine(root, '--root'),
+    log: logSource(log, web),
+    mirrors: mirror.map((place) => logSource(place, web)),
+    // Ask the cosigners only for a log at a URL. A copy in a folder may be old, and is audited without the
+    // network.
+    openUrl: isUrl(log) ? (url) => logSource(url, web) : undefined,
+    seen: await readSeen(seen),
+    minCosigners: options.minCosigners,
+    nowMs: systemClock(),
+    verify: verifyP256,
+  });
+  if (!json) showChanges(report.changes);
+  showReport(report, { json, explain });
+  if (report.outcome === 'good') await writeSeen(seen, report.seenAfter);
 }
 
 function showChanges(changes: LogAudit['changes']): void {

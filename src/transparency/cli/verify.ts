@@ -77,34 +77,28 @@ async function run(
   if (places.length === 0) command.error('error: name a bundle, a folder or an address, or pass --url');
   const root = readJsonLine(options.root, '--root');
   const seen = await readSeen(options.seen);
-  const web = await openWeb(options.ca);
-  try {
-    const policy = { minCosigners: options.minCosigners, allowSimulated: options.allowSimulated ?? false };
-    const { report, newest } = await verifyFleet({
-      places,
-      root,
-      seen,
-      policy,
-      live: options.live ?? false,
-      web,
-      verifyTranscript,
-    });
-    const verified = identify(newest);
-    if (!options.json)
-      print(
-        wrapLine(
-          verified.entry === undefined
-            ? 'No bundle has keys that could be verified.'
-            : describeEntry(verified),
-        ),
-      );
-    if (!options.json && verified.safetyNumber !== undefined)
-      print(`Safety number, to compare with others: ${verified.safetyNumber}`);
-    showReport(report, { ...options, failureOf: (failed) => adviceFor(failed, options) }, verified);
-    if (report.outcome === 'good') await writeSeen(options.seen, newest?.trusted?.seenAfter);
-  } finally {
-    await web.close();
-  }
+  await using web = await openWeb(options.ca);
+  const policy = { minCosigners: options.minCosigners, allowSimulated: options.allowSimulated ?? false };
+  const { report, newest } = await verifyFleet({
+    places,
+    root,
+    seen,
+    policy,
+    live: options.live ?? false,
+    web,
+    verifyTranscript,
+  });
+  const verified = identify(newest);
+  if (!options.json)
+    print(
+      wrapLine(
+        verified.entry === undefined ? 'No bundle has keys that could be verified.' : describeEntry(verified),
+      ),
+    );
+  if (!options.json && verified.safetyNumber !== undefined)
+    print(`Safety number, to compare with others: ${verified.safetyNumber}`);
+  showReport(report, { ...options, failureOf: (failed) => adviceFor(failed, options) }, verified);
+  if (report.outcome === 'good') await writeSeen(options.seen, newest?.trusted?.seenAfter);
 }
 
 /** Extends the advice for a failure with an option of this command that can help. */

@@ -77,17 +77,13 @@ export function firstConfig({ url, log, standby, operatorPort, module, ceremony 
 
 /** Makes a token in a SoftHSM in this folder, unless it is there. Nobody keeps the security officer's PIN. */
 export async function makeSoftHsmToken(folder: string, label: string): Promise<void> {
-  const newPin = (): string => randomBytes(12).toString('hex');
+  const newPin = (): string => randomBytes(12).toHex();
   const file = join(folder, pinFileOf(label));
   if (!existsSync(file)) writeAtomically(file, `${newPin()}\n`);
   const pin = { pin: readPin(file).reveal() };
   const { location, environment } = resolveLocation(folder, label, { softhsm: '.' });
-  const token = new RemoteToken(location, { environment, pin: async () => pin });
-  try {
-    if ((await token.readSlot())['initialised'] !== true) await token.initialise({ pin: newPin() }, pin);
-  } finally {
-    token.close();
-  }
+  using token = new RemoteToken(location, { environment, pin: async () => pin });
+  if ((await token.readSlot())['initialised'] !== true) await token.initialise({ pin: newPin() }, pin);
 }
 
 export async function makeTrialTokens(folder: string, { log }: InitOptions): Promise<void> {

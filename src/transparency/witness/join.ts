@@ -124,16 +124,12 @@ async function takeOver(
   requireStandbyFor(log, before);
   const reports = await askCosigners(request.cosigners, before);
   requireReplaced(before, reports);
-  const lock = lockDataFolder(dataDir);
-  try {
-    // Another run may have finished meanwhile, and the log may have grown since.
-    if (!isStandingBy(log)) return;
-    await importLog(new Files(dataDir), before, takeover, reports);
-    // Write the newest root first, so that after an interruption the standby still counts as not having taken over.
-    for (const root of takeover.roots.map(openRoot).reverse()) saveRoot(log, root);
-  } finally {
-    lock.release();
-  }
+  using _lock = lockDataFolder(dataDir);
+  // Another run may have finished meanwhile, and the log may have grown since.
+  if (!isStandingBy(log)) return;
+  await importLog(new Files(dataDir), before, takeover, reports);
+  // Write the newest root first, so that after an interruption the standby still counts as not having taken over.
+  for (const root of takeover.roots.map(openRoot).reverse()) saveRoot(log, root);
 }
 
 function admitPartners(file: string, request: Request): void {

@@ -69,11 +69,9 @@ export async function withAccount<T>(
     return { account, home, profile, log, inFleet: (id) => open(profile, false, id) };
   };
   await migrateHome(home, (profile) => open(profile, false).account);
-  try {
-    return await work(open(await home.load(), (await home.kept())?.keepsKey === true));
-  } finally {
-    await connector.close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => connector.close());
+  return await work(open(await home.load(), (await home.kept())?.keepsKey === true));
 }
 
 export const EARLIER_PASSCODE = 'finished an earlier change: the passcode that you chose then is active';

@@ -43,20 +43,15 @@ export async function runWithPasswords(
     // Node's `text` consumer would close the socket after reading, before we can answer.
     connection.on('end', () => connection.end(`${passwordFor(tool).reveal()}\n`));
   });
-  try {
-    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(socket, resolve));
-    writeScript(
-      command,
-      `exec ${[process.execPath, '-e', CLIENT_SCRIPT, socket].map(quoted).join(' ')} "$@"`,
-    );
-    for (const [name, script] of Object.entries(scripts)) writeScript(join(folder, name), script);
-    const env = environment(command);
-    const own = basename(program) in scripts ? join(folder, basename(program)) : program;
-    return await run(own, args, { ...env, PATH: `${folder}${delimiter}${env['PATH'] ?? ''}` });
-  } finally {
-    server.close();
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => rmSync(folder, { recursive: true, force: true }));
+  cleanup.defer(() => server.close());
+  await new Promise<void>((resolve, reject) => server.once('error', reject).listen(socket, resolve));
+  writeScript(command, `exec ${[process.execPath, '-e', CLIENT_SCRIPT, socket].map(quoted).join(' ')} "$@"`);
+  for (const [name, script] of Object.entries(scripts)) writeScript(join(folder, name), script);
+  const env = environment(command);
+  const own = basename(program) in scripts ? join(folder, basename(program)) : program;
+  return await run(own, args, { ...env, PATH: `${folder}${delimiter}${env['PATH'] ?? ''}` });
 }
 
 /**

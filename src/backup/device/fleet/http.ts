@@ -32,11 +32,9 @@ export async function withWeb<T>(
   key = 'caFile',
 ): Promise<T> {
   const { fetch, close } = openWeb(caFile === undefined ? undefined : readText(caFile, { key }));
-  try {
-    return await work(fetch);
-  } finally {
-    await close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(close);
+  return await work(fetch);
 }
 
 /** Fails as `fetch` does: with the reason of the signal, or else with an error whose cause says why. */

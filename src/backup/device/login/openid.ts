@@ -8,7 +8,7 @@
 
 import * as oauth from 'oauth4webapi';
 import type { Fetch, FetchResponse } from '#client';
-import { clientAuth } from '#platform/http';
+import { clientAuth } from '#platform/oauth';
 
 /** The OpenID provider at which users sign in. */
 export interface Provider {

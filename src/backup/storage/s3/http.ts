@@ -48,7 +48,7 @@ export async function requestHandler(stallMs = STALL_MS): Promise<RequestHandler
       const origin = new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`);
       const proxy = proxyFor(origin, process.env);
       const stalled = new AbortController();
-      const watch = setTimeout(() => stalled.abort(new Error('the transfer stalled')), stallMs);
+      using watch = setTimeout(() => stalled.abort(new Error('the transfer stalled')), stallMs);
       const moved = (bytes: number): void => {
         watch.refresh();
         sent?.(bytes);
@@ -75,8 +75,6 @@ export async function requestHandler(stallMs = STALL_MS): Promise<RequestHandler
         };
       } catch (error) {
         throw proxy ? new ProxyError(proxy, error as Error) : error;
-      } finally {
-        clearTimeout(watch);
       }
     },
   };

@@ -31,9 +31,7 @@ export function probeMacKey(session: Session): MacKeyKind {
 
 /** @throws `token-unsuitable` unless the tag depends on the input, and on nothing else */
 export function requireMac(session: Session, key: Handle): void {
-  const [one, again, other] = [1, 1, 2].map((byte) =>
-    Buffer.from(sign(session, key, 'mac', Uint8Array.of(byte))).toString('hex'),
-  );
+  const [one, again, other] = [1, 1, 2].map((byte) => sign(session, key, 'mac', Uint8Array.of(byte)).toHex());
   if (one?.length !== 64 || one !== again || one === other)
     fail('token-unsuitable', 'C_Sign with CKM_SHA256_HMAC returns no HMAC');
 }

@@ -31,8 +31,8 @@ export function requireSignature(publicKey: Uint8Array, bytes: Uint8Array, signa
   const key = {
     kty: 'EC',
     crv: 'P-256',
-    x: point.toString('base64url', 1, 33),
-    y: point.toString('base64url', 33),
+    x: point.subarray(1, 33).toBase64({ alphabet: 'base64url', omitPadding: true }),
+    y: point.subarray(33).toBase64({ alphabet: 'base64url', omitPadding: true }),
   };
   if (
     signature.length !== 64 ||

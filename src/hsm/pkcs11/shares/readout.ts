@@ -49,7 +49,7 @@ export interface ReadoutSuite extends Pick<Agreement, 'points' | 'kdf'> {
 export const PLAIN_READ: Readout = { by: 'read', mechanism: 0, keyType: P11.CKK_GENERIC_SECRET };
 
 /** The initial value of AES-KWP (RFC 5649, section 3). */
-export const KWP_IV = Buffer.from('a65959a6', 'hex');
+export const KWP_IV = Uint8Array.fromHex('a65959a6');
 
 /** AES-KWP on the host. */
 export function wrapOnHost(key: Uint8Array, plain: Uint8Array): Uint8Array {

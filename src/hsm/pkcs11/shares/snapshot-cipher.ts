@@ -91,7 +91,10 @@ export class SnapshotCipher {
   encrypt(index: number, content: readonly PageItem[]): string {
     const cipher = createCipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index));
     const plain = deflateRawSync(encodeText(pageItems, content));
-    return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toString('base64url');
+    return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toBase64({
+      alphabet: 'base64url',
+      omitPadding: true,
+    });
   }
 
   /** @throws `malformed` */

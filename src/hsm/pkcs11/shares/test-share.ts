@@ -12,7 +12,7 @@ import { agreeOnHost, CONTEXT_BYTES, withKeyPair } from './key-agreement.ts';
 import { wrapOnHost } from './readout.ts';
 import { type OpenCall, type ShareSuite, withUnwrapped, wrongResult } from './share.ts';
 
-const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
+const hex = (text: string): Uint8Array => Uint8Array.fromHex(text);
 
 /** Appendix A.3.1: skSm and its public point. A.3.1.1: BlindedElement, EvaluationElement. */
 export const VECTOR = {
@@ -92,7 +92,7 @@ function pkcs8(): Uint8Array {
   const pair = createECDH('prime256v1');
   pair.setPrivateKey(VECTOR.scalar);
   const point = pair.getPublicKey();
-  const base64url = (part: Uint8Array): string => Buffer.from(part).toString('base64url');
+  const base64url = (part: Uint8Array): string => part.toBase64({ alphabet: 'base64url', omitPadding: true });
   const key = {
     kty: 'EC',
     crv: 'P-256',

@@ -2,7 +2,7 @@
  * Simulates a node's use of a token, through the node's own threads and counters (token.ts): it starts, takes a
  * deposit, counts and answers guesses, and starts again.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -25,7 +25,8 @@ const SLOT = toId('5a'.repeat(32));
 /** Runs the steps until one fails. The token must hold no keys or counters of a node, and holds none afterwards. */
 export async function checkNode(config: TokenConfig): Promise<Check[]> {
   const results = new Map<StepName, CheckResult>();
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-check-'));
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-check-'));
+  const folder = temporary.path;
   // Pass a default folder for the counters, as a node does. Only a token without space for pages uses it.
   const node = new TestNode({ ...config, workers: 1, outside: { folder, heal: false, isDefault: true } });
   let current: StepName = 'start';
@@ -42,8 +43,6 @@ export async function checkNode(config: TokenConfig): Promise<Check[]> {
     });
   } catch (error) {
     results.set(current, { works: false, found: describeRefusal(error) });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
   }
   return STEPS.map((what) => ({
     what,

@@ -38,24 +38,22 @@ export async function measureEvaluations(options: SpeedTestOptions): Promise<Che
   const threads = Array.from({ length: Math.max(...THREADS) }, () => {
     return new Worker(new URL('./speed-thread.ts', import.meta.url), { workerData: options });
   });
-  try {
-    await Promise.all(threads.map((thread) => once(thread, 'message')));
-    const rates: Record<string, number> = {};
-    for (const count of THREADS) {
-      const answers = await Promise.all(threads.slice(0, count).map(run));
-      const refused = answers.find((answer) => 'refused' in answer);
-      if (refused !== undefined)
-        return { works: false, found: `${count} threads at once: ${refused.refused}`, numbers: rates };
-      const rate = answers.reduce((sum, answer) => sum + ('perSecond' in answer ? answer.perSecond : 0), 0);
-      rates[`threads${count}`] = Math.ceil(rate);
-    }
-    const summary = THREADS.map((count) => `${rates[`threads${count}`]} a second with ${count}`).join(', ');
-    const tokenSessions = adviseSessions(rates['threads1'] ?? 1, rates['threads4'] ?? 1);
-    const found = `${summary} threads; set tokenSessions to ${tokenSessions}`;
-    return { works: true, found, numbers: { ...rates, tokenSessions } };
-  } finally {
-    await Promise.all(threads.map((thread) => thread.terminate()));
+  await using running = new AsyncDisposableStack();
+  for (const thread of threads) running.use(thread);
+  await Promise.all(threads.map((thread) => once(thread, 'message')));
+  const rates: Record<string, number> = {};
+  for (const count of THREADS) {
+    const answers = await Promise.all(threads.slice(0, count).map(run));
+    const refused = answers.find((answer) => 'refused' in answer);
+    if (refused !== undefined)
+      return { works: false, found: `${count} threads at once: ${refused.refused}`, numbers: rates };
+    const rate = answers.reduce((sum, answer) => sum + ('perSecond' in answer ? answer.perSecond : 0), 0);
+    rates[`threads${count}`] = Math.ceil(rate);
   }
+  const summary = THREADS.map((count) => `${rates[`threads${count}`]} a second with ${count}`).join(', ');
+  const tokenSessions = adviseSessions(rates['threads1'] ?? 1, rates['threads4'] ?? 1);
+  const found = `${summary} threads; set tokenSessions to ${tokenSessions}`;
+  return { works: true, found, numbers: { ...rates, tokenSessions } };
 }
 
 /**

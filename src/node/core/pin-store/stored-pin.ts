@@ -79,7 +79,7 @@ export class StoredPin {
    * be stored.
    */
   recordConsent(): void {
-    this.#writeKey({ consent: this.#consent, key: randomBytes(32).toString('hex'), unfinishedLogins: 0 });
+    this.#writeKey({ consent: this.#consent, key: randomBytes(32).toHex(), unfinishedLogins: 0 });
   }
 
   /** Counts a login with the loaded PIN before it begins, because a crash could hide that it was refused. */
@@ -147,16 +147,16 @@ export class StoredPin {
 
 function encrypt({ key, consent: { node } }: KeyFile, pin: Secret<string>): string {
   const nonce = randomBytes(NONCE_BYTES);
-  const cipher = createCipheriv('aes-256-gcm', Buffer.from(key, 'hex'), nonce);
+  const cipher = createCipheriv('aes-256-gcm', Uint8Array.fromHex(key), nonce);
   const sealed = Buffer.concat([nonce, cipher.update(pin.reveal()), cipher.final(), cipher.getAuthTag()]);
-  return `${node} ${sealed.toString('base64url')}`;
+  return `${node} ${sealed.toBase64({ alphabet: 'base64url', omitPadding: true })}`;
 }
 
 /** @returns undefined if the line is empty, damaged, or for another key */
 function decrypt({ key }: KeyFile, line: string): Secret<string> | undefined {
   const sealed = Buffer.from(line.slice(line.lastIndexOf(' ') + 1), 'base64url');
   try {
-    const cipher = createDecipheriv('aes-256-gcm', Buffer.from(key, 'hex'), sealed.subarray(0, NONCE_BYTES), {
+    const cipher = createDecipheriv('aes-256-gcm', Uint8Array.fromHex(key), sealed.subarray(0, NONCE_BYTES), {
       authTagLength: TAG_BYTES,
     });
     cipher.setAuthTag(sealed.subarray(-TAG_BYTES));

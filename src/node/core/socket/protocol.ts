@@ -97,7 +97,7 @@ const exactly = (bytes: number) =>
 const sealed: v.Schema<Uint8Array> = v.codec(
   v.string(),
   v.transform((text: string): Uint8Array => Buffer.from(text, 'base64url')),
-  (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64url'),
+  (bytes) => bytes.toBase64({ alphabet: 'base64url', omitPadding: true }),
 );
 
 const bundle = v.text(BUNDLE_BYTES_MAX);

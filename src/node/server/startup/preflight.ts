@@ -4,7 +4,7 @@
  */
 import { createPrivateKey } from 'node:crypto';
 import { createServer } from 'node:http';
-import { type Address, type Listener, listen } from '#platform/http';
+import { type Address, listen } from '#platform/http';
 import { type Certificates, readCertificates, readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Config } from '../../core/config/config.ts';
@@ -37,10 +37,7 @@ export function checkServerFiles({ dataDir, database, tenants }: Config): void {
  * duplicates.
  */
 export async function checkAddresses(addresses: readonly (Address | undefined)[]): Promise<void> {
-  const taken: Listener[] = [];
-  try {
-    for (const address of addresses) if (address) taken.push(await listen(createServer(), address));
-  } finally {
-    await Promise.all(taken.map((listener) => listener.close(0)));
-  }
+  await using listeners = new AsyncDisposableStack();
+  for (const address of addresses)
+    if (address) listeners.adopt(await listen(createServer(), address), (listener) => listener.close(0));
 }

@@ -22,18 +22,14 @@ export async function moveRecords(
 ) {
   if (database === undefined)
     return fail('configuration', 'database: name the database, also to move records out of it');
-  const closers = new AsyncDisposableStack();
-  try {
-    requireUnused(dataDir);
-    const folder = closers.adopt(await sqliteTables(dataDir), (tables) => tables.close());
-    const server = closers.adopt(await postgresTables(database, { standby: false, stop, waits }), (tables) =>
-      tables.close(),
-    );
-    const [source, target] = to === 'database' ? [folder, server] : [server, folder];
-    const slots = await copyStore(source, target);
-    await source.retire();
-    return slots;
-  } finally {
-    await closers.disposeAsync();
-  }
+  await using closers = new AsyncDisposableStack();
+  requireUnused(dataDir);
+  const folder = closers.adopt(await sqliteTables(dataDir), (tables) => tables.close());
+  const server = closers.adopt(await postgresTables(database, { standby: false, stop, waits }), (tables) =>
+    tables.close(),
+  );
+  const [source, target] = to === 'database' ? [folder, server] : [server, folder];
+  const slots = await copyStore(source, target);
+  await source.retire();
+  return slots;
 }

@@ -49,14 +49,12 @@ const MARK =
  */
 export function requireUnused(folder: string): void {
   if (!existsSync(join(folder, FILE))) return;
-  const database = new DatabaseSync(join(folder, FILE));
+  using database = new DatabaseSync(join(folder, FILE));
   try {
     database.exec('PRAGMA journal_mode = DELETE');
   } catch (error) {
     if (isDamage(error)) throw error;
     fail('store-unavailable', `a node uses the store in ${folder}: stop it first`);
-  } finally {
-    database.close();
   }
 }
 

@@ -36,7 +36,7 @@ export async function fetchEvidence(
   connect?: Connector,
 ): Promise<ReadonlyMap<string, Fetched>> {
   const { authority, limitMs, bytesMax, internal } = limits;
-  const client = new HttpClient({
+  await using client = new HttpClient({
     tls: { ca: authority },
     lookup: internal ? undefined : lookupPublicOnly,
     connect,
@@ -50,11 +50,7 @@ export async function fetchEvidence(
     for (let file = waiting.shift(); file !== undefined; file = waiting.shift())
       fetched.set(file.url, await fetchOne(file, budget, client));
   };
-  try {
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
-  } finally {
-    await client.close();
-  }
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
   return fetched;
 }
 

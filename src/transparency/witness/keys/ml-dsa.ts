@@ -18,7 +18,7 @@ import { cosignSubtree, type LogSubtree } from '#protocol/tlog';
 export const SEED_LABEL = utf8('holdfast/v1/token/ml-dsa-44');
 
 /** The PKCS#8 form of an ML-DSA-44 key, up to its seed (RFC 9881, section 6). */
-const PKCS8_BEFORE_SEED = Buffer.from('3034020100300b060960864801650304031104228020', 'hex');
+const PKCS8_BEFORE_SEED = Uint8Array.fromHex('3034020100300b060960864801650304031104228020');
 
 export interface MlDsaKey {
   /** The ML-DSA-44 cosignature key (signed-note type 0x06). */

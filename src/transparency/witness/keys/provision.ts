@@ -12,12 +12,8 @@ export async function withToken<T>(
   work: (token: RemoteToken) => Promise<T>,
 ): Promise<T> {
   const slot = { module, label, serial, initString, ...(profile !== undefined && { profile }) };
-  const token = new RemoteToken(slot, { pin: async () => ({ pin: pin.reveal() }) });
-  try {
-    return await work(token);
-  } finally {
-    token.close();
-  }
+  using token = new RemoteToken(slot, { pin: async () => ({ pin: pin.reveal() }) });
+  return await work(token);
 }
 
 /**

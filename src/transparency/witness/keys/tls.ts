@@ -51,8 +51,8 @@ export function makeKeyFile(file: string): Uint8Array {
   const { x, y, crv } = createPublicKey(parseOrFail(file)).export({ format: 'jwk' });
   if (crv !== 'P-256' || x === undefined || y === undefined)
     return fail('configuration', `public.tlsKeyFile: ${file} does not contain a P-256 key`);
-  const abscissa = Buffer.from(x, 'base64url');
-  const ordinate = Buffer.from(y, 'base64url');
+  const abscissa = Uint8Array.fromBase64(x, { alphabet: 'base64url' });
+  const ordinate = Uint8Array.fromBase64(y, { alphabet: 'base64url' });
   return Uint8Array.from([2 + ((ordinate.at(-1) as number) & 1), ...abscissa]);
 }
 

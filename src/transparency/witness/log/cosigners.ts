@@ -97,7 +97,7 @@ export class RemoteCosigners {
     // Use one time limit for all requests to this cosigner, because the log admits no entry meanwhile.
     const limit = new AbortController();
     const late = new Error(`no cosignature within ${this.#limitMs} ms`);
-    const timer = setTimeout(() => limit.abort(late), this.#limitMs);
+    using _timer = setTimeout(() => limit.abort(late), this.#limitMs);
     try {
       const { status, text, size = 0 } = await submit(connection, tree, limit.signal);
       if (status === 200) return cosignatureOf(text, tree.text, connection.cosigner.vkey);
@@ -114,8 +114,6 @@ export class RemoteCosigners {
       const { code, message } = error as { code?: string; message?: string };
       const why = error instanceof HoldfastError ? message : (code ?? message);
       this.#logger.warn({ thirdParty: name, why }, 'a cosigner did not sign');
-    } finally {
-      clearTimeout(timer);
     }
     return undefined;
   }

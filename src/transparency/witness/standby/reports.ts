@@ -49,7 +49,7 @@ async function askCosigner({ vkey, url, authority }: Cosigners[number], root: Ro
   const { name } = parseVkey(vkey);
   const { origin, witness, seconds } = silenceFor(root);
   const limits = { timeoutMs: TIMEOUT_MS, bytesMax: NOTE_BYTES_MAX };
-  const client = new HttpClient({ tls: { ca: authority }, proxy: true, ...limits });
+  await using client = new HttpClient({ tls: { ca: authority }, proxy: true, ...limits });
   const get = async (path: string): Promise<string | undefined> => {
     const { status, body } = await client.read(`${url}/${hash(utf8(origin))}/${path}`);
     if (status === 404) return undefined;
@@ -66,8 +66,6 @@ async function askCosigner({ vkey, url, authority }: Cosigners[number], root: Ro
   } catch (error) {
     const { message, code } = error as NodeJS.ErrnoException;
     return { name, summary: `${name} cannot be asked (${message || code})` };
-  } finally {
-    await client.close();
   }
 }
 

@@ -27,11 +27,9 @@ export async function waitForDatabase(
   options: Pick<LeaseOptions, 'stop' | 'waits'>,
 ): Promise<void> {
   const database = new Database(address);
-  try {
-    if ((await retry(options, () => inspect(database))).lacksReplica) options.waits(NO_REPLICA);
-  } finally {
-    await database.close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => database.close());
+  if ((await retry(options, () => inspect(database))).lacksReplica) options.waits(NO_REPLICA);
 }
 
 /** @throws `configuration` if the database is unfit; `store-unavailable` if another process uses the store */
