@@ -1,5 +1,14 @@
 /** Which package of src may import which. `npm run check` enforces it. */
 import { globSync, readFileSync } from 'node:fs';
+import { Visitor } from '@swc/core/Visitor.js';
+
+// swc parses `using`, but its visitor, with which dependency-cruiser finds imports, throws at that statement.
+const { visitStatement } = Visitor.prototype;
+Visitor.prototype.visitStatement = function (statement) {
+  if (statement.type !== 'UsingDeclaration') return visitStatement.call(this, statement);
+  this.visitVariableDeclarators(statement.decls);
+  return statement;
+};
 
 /** Each package, and those whose entry points it may import. A folder that is not named here may not exist. */
 const PACKAGES = {

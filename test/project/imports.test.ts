@@ -56,6 +56,7 @@ function newProject(): string {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-imports-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   cpSync(join(root, 'package.json'), join(folder, 'package.json'));
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   return folder;
 }
 
@@ -74,11 +75,11 @@ test.each([
 
 test('each import rule detects the imports that it forbids', () => {
   const folder = newProject();
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   for (const [, path, imported, names = ''] of IMPORTS) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), `import ${names}'${imported}';`);
   }
+  writeFileSync(join(folder, 'src/client/using.ts'), "await using a = await import('node:fs');");
   const cruiser = join(root, 'node_modules/dependency-cruiser/bin/dependency-cruiser.mjs');
   const command = [cruiser, '--config', join(root, CONFIG), '--output-type', 'json', 'src'];
   const { summary } = JSON.parse(spawnSync(process.execPath, command, { cwd: folder }).stdout.toString());
@@ -86,5 +87,6 @@ test('each import rule detects the imports that it forbids', () => {
     ({ rule, from }: { rule: { name: string }; from: string }) => `${rule.name}: ${from}`,
   );
   const planted = IMPORTS.filter(([rule]) => rule !== '').map(([rule, path]) => `${rule}: ${path}`);
+  planted.push('browser-no-node: src/client/using.ts');
   expect(found.sort()).toEqual(planted.sort());
 });
