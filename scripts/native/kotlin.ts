@@ -121,23 +121,17 @@ function conversionsOf(types: readonly NamedType[]): string[] {
   return [...encoders, ...types.filter((type) => received.includes(type)).map(decoderOf)];
 }
 
-/** The result of the call that makes an object has that object's properties. */
-function fieldsOfClass(owner: Owner): Fields {
-  const result = METHODS.find(({ creates }) => creates === owner)?.result;
-  return result?.kind === 'record' ? result.fields : {};
+/** Returns the type of the state that an object of this class has. */
+function stateOfClass(owner: Owner): Type {
+  const state = stateTypeOf(METHODS.find(({ creates }) => creates === owner)?.params ?? {});
+  if (state === undefined) throw new Error(`the call that creates a ${owner} has no state callback`);
+  return state;
 }
 
-const stateOfClass = (owner: Owner): Type | undefined =>
-  stateTypeOf(METHODS.find(({ creates }) => creates === owner)?.params ?? {});
-
 function creation(owner: Owner, args: readonly string[]): string {
-  const fields = decodedFields(fieldsOfClass(owner), 'json');
-  const state = stateOfClass(owner);
-  const flow = state ? ['states.flowOf(created)'] : [];
-  const lambda = block('', withList(pascalCase(owner), ['created', ...flow, ...fields]));
-  const parameters = `{ created, ${fields.length > 0 ? 'json' : '_'} ->`;
-  const call = withList('return remote.create', args, lambda.replace('{', parameters));
-  return state ? `val states = StateSource ${decoder(state)}\n${call}` : call;
+  const lambda = ` { created, _ ->\n    ${pascalCase(owner)}(created, states.flowOf(created))\n}`;
+  const call = withList('return remote.create', args, lambda);
+  return `val states = StateSource ${decoder(stateOfClass(owner))}\n${call}`;
 }
 
 function methodOf(owner: Owner, name: string, { doc, params, result, creates }: Method<Target>): string {
@@ -162,31 +156,25 @@ function methodOf(owner: Owner, name: string, { doc, params, result, creates }: 
 const methodsOf = (owner: Owner): string[] =>
   Object.entries(API[owner]).map(([name, method]) => methodOf(owner, name, method));
 
-function classOf(owner: Owner, doc: string, ...properties: string[]): string {
-  const isCloseable = METHODS.some(({ creates }) => creates === owner);
-  const state = stateOfClass(owner);
-  const aboutState =
-    'It is up to date after each call. While it has collectors, it also refreshes when that is due.';
-  const flow = state ? [documented(aboutState, `public val state: StateFlow<${typeName(state)}>`)] : [];
+function classOf(owner: Owner, doc: string): string {
+  const state = documented(
+    'It is up to date after each call. While it has collectors, it also refreshes when that is due.',
+    `public val state: StateFlow<${typeName(stateOfClass(owner))}>`,
+  );
   const head = withList(
     `public class ${pascalCase(owner)} internal constructor`,
-    ['private val remote: Remote', ...flow, ...propertiesOf(fieldsOfClass(owner))],
-    isCloseable ? ' : SuspendCloseable' : '',
+    ['private val remote: Remote', state],
+    ' : SuspendCloseable',
   );
-  const members = [...properties, ...methodsOf(owner)];
-  if (isCloseable) members.push('override suspend fun close(): Unit = remote.close()');
+  const members = [...methodsOf(owner), 'override suspend fun close(): Unit = remote.close()'];
   return documented(doc, block(head, members.join('\n\n')));
 }
 
 export function kotlinFiles(): Generated {
-  const types = namedTypes().filter(
-    (type) => !METHODS.some(({ creates, result }) => creates && result === type),
-  );
+  const types = namedTypes();
   const declare = (kind: NamedType['kind']): string[] =>
     types.filter((type) => type.kind === kind).map((type) => documented(type.doc, declarationOf(type)));
   const errorCodes = Object.entries(codes).map(([code, { next }]) => documented(next, enumEntry(code)));
-  const aboutAccount = 'The calls for a settings screen.';
-  const account = documented(aboutAccount, 'public val account: Account = Account(remote)');
   const rootMembers = ['private val remote = Remote.root', ...methodsOf('holdfast')];
   const files = {
     Holdfast: [
@@ -197,9 +185,6 @@ export function kotlinFiles(): Generated {
     ],
     BackupAccount: [classOf('backupAccount', "Keeps a person's backup key, and says which screen to show.")],
     Backups: [classOf('backups', "Backs up an app's folder and SQLite database, and restores them.")],
-    Vault: [classOf('vault', "Keeps one person's backup key in a fleet.", account)],
-    Account: [classOf('account', aboutAccount)],
-    History: [classOf('history', "The encrypted snapshots of one person's files.")],
     ErrorCode: [
       documented(
         'Says what to do about a [HoldfastException]. A code of a later release is [UNRECOGNISED].',

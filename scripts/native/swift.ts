@@ -56,12 +56,11 @@ const rawCase = (value: string): string =>
   `case ${caseName(value)}${value.includes('-') ? ` = "${value}"` : ''}`;
 
 /** The initializer is public for results too, so that an app can make them in its tests and previews. */
-function recordBody(fields: Fields, access: string): Lines {
+function recordBody(fields: Fields): Lines {
   const properties = Object.entries(fields).flatMap(([name, { type, doc }]) => [
     ...comment(doc),
-    `${access}var ${name}: ${typeName(type)}`,
+    `public var ${name}: ${typeName(type)}`,
   ]);
-  if (access === '') return properties;
   const assignments = Object.keys(fields).map((name) => `self.${name} = ${name}`);
   return [
     ...properties,
@@ -117,9 +116,7 @@ function declaration(type: NamedType): Lines {
       `public enum ${type.name}: Sendable, Equatable`,
       paragraphs([unionBody(type.cases), ...sharedProperties(type.cases)]),
     );
-  // An app reads the properties of a new object from that object.
-  const access = METHODS.some(({ creates, result }) => creates && result === type) ? '' : 'public ';
-  return block(`${access}struct ${type.name}: Sendable, Equatable`, recordBody(type.fields, access));
+  return block(`public struct ${type.name}: Sendable, Equatable`, recordBody(type.fields));
 }
 
 function unionDecoder(cases: Cases): Lines {
@@ -162,14 +159,13 @@ function callbackAssignment(name: string, type: Type): Lines {
     : [`${head} ${invocation}.json }`];
 }
 
-function lastStatement(owner: keyof typeof API, { creates, params, result }: Method<never>): string {
+function lastStatement(owner: keyof typeof API, { creates, result }: Method<never>): string {
   if (creates === undefined)
     return result.kind === 'void'
       ? 'try await Bridge.shared.run(call)'
       : 'return try await Bridge.shared.run(call).decoded()';
   const http = owner === 'holdfast' ? ', http: http ?? HTTPOptions()' : '';
-  const states = stateTypeOf(params) ? ', states' : '';
-  return `return try await ${pascalCase(creates)}(Bridge.shared.create(call${http})${states})`;
+  return `return try await ${pascalCase(creates)}(Bridge.shared.create(call${http}), states)`;
 }
 
 function methodOf(owner: keyof typeof API, name: string, method: Method<never>): Lines {
@@ -199,15 +195,7 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
 }
 
 function membersOf(owner: keyof typeof API): Lines {
-  const info = METHODS.find(({ creates }) => creates === owner)?.result;
-  const properties = Object.entries(info?.kind === 'record' ? info.fields : {}).map(
-    ([name, { type, doc }]) => [
-      ...comment(doc),
-      `public var ${name}: ${typeName(type)} { properties.${name} }`,
-    ],
-  );
-  const methods = Object.entries(API[owner]).map(([name, method]) => methodOf(owner, name, method));
-  return paragraphs([...properties, ...methods]);
+  return paragraphs(Object.entries(API[owner]).map(([name, method]) => methodOf(owner, name, method)));
 }
 
 function errorCodes(): Lines {
@@ -222,13 +210,10 @@ function errorCodes(): Lines {
 export function swiftFiles(): Generated {
   const types = namedTypes();
   const files = {
-    // Not in a type `Holdfast`: that would hide the module, and an app with a `History` could not name ours.
+    // Not in a type `Holdfast`: that would hide the module, and an app with its own `Backups` could not name ours.
     Functions: membersOf('holdfast'),
     BackupAccount: block('extension BackupAccount', membersOf('backupAccount')),
     Backups: block('extension Backups', membersOf('backups')),
-    Vault: block('extension Vault', membersOf('vault')),
-    AccountManager: block('extension AccountManager', membersOf('account')),
-    History: block('extension History', membersOf('history')),
     Types: paragraphs(types.map((type) => [...comment(type.doc), ...declaration(type)])),
     Conversions: paragraphs(types.flatMap((type) => [conversion(type, true), conversion(type, false)])),
     ErrorCodes: errorCodes(),

@@ -9,31 +9,27 @@ import { Backend, runApp } from './backend.ts';
 import { useTwoPhones } from './backups-scenarios.ts';
 import { type Apps, buildApps, starterOf } from './commands.ts';
 import { robolectricApp } from './kotlin.ts';
-import { ACCOUNT, digestsOf, writeData } from './scenario.ts';
+import { ACCOUNT, digestsOf, EXTRAS, writeData } from './scenario.ts';
+import { Staff } from './staff.ts';
 
+const staff = new Staff();
 let apps: Apps;
 let backend: Backend;
 
 beforeAll(async () => {
   apps = await buildApps();
-  backend = await Backend.up();
+  backend = await Backend.up(true, { erasureKeys: await staff.makeKeys() });
+  backend.routes.set('/order', (claim, user) => staff.signOrder(backend.fleet, user, claim));
 }, 1_500_000);
-afterAll(() => backend?.down());
+afterAll(async () => {
+  staff.removeKeys();
+  await backend?.down();
+});
 
-it.each([
-  ['kotlin', 'swift'],
-  ['swift', 'kotlin'],
-] as const)(
-  'the %s app stores a key and backs up with lineage markers, and the %s app recovers the key and restores',
-  async (first, second) => {
-    const phone = backend.newDevice(first);
-    writeData(phone, 1);
-    const { key, ...report } = await runApp(apps[first], 'nights', phone);
-    expect(report).toEqual({ kept: 3, gone: 3, holdsParent: true, hasRepacked: true, removed: 3 });
-
-    const newPhone = backend.newDevice(first);
-    expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
-    expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
+it.each(['kotlin', 'swift'] as const)(
+  'the %s app keeps a secret, unlocks with a contact, and announces a reset with an order of the staff',
+  async (name) => {
+    expect(await runApp(apps[name], 'extras', backend.newDevice(`${name}-extras`))).toEqual(EXTRAS);
   },
 );
 

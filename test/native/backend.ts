@@ -10,7 +10,7 @@ import type { HistoryHandler } from '../../src/client/platforms/backend/history/
 import { type ObjectStore, startStore } from '../backup/s3/object-store.ts';
 import { handlerFor } from '../client/history/metered.ts';
 import { passkeyCallbacks } from '../compat/embedded/passkeys.ts';
-import { TestFleet } from '../e2e/fleet.ts';
+import { TestFleet, withTenant } from '../e2e/fleet.ts';
 import { Gate } from './gate.ts';
 
 /** An app is started as `COMMAND STEP FILE`, where the file has this JSON. It prints its result as a last line of JSON. */
@@ -38,10 +38,17 @@ export class Backend {
   readonly #store: ObjectStore;
   readonly #server = createServer({ keepAliveTimeout: 600_000 });
 
-  /** @param hasGate false for a benchmark */
-  static async up(hasGate = true): Promise<Backend> {
+  /**
+   * @param hasGate false for a benchmark
+   * @param tenant settings of the tenant, for every node
+   */
+  static async up(hasGate = true, tenant = {}): Promise<Backend> {
     const [fleet, store] = await Promise.all([
-      TestFleet.up(3, undefined, 'over-the-air'),
+      TestFleet.up(
+        3,
+        (name, config) => (name === 'accounts' ? config : withTenant(config, tenant)),
+        'over-the-air',
+      ),
       startStore('minio'),
     ]);
     const gate = new Gate();

@@ -1,4 +1,4 @@
-/** One scenario for the app of each language. react-native/app.ts shows what each step does. */
+/** One scenario for the app of each language. React Native's app uses the low-level calls, and the others the two objects. */
 import { hash, randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -30,8 +30,35 @@ export const TOUR = {
   unusableFolder: 'device-storage',
 };
 
-/** In JavaScript, a key is a string, and a vault needs no closing. */
-const NATIVE_TOUR = { ...TOUR, printsKey: false, afterClose: 'configuration', offlineLogin: true };
+/** What the step `tour` reports in Kotlin and Swift, which have a `BackupAccount` and no `Vault`. */
+const NATIVE_TOUR = {
+  keepsOwnKey: true,
+  printsKey: false,
+  guessesAfterWrong: 9,
+  unlocked: true,
+  endedByRotation: ['recovery-code'],
+  keepsEarlierKey: true,
+  secondScreen: 'needs-unlock',
+  moved: 0,
+  resumed: 0,
+  secret: [0, 255, 128],
+  screenAtLast: 'off',
+  callbackErrorIsRethrown: true,
+  offlineLogin: true,
+  unusableFolder: 'device-storage',
+};
+
+/** What the step `extras` reports. A second device unlocks with a contact's code, and a third has a reset order. */
+export const EXTRAS = {
+  contacts: ['Zoë 🙂'],
+  readsSecretsWhileLocked: false,
+  secret: [0, 255, 128],
+  leftAfterRemoval: [0, 0],
+  resetWaits: true,
+  safetyNumberGroups: 12,
+  seesOrder: true,
+  losses: ['secret', 'secret', 'contact', 'backups'],
+};
 
 /** What the step `account` reports. It runs the manual's samples. A second device plays the thief, and then the owner. */
 export const ACCOUNT = {
@@ -69,10 +96,12 @@ export function writeData({ data }: Pick<Settings, 'data'>, videos: number): voi
   }
 }
 
+/** Hashes the app's own files. It leaves out those that `Backups` keeps in the folder. */
 export function digestsOf({ data }: Pick<Settings, 'data'>): Record<string, string> {
   const paths = readdirSync(data, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => join(parentPath, name));
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter((path) => !/^\.holdfast-(backups|marks)/.test(relative(data, path)));
   return Object.fromEntries(paths.map((path) => [relative(data, path), hash('sha256', readFileSync(path))]));
 }
 
@@ -99,7 +128,7 @@ export function describeApps(builds: Record<string, () => Promise<Command>>): vo
   describe.each(names)('%s', { timeout: 900_000 }, (name) => {
     const next = names[(names.indexOf(name) + 1) % names.length]!;
 
-    it('uses every recovery method, keeps secrets, and rotates the key', async () => {
+    it('uses its recovery methods, and keeps a secret through a rotation of the key', async () => {
       expect(await runApp(apps[name]!, 'tour', backend.newDevice(`${name}-tour`))).toEqual(
         name === 'react-native' ? TOUR : NATIVE_TOUR,
       );
@@ -116,7 +145,8 @@ export function describeApps(builds: Record<string, () => Promise<Command>>): vo
       stallAfter(Number.POSITIVE_INFINITY);
       const { key, uploadedBytes, done, leftBytes } = await runApp(apps[name]!, 'backup', phone);
       expect(uploadedBytes).toBeLessThan(45 * MB);
-      expect([done, leftBytes]).toEqual([23, 0]);
+      // `Backups` adds a file of lineage markers.
+      expect([done, leftBytes]).toEqual([name === 'react-native' ? 23 : 24, 0]);
 
       const newPhone = backend.newDevice(phone.user);
       expect(await runApp(apps[next]!, 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });

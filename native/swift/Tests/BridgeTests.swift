@@ -110,10 +110,10 @@ final class BridgeTests: XCTestCase {
     let released = ["ended", "dropped", "closed", "child"].map { expectation(description: $0) }
     try await bridge.run(call(fulfilling: released[0]))
     _ = try await bridge.create(call(fulfilling: released[1]))
-    let vault = try await bridge.create(call(fulfilling: released[2])).handle
-    let history = try await bridge.create(call(fulfilling: released[3], target: vault))
-    await vault.close()
+    let account = try await bridge.create(call(fulfilling: released[2]))
+    let backups = try await bridge.create(call(fulfilling: released[3], target: account))
+    await account.close()
     await fulfillment(of: released, timeout: 60)
-    withExtendedLifetime(history) {}
+    withExtendedLifetime(backups) {}
   }
 }

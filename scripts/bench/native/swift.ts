@@ -16,7 +16,7 @@ async function addedBytesIn(products: string): Promise<number> {
 
 export async function swiftBench(): Promise<BuiltApp> {
   const project = newProject('bench');
-  for (const name of ['Account.swift', 'ChatApp.swift', 'Commands.swift', 'Steps.swift'])
+  for (const name of ['Account.swift', 'ChatApp.swift', 'Commands.swift', 'Extras.swift', 'Steps.swift'])
     rmSync(join(project, 'Sources', name));
   cpSync(join(import.meta.dirname, 'swift'), join(project, 'Sources'), { recursive: true });
   // The benchmark reaches the engine and Argon2id, which are internal.

@@ -1,16 +1,18 @@
 /**
- * Tests a `BackupAccount` through the embedded interface: its state, its key store, its vaults, and closing
+ * Tests a `BackupAccount` through the embedded interface: its state, its key store, and closing
  * it.
  */
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { advancedMethods } from '../../../src/client/platforms/embedded/api/advanced-actions.ts';
 import { API } from '../../../src/client/platforms/embedded/api/index.ts';
-import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { newFolder } from '../history/samples.ts';
+import { newAuthenticator } from './authenticator.ts';
 import { fits } from './fits.ts';
-import { Phone, SERVER } from './phone.ts';
+import { Phone } from './phone.ts';
+import { SERVER } from './server.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
 
@@ -42,20 +44,7 @@ async function open(phone: Phone, userId: string, folder = newFolder(), items = 
   return { remote, call, called, states, keyStore, verifyPerson, items, folder, state: () => states.at(-1) };
 }
 
-/**
- * Creates a fake passkey authenticator.
- * @returns the arguments that an embedded call needs to create a passkey with it
- */
-function newAuthenticator(): Json {
-  const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
-    name,
-    async (options: string) => JSON.stringify(await ask(JSON.parse(options) as never)),
-  ]);
-  const names = { name: 'phone', relyingParty: RELYING_PARTY, user: { name: 'a', displayName: 'A' } };
-  return { ...names, ...Object.fromEntries(callbacks) };
-}
-
-it('every `backupAccount` call works through the embedded interface, with two devices of one account', {
+it('every common `backupAccount` call works through the embedded interface, with two devices of one account', {
   timeout: 300_000,
 }, async () => {
   const phone = new Phone();
@@ -98,7 +87,9 @@ it('every `backupAccount` call works through the embedded interface, with two de
   expect(await two.call('refresh')).toMatchObject({ screen: 'on', canBackUp: true });
   await succeed(two, 'signOut');
   expect(two.state().screen).toBe('signed-out');
-  expect([...new Set([...one.called, ...two.called, 'openBackups', 'vault'])].sort()).toEqual(
+  // advanced-actions.test.ts covers the advanced calls.
+  const elsewhere = [...Object.keys(advancedMethods), 'openBackups'];
+  expect([...new Set([...one.called, ...two.called, ...elsewhere])].sort()).toEqual(
     Object.keys(API.backupAccount).sort(),
   );
 });
@@ -291,34 +282,6 @@ it('the state reports a permanently lost key store, and `signOut` makes the acco
   expect(await call('signOut', { accept: losses })).toMatchObject({ kind: 'done' });
   const next = await open(phone, user, folder, items);
   expect(await next.call('unlock', { passcode: '83120465' })).toMatchObject({ kind: 'done' });
-});
-
-it('an embedded `BackupAccount` takes over the key and history of an app that used `connect`, and closes the handles that it opened', async () => {
-  const phone = new Phone();
-  const person = await phone.signUp();
-  person.write('db');
-  const { id } = await person.backUp();
-  await person.vault.call('close');
-
-  const { remote, call } = await open(phone, person.user, phone.home);
-  expect(await call('unlockWithKey', { text: person.key })).toMatchObject({ kind: 'done' });
-  await (await remote.create('backupAccount.vault', {})).call('close');
-  person.vault = await remote.create('backupAccount.vault', {});
-  await person.openHistory({ key: (await call('prepareBackup')).key });
-  expect(await person.backUp()).toMatchObject({ isDefault: true, rivals: [] });
-  expect((await person.history.call('history.list')).at(-1)).toMatchObject({ id });
-
-  phone.stalls = () => true;
-  const listing = codeOf(person.history.call('history.list'));
-  await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
-  await remote.call('close');
-  expect([await listing, phone.openRequests()]).toEqual(['aborted', 0]);
-  for (const [closed, name] of [
-    [person.history, 'history.list'],
-    [person.vault, 'vault.status'],
-    [remote, 'backupAccount.refresh'],
-  ] as const)
-    expect(await codeOf(closed.call(name))).toBe('configuration');
 });
 
 it('opening an embedded `BackupAccount` fails with a wrong profile, folder or user', async () => {

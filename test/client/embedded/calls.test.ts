@@ -2,180 +2,207 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { newFolder } from '../history/samples.ts';
 import { offline } from '../rotation/account.ts';
+import { newAuthenticator } from './authenticator.ts';
 import { Host } from './host.ts';
-import { Phone } from './phone.ts';
+import { Person, Phone } from './phone.ts';
 
 const PATIENT = { timeout: 60_000 };
 const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);
 
 it('an embedded call rejects a wrong argument without quoting its value', async () => {
   const person = await new Phone().signUp();
-  const { vault, key } = person;
   for (const [method, args] of [
-    ['vault.recover', { passcode: 830947 }],
-    ['vault.recover', { passcode: '830947', confirmLatter: true }],
-    ['vault.setSecret', { key, name: '830947' }],
-    ['vault.rotate', { oldKey: key, newPasscode: '830947', deleteUnopened: 'false' }],
-    ['vault.constructor', {}],
+    ['unlock', { passcode: 830947 }],
+    ['unlock', { passcode: '830947', confirmLatter: true }],
+    ['setSecret', { name: '830947' }],
+    ['setSecret', { name: '830947', value: null }],
+    ['finishReset', { passcode: '830947', replaceLostRecord: 'false' }],
+    ['finishReset', { passcode: '830947', resetOrder: '830947' }],
+    ['constructor', {}],
   ] as const)
-    await expect(vault.call(method, args)).rejects.toMatchObject({
+    await expect(person.call(method, args)).rejects.toMatchObject({
       code: 'malformed',
       isRetryable: false,
       message: expect.not.stringContaining('830947'),
     });
-  expect(await codeOf(person.openHistory({ name: '../x' }))).toBe('malformed');
   for (const folder of ['state', '/', 'file:///100%'])
-    expect(await codeOf(person.connect({ folder }))).toBe('path');
+    expect(await codeOf(person.open({ folder }))).toBe('path');
 });
 
-it('`close` closes one history, or a vault with its histories, and returns once their requests have stopped', async () => {
+it('`close` closes the backups, or an account with its backups, and returns once their requests have stopped', async () => {
   const phone = new Phone();
   const person = await phone.signUp();
-  for (const closed of ['history', 'vault'] as const) {
-    await person.openHistory();
+  for (const closed of ['backups', 'account'] as const) {
+    await person.openBackups();
     phone.stalls = () => true;
-    const listing = codeOf(person.history.call('history.list'));
+    const listing = codeOf(person.backups.call('backups.list'));
     await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
     await Promise.race([person[closed].call('close'), person[closed].call('close')]);
     expect([phone.openRequests(), await listing]).toEqual([0, 'aborted']);
-    expect(await codeOf(person.history.call('history.list'))).toBe('configuration');
+    expect(await codeOf(person.backups.call('backups.list'))).toBe('configuration');
   }
-  expect(await codeOf(person.vault.call('vault.status'))).toBe('configuration');
+  expect(await codeOf(person.call('refresh'))).toBe('configuration');
 });
 
-it('an aborted `connect` stops its requests and its login, and the account can move after the next `connect`', async () => {
+it('an aborted `refresh` stops its requests and its login, and the next one moves the account', async () => {
   const phone = new Phone();
   const person = await phone.signUp();
+  const { fleet: old } = await phone.fleet.connect(person.user);
   phone.fleet.replace();
   phone.stalls = () => true;
-  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
+  const login = vi.fn((_: unknown, signal: AbortSignal) => once(signal, 'abort'));
   for (const [method, changed] of [
     ['fetch', {}],
     ['callback', { login }],
   ] as const) {
+    await person.open(changed);
     const controller = new AbortController();
-    const connecting = codeOf(person.connect(changed, controller.signal));
-    await vi.waitUntil(() => phone.openRequests(method) > 0, PATIENT);
+    const refreshing = codeOf(person.call('refresh', {}, controller.signal));
+    const isWaiting = () => (method === 'fetch' ? phone.openRequests() : login.mock.calls.length) > 0;
+    await vi.waitUntil(isWaiting, PATIENT);
     controller.abort();
-    expect([await connecting, phone.openRequests(method)]).toEqual(['aborted', 0]);
+    expect([await refreshing, phone.openRequests(method)]).toEqual(['aborted', 0]);
+    await vi.waitUntil(() => phone.host.open.size === 0, { timeout: 5000 });
   }
   phone.stalls = () => false;
-  await person.connect();
-  expect((await person.vault.call('account.planMove')).unlockWith).toMatchObject([{ kind: 'passcode' }]);
-  expect((await person.vault.call('vault.move', { key: person.key })).moved).toMatchObject([
-    { kind: 'passcode' },
-  ]);
+  await person.open();
+  expect(await person.call('refresh')).toMatchObject({ screen: 'on' });
+  expect(await person.call('move')).toMatchObject({
+    result: { kind: 'done' },
+    moved: { moved: [], left: [] },
+  });
+  expect((await phone.fleet.connect(person.user)).fleet.fleet.id).not.toBe(old.fleet.id);
+});
+
+it('`overview` names a retiring fleet that does not answer', async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  const { fleet: old, account, safetyNumber } = await phone.fleet.connect(person.user);
+  expect(await person.call('overview')).toMatchObject({ accountId: account.id, safetyNumber, unreached: [] });
+  phone.fleet.replace();
+  await person.open();
+  await person.call('refresh');
+  phone.isOffline = (url) => old.nodes.some((node) => url.startsWith(node.url));
+  expect((await person.call('overview')).unreached).toEqual([old.fleet.id]);
 });
 
 it('an aborted call ends even if its callback hangs, and other calls continue', async () => {
   const phone = new Phone();
-  const { vault, history, key } = await phone.signUp();
+  const person = await phone.signUp();
   phone.stalls = (url) => url.endsWith('/history');
-  const listing = codeOf(history.call('history.list'));
+  const listing = codeOf(person.backups.call('backups.list'));
   await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
   const controller = new AbortController();
-  const show = vi.fn((_: string, _signal: AbortSignal) => new Promise(() => controller.abort()));
-  expect(await codeOf(vault.call('vault.addRecoveryCode', { key, show }, controller.signal))).toBe('aborted');
-  expect(show.mock.calls[0]![1].aborted).toBe(true);
+  const createPasskey = vi.fn((_: string, _signal: AbortSignal) => new Promise(() => controller.abort()));
+  const passkey = { ...newAuthenticator(), createPasskey };
+  expect(await codeOf(person.call('addPasskey', passkey, controller.signal))).toBe('aborted');
+  expect(createPasskey.mock.calls[0]![1].aborted).toBe(true);
   expect(phone.openRequests()).toBe(1);
-  expect(await vault.call('account.methods')).toHaveLength(1);
-  await vault.call('close');
+  expect((await person.call('refresh')).methods).toHaveLength(1);
+  await person.account.call('close');
   await listing;
 });
 
-it("`account.remove` removes only the passkey that was listed, and errors never quote a passkey's response", async () => {
-  const { vault, key } = await new Phone().signUp();
-  const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
-    name,
-    async (options: string) => JSON.stringify(await ask(JSON.parse(options) as never)),
-  ]);
-  const passkey = {
-    key,
-    name: 'phone',
-    relyingParty: RELYING_PARTY,
-    user: { name: 'a', displayName: 'A' },
-    ...Object.fromEntries(callbacks),
-  };
-  await vault.call('vault.addPasskey', passkey);
-  const [, method] = await vault.call('account.methods');
-  await vault.call('account.remove', { method, key });
-  await vault.call('vault.addPasskey', passkey);
-  await vault.call('account.remove', { method, key });
-  expect(await vault.call('account.methods')).toHaveLength(2);
-  await expect(vault.call('vault.recoverWithPasskey', { getPasskey: () => 'hush' })).rejects.toMatchObject({
-    code: 'passkey-unsuitable',
+it("`removeMethod` removes only the passkey that was listed, and results never quote a passkey's response", async () => {
+  const person = await new Phone().signUp();
+  const passkey = newAuthenticator();
+  const methods = async () => (await person.call('refresh')).methods;
+  await person.call('addPasskey', passkey);
+  const [, { id }] = await methods();
+  await person.call('removeMethod', { id });
+  await person.call('addPasskey', passkey);
+  await person.call('removeMethod', { id });
+  expect(await methods()).toHaveLength(2);
+  expect(await person.call('unlockWithPasskey', { getPasskey: () => 'hush' })).toMatchObject({
+    reason: 'passkey-unsuitable',
     message: expect.not.stringContaining('hush'),
   });
 });
 
-it('`history.backup` reports progress to the end, and fails with the error that `onProgress` throws', async () => {
+it('`backUp` reports progress to the end, and fails with the error that `onProgress` throws', async () => {
   const person = await new Phone().signUp();
   person.write('db');
   const onProgress = vi.fn();
-  const { uploadedBytes } = await person.backUp({ onProgress });
-  expect(onProgress.mock.lastCall![0]).toMatchObject({ done: 1, total: 1, uploadedBytes });
+  await person.backUp({ onProgress });
+  const { done, total, bytes, totalBytes, uploadedBytes } = onProgress.mock.lastCall![0];
+  expect([done, bytes, uploadedBytes > 0]).toEqual([total, totalBytes, true]);
   const error = new Error('enough');
   await expect(person.backUp({ onProgress: () => Promise.reject(error) })).rejects.toBe(error);
-  expect(await person.history.call('history.list')).toHaveLength(1);
+  expect(await person.backups.call('backups.list')).toHaveLength(1);
 });
 
-it("a history that is still open when the user changes writes nothing to the new user's storage", async () => {
-  const person = await new Phone().signUp();
+it("backups that are still open when the user changes write nothing to the new user's storage", async () => {
+  const phone = new Phone();
+  const [person, next] = await Promise.all([phone.signUp(), phone.signUp()]);
   person.write('db');
   await person.backUp();
-  person.user += '-next';
-  expect(await codeOf(person.backUp())).toBe('pass-refused');
-  await person.openHistory({ name: 'next' });
-  expect((await person.history.call('history.usage')).bytes).toBe(0);
+  person.user = next.user;
+  expect(await person.backUp()).toMatchObject({ kind: 'failed', problem: { code: 'pass-refused' } });
+  expect((await next.backups.call('backups.usage')).bytes).toBe(0);
 });
 
-it('`holdfast.connect` rejects a handle that is already in use', async () => {
-  const { host, home, fleet } = new Phone();
-  const profile = JSON.stringify(fleet.optionsFor('alice').profile);
-  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
-  const params = { handle: 7, args: { profile, folder: home, login } };
-  const calls = [1, 2].map(() => codeOf(host.call('holdfast.connect', params)));
-  await host.call('close', { target: 7 });
-  expect(await calls[1]).toBe('malformed');
-  expect(await calls[0]).toBe('aborted');
-});
-
-it('a `connect` that is closed at once touches no file afterwards', async () => {
+it('`holdfast.openBackupAccount` rejects a handle that is already in use', async () => {
   const phone = new Phone();
-  const profile = JSON.stringify(phone.fleet.optionsFor('alice').profile);
-  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
-  const args = { profile, folder: phone.home, login };
-  const connecting = codeOf(phone.host.call('holdfast.connect', { handle: 7, args }));
-  await phone.host.call('close', { target: 7 });
-  expect(await connecting).toBe('aborted');
+  const params = { handle: 7, args: new Person(phone, 'alice').accountArguments };
+  const calls = [1, 2].map(() => codeOf(phone.host.call('holdfast.openBackupAccount', params)));
+  expect(await Promise.all(calls)).toEqual([null, 'malformed']);
+});
+
+it('an account that is closed during its first call touches no file afterwards', async () => {
+  const phone = new Phone();
+  const person = new Person(phone, 'alice');
+  await person.open({ login: (_: unknown, signal: AbortSignal) => once(signal, 'abort') });
+  const refreshing = codeOf(person.call('refresh'));
+  await person.account.call('close');
+  expect(await refreshing).toBe('aborted');
   phone.fails = vi.fn(() => false as const);
   await sleep(500);
   expect(phone.fails).not.toHaveBeenCalled();
 });
 
-it('`vault.recover` fails with `system` if Argon2id runs out of memory, and works on the next try', async () => {
+it('`unlock` is unavailable if Argon2id runs out of memory, and works on the next try', async () => {
   const phone = new Phone();
-  const { vault, passcode } = await phone.signUp();
+  const person = await phone.signUp();
+  const { passcode } = person;
   phone.lacksMemory = true;
-  await expect(vault.call('vault.recover', { passcode })).rejects.toMatchObject({
+  expect(await person.call('unlock', { passcode })).toMatchObject({
+    kind: 'unavailable',
     code: 'system',
-    message: expect.stringContaining('out of memory'),
+    detail: expect.stringContaining('out of memory'),
   });
   phone.lacksMemory = false;
-  expect(await vault.call('vault.recover', { passcode })).toMatchObject({ kind: 'opened' });
+  expect(await person.call('unlock', { passcode })).toMatchObject({ kind: 'done' });
 });
 
-it('`account.overview` and `account.health` list a pending reset as one dated request, and list each method that it affects', async () => {
-  const { vault, key } = await new Phone().signUp();
-  await vault.call('vault.addRecoveryCode', { key });
-  const { untilMs } = (await vault.call('vault.startOver')) as { untilMs: number };
-  const methods = ['passcode', 'recovery-code'];
-  const expected = { waiting: methods, requests: [{ kind: 'deletion', earliestMs: untilMs, methods }] };
-  expect(await vault.call('account.overview')).toMatchObject(expected);
-  expect(await vault.call('account.health', { key })).toMatchObject(expected);
+it("`backUp` makes no backup while the host reports the state folder as locked, and keeps an unreadable file's last copy", async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  person.write('media/a');
+  await person.backUp();
+  for (const errnoOf of [() => 'EPERM', (call: string) => (call === 'makeFolder' ? 'ENOKEY' : 'ENOENT')]) {
+    phone.fails = (call, path) => path.includes('holdfast-state') && errnoOf(call);
+    expect(await person.backUp()).toMatchObject({ kind: 'skipped' });
+    expect(await person.call('refresh')).toMatchObject({ problem: { code: 'device-storage' } });
+  }
+  phone.fails = (_, path) => path.endsWith('media/a') && 'EPERM';
+  expect(await person.backUp()).toMatchObject({ kind: 'partial' });
+  const [{ id }] = await person.backups.call('backups.devices');
+  expect(await person.backups.call('backups.listFiles', { id })).toContainEqual({
+    name: 'media/a',
+    bytes: 7,
+  });
+});
+
+it('a pending reset is one dated alert, which lists each method that it affects', async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  await person.call('addRecoveryCode', { recoveryCode: await person.call('newRecoveryCode') });
+  const { untilMs } = await (await phone.fleet.connect(person.user)).startOver();
+  expect((await person.call('refresh')).alerts).toMatchObject([
+    { change: 'deletion', effectiveAtMs: untilMs, methods: ['passcode', 'recovery-code'] },
+  ]);
 });
 
 it.each([

@@ -4,6 +4,7 @@
  */
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { type DeviceFiles, fileSystemOf } from '../../../src/client/platforms/mobile/files.ts';
 import { textsIn } from '../../../src/client/platforms/mobile/state-folder.ts';
@@ -11,21 +12,16 @@ import { filesOf } from '../../../src/client/platforms/react-native/expo-files.t
 import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
 import { digestsOf } from '../../native/scenario.ts';
 import { newFolder } from '../history/samples.ts';
+import { Device, FileHistoryApp, nodeDevice } from './file-history-app.ts';
 import { files, primitives } from './native.ts';
-import { Person, Phone } from './phone.ts';
 
-const namesOf = (items: { name: string }[]) => items.map(({ name }) => name).sort();
+/** How long work that an abort has left running gets to show itself. */
+const SETTLE_MS = 100;
 
-const nodeDevice: DeviceFiles = {
-  ...files,
-  stat: (path, followsLinks) => JSON.parse(files.stat(path, followsLinks)),
-  list: (folder) => JSON.parse(files.list(folder)),
-  space: (folder) => JSON.parse(files.space(folder)),
-  sync: async () => undefined,
-};
+const namesOf = (items: readonly { name: string }[]) => items.map(({ name }) => name).sort();
 
-async function backedUp(): Promise<Person> {
-  const person = await new Phone().signUp();
+async function backedUp(): Promise<FileHistoryApp> {
+  const person = await new Device().signUp();
   person.write('db', 'messages'.repeat(99_000));
   for (const name of ['media/a', 'media/b', 'media/old/c']) person.write(name);
   await person.backUp();
@@ -46,9 +42,9 @@ it('`history.backup` fails on an unreadable file or folder, or keeps its last co
     expect((await person.backUp({ skipUnreadable: true })).skipped).toMatchObject(
       names.map((name) => ({ name, kept: true })),
     );
-    await person.history.call('history.prune', { keep: 1 });
+    await person.history.prune({ keep: 1 });
     const data = newFolder();
-    await person.history.call('history.restore', { folder: data });
+    await person.history.restore(data);
     expect(digestsOf({ data })).toEqual(digestsOf(person));
   }
 });
@@ -57,13 +53,9 @@ it('calls fail while the state folder is locked, even if it looks missing, and n
   const person = await backedUp();
   for (const errnoOf of [() => 'EPERM', (call: string) => (call === 'makeFolder' ? 'ENOKEY' : 'ENOENT')]) {
     person.phone.fails = (call, path) => path.includes('holdfast-state') && errnoOf(call);
-    for (const call of [
-      () => person.connect(),
-      () => person.vault.call('vault.status'),
-      () => person.backUp(),
-    ])
+    for (const call of [() => person.connect(), () => person.vault.status(), () => person.backUp()])
       await expect(call()).rejects.toMatchObject({ code: 'device-storage' });
-    expect(await person.history.call('history.restore', { folder: newFolder() })).toMatchObject({
+    expect(await person.history.restore(newFolder())).toMatchObject({
       failed: [],
     });
   }
@@ -87,7 +79,7 @@ it('`history.backup` skips its own state, links and partial files, reports an in
   await expect(person.backUp()).rejects.toMatchObject({ code: 'malformed' });
   const { id, skipped } = await person.backUp({ skipUnreadable: true });
   expect(skipped).toMatchObject([{ name: 'media/a\\b', kept: false }]);
-  expect(namesOf(await person.history.call('history.items', { id }))).toEqual([
+  expect(namesOf((await person.history.open({ id })).items)).toEqual([
     'db',
     'media/a',
     'media/b',
@@ -96,7 +88,7 @@ it('`history.backup` skips its own state, links and partial files, reports an in
   person.write('media/old/holdfast-state');
   person.write('db-journal', new Uint8Array(512));
   await person.backUp({ skipUnreadable: true });
-  expect(await person.history.call('history.items')).toHaveLength(5);
+  expect((await person.history.open()).items).toHaveLength(5);
   person.write('db-journal');
   await expect(person.backUp({ skipUnreadable: true })).rejects.toThrow('journal');
   person.write('db-journal', '');
@@ -106,11 +98,10 @@ it('`history.backup` skips its own state, links and partial files, reports an in
 
 it('`history.restore` restores chosen names and resumes after a full disk, and unrestored photos do not count as deleted', async () => {
   const old = await backedUp();
-  const person = new Person(new Phone(old.phone.fleet), old.user, old.key);
+  const person = new FileHistoryApp(new Device(old.phone.fleet), old.user, old.key);
   await person.connect();
-  const [{ id }] = await person.history.call('history.list');
-  const restore = (only?: string[]) =>
-    person.history.call('history.restore', { folder: person.data, id, only });
+  const { id } = (await person.history.list())[0]!;
+  const restore = (only?: string[]) => person.history.restore(person.data, { id, ...(only && { only }) });
   let writes = 0;
   person.phone.fails = (call, path) =>
     call === 'write' && path.startsWith(person.data) && ++writes === 2 && 'ENOSPC';
@@ -122,7 +113,7 @@ it('`history.restore` restores chosen names and resumes after a full disk, and u
   expect((await person.backUp()).isDefault).toBe(false);
   await Promise.all([restore(), person.backUp()]);
   expect(digestsOf(person)).toEqual(digestsOf(old));
-  expect(await person.history.call('history.items', { id })).toHaveLength(4);
+  expect((await person.history.open({ id })).items).toHaveLength(4);
 });
 
 it('`history.backup` notices an abort while it reads unchanged files', async () => {
@@ -133,11 +124,10 @@ it('`history.backup` notices an abort while it reads unchanged files', async () 
     if (call !== 'read' || !path.endsWith('/db')) return false;
     reads += 1;
     controller.abort();
-    person.phone.fleet.advance(1000);
     return false;
   };
-  await expect(person.backUp({}, controller.signal)).rejects.toMatchObject({ code: 'aborted' });
-  await person.phone.idle();
+  await expect(person.backUp({ signal: controller.signal })).rejects.toMatchObject({ code: 'aborted' });
+  await sleep(SETTLE_MS);
   expect(reads).toBe(1);
 });
 
@@ -151,9 +141,7 @@ it.each([
     const person = await backedUp();
     const { phone, history } = person;
     const call = (folder: string, signal: AbortSignal) =>
-      operation === 'backup'
-        ? person.backUp({}, signal)
-        : history.call('history.restore', { folder }, signal);
+      operation === 'backup' ? person.backUp({ signal }) : history.restore(folder, { signal });
     const abortedIn = new Set<string>();
     for (let step = 0, hasAborted = true; hasAborted; step += 1) {
       const controller = new AbortController();
@@ -163,8 +151,6 @@ it.each([
         if (!path.startsWith(folder) || stepsLeft-- !== 0) return false;
         abortedIn.add(name);
         controller.abort();
-        // Advance the clock so that the engine yields, and handles the abort, at its next opportunity.
-        phone.fleet.advance(1000);
         return false;
       };
       await call(folder, controller.signal).catch((error) =>
@@ -175,7 +161,7 @@ it.each([
         late.push(`${name} ${path}`);
         return false;
       };
-      await phone.idle();
+      await sleep(SETTLE_MS);
       expect(late, `abort at step ${step}`).toEqual([]);
       hasAborted = controller.signal.aborted;
     }
@@ -248,9 +234,9 @@ it('saving a state keeps no bytes of a longer temporary file that a crash left b
 });
 
 it('two accounts on one phone have separate history states', async () => {
-  const phone = new Phone();
+  const phone = new Device();
   const people = await Promise.all([phone.signUp(), phone.signUp()]);
-  const writers = new Map<string, Person>();
+  const writers = new Map<string, FileHistoryApp>();
   const shared: string[] = [];
   for (const person of people) {
     phone.fails = (call, path) => {
@@ -269,7 +255,7 @@ it('two accounts on one phone have separate history states', async () => {
 it('`history.restore` restores no database if it cannot check for a write-ahead log beside it', async () => {
   const { phone, history } = await backedUp();
   phone.fails = (_, path) => path.endsWith('/db-wal') && 'EIO';
-  await expect(history.call('history.restore', { folder: newFolder() })).rejects.toMatchObject({
+  await expect(history.restore(newFolder())).rejects.toMatchObject({
     code: 'device-storage',
   });
 });
@@ -278,7 +264,9 @@ it('`history.backup` stores nothing under `.holdfast-partial`, which restores us
   const person = await backedUp();
   for (const name of ['.holdfast-partial', '.Holdfast-Partial/photos']) {
     const items = [{ name, file: join(person.data, 'media') }];
-    await expect(person.backUp({ items, skipUnreadable: true })).rejects.toMatchObject({ code: 'malformed' });
+    await expect(
+      person.history.backup(items, { marks: [crypto.randomUUID()], skipUnreadable: true }),
+    ).rejects.toMatchObject({ code: 'malformed' });
   }
 });
 

@@ -22,7 +22,6 @@ export interface HostOptions {
 }
 
 export interface Remote {
-  readonly properties: Json;
   call(method: string, args?: object, signal?: AbortSignal): Promise<Json>;
   create(method: string, args: object, signal?: AbortSignal): Promise<Remote>;
 }
@@ -30,7 +29,7 @@ export interface Remote {
 const script = new Script(bundleEmbedded(join(import.meta.dirname, '../../..')));
 
 export class Host {
-  readonly root = this.#remote(undefined, {});
+  readonly root = this.#remote(undefined);
   /** The script's requests whose work goes on. */
   readonly open = new Map<number, { method: string; controller: AbortController; ended: Promise<unknown> }>();
   readonly #options: HostOptions;
@@ -73,13 +72,13 @@ export class Host {
     return Object.fromEntries(Object.entries(functions).map(([name, native]) => [name, wrap(name, native)]));
   }
 
-  #remote(target: number | undefined, properties: Json): Remote {
+  #remote(target: number | undefined): Remote {
     return {
-      properties,
       call: (method, args, signal) => this.call(method, { target, args }, signal),
       create: async (method, args, signal) => {
         const handle = ++this.#lastId;
-        return this.#remote(handle, await this.call(method, { target, handle, args }, signal));
+        await this.call(method, { target, handle, args }, signal);
+        return this.#remote(handle);
       },
     };
   }

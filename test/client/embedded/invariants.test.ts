@@ -3,63 +3,64 @@
  * phone.
  */
 import { expect, it } from 'vitest';
-import { generateKey } from '../../../src/client/index.ts';
 import { API } from '../../../src/client/platforms/embedded/api/index.ts';
-import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { digestsOf } from '../../native/scenario.ts';
 import { Dice } from '../history/network.ts';
-import { newFolder } from '../history/samples.ts';
+import { newAuthenticator } from './authenticator.ts';
 import { fits } from './fits.ts';
-import { type Person, Phone } from './phone.ts';
+import { Person, Phone } from './phone.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
 
 const SEEDS = process.env['HOLDFAST_LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [1];
-const CALLS = (['vault', 'account', 'history'] as const).flatMap((owner) =>
+const CALLS = (['backupAccount', 'backups'] as const).flatMap((owner) =>
   Object.entries(API[owner]).flatMap(([name, method]) =>
     method.creates ? [] : { ...method, name: `${owner}.${name}` },
   ),
 );
 
+/** The calls after which a person has no key, and so starts again. */
+const ENDING_CALLS = ['backupAccount.turnOff', 'backupAccount.signOut', 'backups.deleteAll'];
+
 /**
  * Returns arguments for any embedded call, by parameter name, and first sets up what the given call needs.
  */
-async function argumentsFor(call: string, person: Person, passkeys: Json): Promise<Json> {
-  const { key, passcode, vault, history } = person;
-  const inJson = (name: string) => async (options: string) =>
-    JSON.stringify(await passkeys[name](JSON.parse(options)));
+async function argumentsFor(call: string, person: Person, authenticator: Json): Promise<Json> {
+  const code = await person.call('newRecoveryCode');
   const args: Json = {
-    key,
-    passcode,
-    oldKey: key,
-    keys: [key],
-    newKey: generateKey(),
-    newPasscode: `${passcode}71`,
-    name: 'Zoë',
+    ...authenticator,
+    passcode: person.passcode,
+    newPasscode: `${person.passcode}71`,
+    text: await person.call('exportKey'),
+    recoveryCode: code,
+    code,
+    codes: [code],
     value: Buffer.from(person.user).toString('base64url'),
-    user: { name: 'a', displayName: 'A' },
-    createPasskey: inJson('createPasskey'),
-    getPasskey: inJson('getPasskey'),
-    items: person.items,
-    folder: newFolder(),
-    keep: 1,
-    marks: [crypto.randomUUID()],
-    show() {},
+    id: 'unknown',
+    alertId: 'unknown',
+    answerId: 'dismiss',
+    paths: ['gone'],
+    accept: [
+      'backups',
+      'backed-up-data',
+      'device-data',
+      'keys-on-device',
+      'recovery-code',
+      'contact',
+      'secret',
+    ],
     onProgress() {},
   };
-  if (call === 'vault.addPasskey') args.relyingParty = RELYING_PARTY;
-  if (/WithCode|\.remove$/.test(call)) args.code = await vault.call('vault.addRecoveryCode', { key });
-  if (call === 'account.remove') args.method = (await vault.call('account.methods'))[1];
-  if (call === 'vault.recoverWithContacts')
-    await vault.call('vault.addContact', {
-      key,
-      name: 'Bob',
-      show: (code: string) => void Object.assign(args, { codes: [code] }),
-    });
-  if (call.startsWith('history.')) {
-    person.write(`media/${call}`, person.user);
-    args.id = (await person.backUp()).id;
-    args.keyIds = [(await history.call('history.usage')).keyId];
+  if (call.endsWith('unlockWithPasskey')) args.relyingParty = undefined;
+  if (call.endsWith('unlockWithRecoveryCode'))
+    await person.call('addRecoveryCode', { recoveryCode: code, accept: args.accept });
+  if (/(WithContacts|removeContact)$/.test(call))
+    await person.call('addContact', { name: args.name, code, accept: args.accept });
+  if (call.startsWith('backups.')) {
+    args.name = `media/${call}`;
+    person.write(args.name, person.user);
+    await person.backUp();
+    args.id = (await person.backups.call('backups.devices'))[0].id;
   }
   return args;
 }
@@ -70,19 +71,18 @@ it.each(SEEDS)(
   async (seed) => {
     const dice = new Dice(seed);
     const phone = new Phone();
-    const passkeys = passkeyCallbacks();
+    const authenticator = newAuthenticator();
     const people = await Promise.all([phone.signUp(), phone.signUp()]);
-    for (const person of people) person.write('db', person.user);
     const codes = new Set<string>();
 
     for (const left = [...CALLS]; left.length > 0;) {
       const { name, params, result } = left.splice(dice.below(left.length), 1)[0]!;
       if (dice.oneIn(2)) people.reverse();
       const [person, other] = people;
-      const all = await argumentsFor(name, person, passkeys);
+      const all = await argumentsFor(name, person, authenticator);
       const args = Object.fromEntries(Object.keys(params).map((param) => [param, all[param]]));
       const call = (signal?: AbortSignal) =>
-        (name.startsWith('history.') ? person.history : person.vault).call(name, args, signal);
+        (name.startsWith('backups.') ? person.backups : person.account).call(name, args, signal);
 
       const fault = ['abort', 'close', 'lock'][dice.below(3)];
       const controller = new AbortController();
@@ -91,44 +91,42 @@ it.each(SEEDS)(
       else
         phone.stalls = () => {
           if (steps === 0 && fault === 'abort') controller.abort();
-          if (steps === 0 && fault === 'close') setImmediate(() => void person.vault.call('close'));
+          if (steps === 0 && fault === 'close') setImmediate(() => void person.account.call('close'));
           return steps-- <= 0;
         };
       let answer = await call(controller.signal).catch((error) => error);
       expect(phone.openRequests(), `${name} after ${fault}`).toBe(0);
       Object.assign(phone, { stalls: () => false, fails: () => false });
-      if (fault === 'close') await person.connect();
+      if (fault === 'close') await person.open();
 
-      const meanwhile = other.vault.call('vault.checkKey', { key: other.key });
-      if (answer instanceof Error) {
-        expect(answer, name).toMatchObject({ code: fault === 'lock' ? 'device-storage' : 'aborted' });
-        for (const secret of [all.key, all.newKey, all.passcode, all.code, 'eyJ', 'X-Amz'].filter(Boolean))
-          expect(answer.message + JSON.stringify(answer)).not.toContain(secret);
-        codes.add(Reflect.get(answer, 'code'));
-        // The first attempt may already have done the deletion.
-        answer = await call().catch((error) =>
-          error.code === 'missing' && name.includes('delete') ? undefined : Promise.reject(error),
-        );
+      const meanwhile = other.call('refresh');
+      // A failure is an error, the result `unavailable`, or a result with a problem.
+      const failure = answer?.problem ?? answer?.result ?? answer;
+      if (failure?.code !== undefined || answer instanceof Error) {
+        expect(failure, name).toMatchObject({ code: fault === 'lock' ? 'device-storage' : 'aborted' });
+        for (const secret of [all.text, all.passcode, all.code, 'eyJ', 'X-Amz'])
+          expect(failure.message + JSON.stringify(failure)).not.toContain(secret);
+        codes.add(failure.code);
+        answer = await call();
       }
-      expect(answer === undefined || fits(result, answer), `${name}: ${JSON.stringify(answer)}`).toBe(true);
-      expect(await meanwhile).toBe('current');
+      expect(fits(result, answer), `${name}: ${JSON.stringify(answer)}`).toBe(true);
+      expect(await meanwhile).toMatchObject({ screen: 'on', canBackUp: true });
 
-      if (name === 'vault.rotate')
-        await Object.assign(person, { key: all.newKey, passcode: all.newPasscode }).openHistory();
-      if (/^(vault|account)\.delete$/.test(name))
-        await person.vault.call('vault.store', { passcode: person.passcode, key: person.key });
-      expect(await person.vault.call('vault.checkKey', { key: person.key }), name).toBe('current');
+      if (name.endsWith('reportLostDevice')) person.passcode = all.newPasscode;
+      if (ENDING_CALLS.includes(name)) people[0] = await phone.signUp();
+      expect(await people[0].call('refresh'), name).toMatchObject({ screen: 'on', canBackUp: true });
     }
 
     expect([...codes].sort()).toEqual(['aborted', 'device-storage']);
-    const backups = await Promise.all(people.map((person) => person.backUp()));
-    for (const [at, person] of people.entries()) {
-      expect(await (await phone.fleet.connect(person.user)).recover(person.passcode)).toMatchObject({
-        key: person.key,
-      });
-      const data = newFolder();
-      await person.history.call('history.restore', { folder: data, id: backups[at].id });
-      expect(digestsOf({ data })).toEqual(digestsOf(person));
+    for (const person of people) {
+      person.write('last', person.user);
+      expect(await person.backUp()).toMatchObject({ kind: 'done' });
+      const [{ id }] = await person.backups.call('backups.devices');
+      const moved = new Person(new Phone(phone.fleet), person.user);
+      await moved.open();
+      expect(await moved.call('unlock', { passcode: person.passcode })).toMatchObject({ kind: 'done' });
+      expect(await moved.backups.call('backups.restore', { id })).toMatchObject({ kind: 'done' });
+      expect(digestsOf(moved)).toEqual(digestsOf(person));
     }
   },
 );

@@ -5,24 +5,12 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll } from 'vitest';
-import { type Fetch, generateKey } from '../../../src/client/index.ts';
-import type { HistoryHandler } from '../../../src/client/platforms/backend/history/index.ts';
+import { expect } from 'vitest';
+import type { Fetch } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
-import { type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
-import { handlerFor } from '../history/metered.ts';
 import { newFolder } from '../history/samples.ts';
 import { Host, type Remote } from './host.ts';
-
-export const SERVER = 'https://app.invalid/history';
-let store: ObjectStore;
-let handler: HistoryHandler;
-
-beforeAll(async () => {
-  store = await startStore('minio');
-  handler = await handlerFor(store, 'histories', Number.POSITIVE_INFINITY);
-});
-afterAll(() => store?.[Symbol.asyncDispose]());
+import { SERVER, withServer } from './server.ts';
 
 export class Phone {
   readonly home = newFolder();
@@ -44,10 +32,7 @@ export class Phone {
         await once(init.signal!, 'abort');
         throw new Error(await sleep(30, 'cancelled'));
       }
-      if (url === SERVER)
-        return handler.handle(new Request(url, init), new Headers(init.headers).get('user'));
-      if (url.startsWith(store.settings.endpoint.origin)) return fetch(url, init);
-      return toFleet(url, { ...init, body: String(init.body) });
+      return withServer(toFleet!)(url, init);
     };
     const onFile = (call: string, path: string) => {
       const errno = this.fails(call, path);
@@ -71,64 +56,69 @@ export class Phone {
   }
 
   async signUp(): Promise<Person> {
-    const person = new Person(this, randomUUID(), generateKey());
-    await person.connect();
-    await person.vault.call('vault.store', { passcode: person.passcode, key: person.key });
+    const person = new Person(this, randomUUID());
+    await person.open();
+    expect(await person.call('turnOn', { passcode: person.passcode })).toMatchObject({ kind: 'done' });
     return person;
   }
 }
 
+/** A person's account and backups on a phone. */
 export class Person {
   readonly phone: Phone;
   readonly data: string;
-  readonly marks: string[] = [];
+  readonly #keyStore = new Map<string, string>();
   user: string;
-  key: string;
   passcode = '83120465';
-  vault!: Remote;
-  history!: Remote;
+  account!: Remote;
+  backups!: Remote;
 
-  constructor(phone: Phone, user: string, key: string) {
+  constructor(phone: Phone, user: string) {
     this.phone = phone;
     this.user = user;
-    this.key = key;
     this.data = join(phone.home, user);
     mkdirSync(join(this.data, 'media'), { recursive: true });
   }
 
-  async connect(changed: object = {}, signal?: AbortSignal): Promise<void> {
-    const { fleet, host, home } = this.phone;
-    const { profile, login } = fleet.optionsFor(this.user);
-    const args = {
+  /** The arguments of `holdfast.openBackupAccount`. */
+  get accountArguments(): object {
+    const { profile, login } = this.phone.fleet.optionsFor(this.user);
+    return {
       profile: JSON.stringify(profile),
-      folder: home,
+      folder: this.phone.home,
+      userId: this.user,
       patienceMs: 300_000,
+      keyStore: ({ name, text }: { name: string; text?: string }) =>
+        text === undefined ? (this.#keyStore.get(name) ?? null) : void this.#keyStore.set(name, text),
+      verifyPerson: () => true,
+      onState() {},
       login: ({ nonce, clientKey }: Record<'nonce' | 'clientKey', string>) =>
         login({ nonce, clientKey: JSON.parse(clientKey) }),
     };
-    this.vault = await host.root.create('holdfast.connect', { ...args, ...changed }, signal);
-    await this.openHistory();
   }
 
-  async openHistory(changed: object = {}): Promise<void> {
-    const args = { key: this.key, url: SERVER, headers: () => ({ user: this.user }), ...changed };
-    this.history = await this.vault.create('vault.openHistory', args);
+  async open(changed: object = {}): Promise<void> {
+    const args = { ...this.accountArguments, ...changed };
+    this.account = await this.phone.host.root.create('holdfast.openBackupAccount', args);
+    await this.openBackups();
+  }
+
+  async openBackups(): Promise<void> {
+    const args = { url: SERVER, folder: this.data, headers: () => ({ user: this.user }), onState() {} };
+    this.backups = await this.account.create('backupAccount.openBackups', args);
+  }
+
+  /** Calls a method of the account. */
+  call(name: string, args: object = {}, signal?: AbortSignal) {
+    return this.account.call(`backupAccount.${name}`, args, signal);
+  }
+
+  backUp(args: object = {}, signal?: AbortSignal) {
+    return this.backups.call('backups.backUp', args, signal);
   }
 
   write(name: string, content: string | Uint8Array = name): void {
     mkdirSync(dirname(join(this.data, name)), { recursive: true });
     writeFileSync(join(this.data, name), content);
-  }
-
-  get items(): object[] {
-    return [
-      { name: 'media', file: join(this.data, 'media') },
-      { name: 'db', file: join(this.data, 'db'), inPlace: true },
-    ];
-  }
-
-  backUp(args: object = {}, signal?: AbortSignal) {
-    this.marks.push(randomUUID());
-    return this.history.call('history.backup', { items: this.items, marks: this.marks, ...args }, signal);
   }
 }

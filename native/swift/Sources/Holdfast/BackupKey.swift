@@ -1,6 +1,6 @@
 import Foundation
 
-/// The 32 bytes that a vault keeps, and that encrypt a history. No description, dump or mirror shows them.
+/// The 32 bytes that an account keeps, and that encrypt its backups. No description, dump or mirror shows them.
 public struct BackupKey: Sendable {
   private static let byteCount = 32
 

@@ -4,7 +4,7 @@ import Foundation
   import FoundationNetworking
 #endif
 
-/// How a vault and its histories use `URLSession`. By default they trust the certificates that the system trusts,
+/// How an account and its backups use `URLSession`. By default they trust the certificates that the system trusts,
 /// and for the nodes those of the profile's `ca`.
 public struct HTTPOptions: Sendable {
   public typealias ChallengeHandler =

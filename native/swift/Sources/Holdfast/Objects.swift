@@ -5,8 +5,8 @@ public final class BackupAccount: Sendable {
   let handle: Handle
   private let source: StateSource<AccountState>
 
-  init(_ created: (handle: Handle, properties: JSON), _ source: StateSource<AccountState>) {
-    handle = created.handle
+  init(_ handle: Handle, _ source: StateSource<AccountState>) {
+    self.handle = handle
     self.source = source
   }
 
@@ -17,8 +17,7 @@ public final class BackupAccount: Sendable {
   /// While there is a stream, the account refreshes when that is due. It ends after `signOut` or `close`.
   public var states: AsyncStream<AccountState> { source.stream(of: handle) }
 
-  /// Aborts the calls of this account, its backups, its vaults and their histories, and returns once they have ended.
-  /// It may be repeated.
+  /// Aborts the calls of this account and of its backups, and returns once they have ended. It may be repeated.
   public func close() async {
     await handle.close()
   }
@@ -29,8 +28,8 @@ public final class Backups: Sendable {
   let handle: Handle
   private let source: StateSource<BackupsState>
 
-  init(_ created: (handle: Handle, properties: JSON), _ source: StateSource<BackupsState>) {
-    handle = created.handle
+  init(_ handle: Handle, _ source: StateSource<BackupsState>) {
+    self.handle = handle
     self.source = source
   }
 
@@ -42,44 +41,6 @@ public final class Backups: Sendable {
   public var states: AsyncStream<BackupsState> { source.stream(of: handle) }
 
   /// Aborts the calls of this object, and returns once they have ended. It may be repeated.
-  public func close() async {
-    await handle.close()
-  }
-}
-
-/// The vault of one person, from `BackupAccount.vault` or `Holdfast.connect`.
-public final class Vault: Sendable {
-  let handle: Handle
-  let properties: VaultInfo
-
-  init(_ created: (handle: Handle, properties: JSON)) throws {
-    handle = created.handle
-    properties = try created.properties.decoded()
-  }
-
-  /// The calls for a settings screen.
-  public var account: AccountManager { AccountManager(handle: handle) }
-
-  /// Aborts the calls of this vault and its histories, and returns once they have ended. It may be repeated.
-  public func close() async {
-    await handle.close()
-  }
-}
-
-/// The calls for a settings screen, from `Vault.account`.
-public struct AccountManager: Sendable {
-  let handle: Handle
-}
-
-/// The backups of one person's data, from `Vault.openHistory`.
-public final class History: Sendable {
-  let handle: Handle
-
-  init(_ created: (handle: Handle, properties: JSON)) {
-    handle = created.handle
-  }
-
-  /// Aborts the calls of this history, and returns once they have ended. It may be repeated.
   public func close() async {
     await handle.close()
   }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Makes a folder for `openBackupAccount` or `connect`, and excludes it from the system's cloud backup.
+/// Makes a folder for `openBackupAccount`, and excludes it from the system's cloud backup.
 ///
 /// - Parameter parent: By default Application Support.
 /// - Returns: The folder `holdfast` in the parent.

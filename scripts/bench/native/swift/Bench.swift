@@ -28,8 +28,8 @@ struct Bench {
     let parallelism: Int?
   }
 
-  /// Calls a method of a vault. Each argument has its name.
-  private typealias Caller = (String, [(String, JSON)]) async throws -> JSON
+  /// Calls a method of an account, and returns once it is done.
+  private typealias Caller = (String, [String: JSON]) async throws -> Void
 
   private let device: Device
   private let options: Options
@@ -40,15 +40,15 @@ struct Bench {
   }
 
   func vault() async throws -> Report {
-    let call = try await connect()
+    let call = try await openAccount()
     var passcode = device.passcode.json
-    _ = try await call("store", [("passcode", passcode), ("key", BackupKey.generate().json)])
+    try await call("turnOn", ["passcode": passcode])
     var recover = Stopwatch(clock: CLOCK_PROCESS_CPUTIME_ID)
     var rotate = recover
     for round in 0..<options.rounds {
-      let key = try await recover.measure { try await call("recover", [("passcode", passcode)])["key"] }
+      try await recover.measure { try await call("unlock", ["passcode": passcode]) }
       passcode = "\(device.passcode) \(round)".json
-      try await rotate.measure { try await call("rotate", [("oldKey", key), ("newPasscode", passcode)]) }
+      try await rotate.measure { try await call("reportLostDevice", ["newPasscode": passcode]) }
     }
     return ["recoverMs": recover.ms, "rotateMs": rotate.ms]
   }
@@ -64,29 +64,30 @@ struct Bench {
   }
 
   func history() async throws -> Report {
-    let vault = try await device.connect()
-    let key = try await device.recoverOrStore(in: vault)
     var backup = Stopwatch(clock: CLOCK_MONOTONIC)
     var restore = backup
     for round in 0..<options.rounds {
-      let history = try await vault.openHistory(key: key, url: "\(device.server)/history", name: "round\(round)") {
-        ["authorization": "Bearer \(device.user)-\(round)"]
+      // Each round is the first backup of a new device, into an empty storage.
+      for name in [".holdfast-backups", ".holdfast-marks"] {
+        try? FileManager.default.removeItem(atPath: "\(device.data)/\(name)")
       }
-      try await backup.measure { try await history.backup(items: device.items, marks: [UUID().uuidString]) }
-      let folder = URL(fileURLWithPath: "\(device.data)-\(round)")
-      let restored = try await restore.measure { try await history.restore(folder: folder) }
-      precondition(restored.failed.isEmpty)
+      let source = try await openBackups(of: device.data, suffix: "-\(round)", round: round)
+      let target = try await openBackups(of: "\(device.data)-\(round)", suffix: "-\(round)-new", round: round)
+      let result = try await backup.measure { try await source.backUp() }
+      precondition(result.kind == .done)
+      try await restore.measure { try await target.restore() }.requireDone()
     }
     return ["backupMs": backup.ms, "restoreMs": restore.ms]
   }
 
   func memory() async throws -> Report {
-    let history = try await device.openHistory().history
+    let backups = try await device.openBackups(of: device.openUnlocked())
     try await Task.sleep(for: .seconds(2))
     // Makes Linux forget the peak of Argon2id.
     try FileHandle(forWritingTo: URL(fileURLWithPath: "/proc/self/clear_refs")).write(Data("5".utf8))
     let idle = try memoryMiB("VmRSS:")
-    _ = try await history.backup(items: device.items, marks: [UUID().uuidString])
+    let result = try await backups.backUp()
+    precondition(result.kind == .done)
     return try ["idleMiB": idle, "peakMiB": memoryMiB("VmHWM:")]
   }
 
@@ -96,15 +97,27 @@ struct Bench {
     return Double(words[words.firstIndex(of: field)! + 1])! / 1024
   }
 
-  private func connect() async throws -> Caller {
+  private func openBackups(of data: String, suffix: String, round: Int) async throws -> Backups {
+    let account = try await device.openUnlocked(suffix: suffix)
+    return try await account.openBackups(url: "\(device.server)/history", folder: URL(fileURLWithPath: data)) {
+      ["authorization": "Bearer \(device.user)-\(round)"]
+    }
+  }
+
+  private func openAccount() async throws -> Caller {
     let bridge = Bridge(argon2id: ChildHasher.hash)
-    var connect = Call(method: "holdfast.connect")
-    connect.arguments = ["profile": device.profile, "folder": device.folder, "patienceMs": Device.patienceMs]
-    connect.callbacks["login"] = { try await device.post("/login", $0["clientKey"].decoded()).json }
-    let vault = try await bridge.create(connect, http: HTTPOptions()).handle
+    var open = Call(method: "holdfast.openBackupAccount")
+    open.arguments = [
+      "profile": device.profile, "folder": device.folder, "userId": device.user, "patienceMs": Device.patienceMs,
+    ]
+    open.callbacks["keyStore"] = MemoryKeyStore().callback()
+    open.callbacks["verifyPerson"] = { _ in true.json }
+    open.callbacks["onState"] = { _ in .null }
+    open.callbacks["login"] = { try await device.post("/login", $0["clientKey"].decoded()).json }
+    let account = try await bridge.create(open, http: HTTPOptions())
     return { method, arguments in
-      let named = [String: JSON](uniqueKeysWithValues: arguments)
-      return try await bridge.run(Call(method: "vault.\(method)", target: vault, arguments: named))
+      let call = Call(method: "backupAccount.\(method)", target: account, arguments: arguments)
+      try await ActionResult(json: bridge.run(call)).requireDone()
     }
   }
 }

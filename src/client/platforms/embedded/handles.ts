@@ -1,10 +1,8 @@
 /**
- * Runs calls on the accounts, backups, vaults and histories that the host (the native app) has opened, and aborts
+ * Runs calls on the accounts and backups that the host (the native app) has opened, and aborts
  * their work when they are closed.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { connectMobile, type MobileVault } from '../mobile/connect.ts';
-import type { FileHistory } from '../mobile/file-history.ts';
 import { type CallBack, fieldsFromJson, toJson } from './api/convert.ts';
 import { list, type Method, methodsOf, nothing, nullable, optional, string } from './api/describe.ts';
 import { API, type Target } from './api/index.ts';
@@ -35,9 +33,7 @@ interface Call {
 interface Handle {
   hosted?: HostedAccount;
   backups?: HostedBackups;
-  vault?: MobileVault;
-  history?: FileHistory;
-  /** The parent handle: the vault of a history, or the account of a `Backups` or a vault. */
+  /** The account of a `Backups`. */
   readonly parent: Handle | undefined;
   /** The open HTTP requests and file syncs. An object shares them with its parent. */
   readonly requests: OpenRequests;
@@ -158,29 +154,12 @@ function targetOf(id: number, handle: Handle): HandleTarget {
     get hosted() {
       return handle.hosted ?? refuseClosed('account');
     },
-    get vault() {
-      return handle.vault ?? refuseClosed('vault');
-    },
-    get history() {
-      return handle.history ?? refuseClosed('history');
-    },
     openBackupAccount(options) {
       handle.hosted = new HostedAccount(platformFor(id, handle.requests), options);
     },
     async openBackups(options) {
       const { account } = handle.parent?.hosted ?? refuseClosed('account');
       handle.backups = await hostBackups(account, options);
-    },
-    async vaultOfAccount(options) {
-      handle.vault = await (handle.parent?.hosted ?? refuseClosed('account')).account.vault(options);
-      return handle.vault;
-    },
-    async connect(options) {
-      handle.vault = await connectMobile(platformFor(id, handle.requests), options);
-      return handle.vault;
-    },
-    openHistory(options) {
-      handle.history = (handle.parent?.vault ?? refuseClosed('vault')).openHistory(options);
     },
   };
 }
@@ -247,7 +226,7 @@ export async function callByHandle(
   } finally {
     for (const { calls } of lineage) calls.delete(call);
     if (!method.creates) callbacks.close();
-    // After an abort, cancel a handle's requests only if it has no other calls: the calls of a vault share some
+    // After an abort, cancel a handle's requests only if it has no other calls: the calls of an account share some
     // requests, such as the renewal of the login.
     for (const idle of lineage.filter(({ calls }) => isAborted && calls.size === 0)) {
       idle.callbacks.abortAll();

@@ -1,4 +1,4 @@
-/** Keeps track of requests to the host, so that none outlives the call or the vault that made it. */
+/** Keeps track of requests to the host, so that none outlives the call or the object that made it. */
 import { fail } from '#protocol/base';
 import { abortable } from '../../vault/transport/abort.ts';
 import { type Answer, request } from './host.ts';

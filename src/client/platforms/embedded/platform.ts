@@ -26,13 +26,13 @@ function responseOf({ status, headers }: ResponseHead, body: Uint8Array): Respon
   } as unknown as Response;
 }
 
-function fetchOf(vault: number, requests: OpenRequests, ca?: string): MobilePlatform['fetch'] {
+function fetchOf(account: number, requests: OpenRequests, ca?: string): MobilePlatform['fetch'] {
   return async (url, { method = 'GET', headers = {}, body, signal }) => {
     const [, first = 0, last = 0] =
       /(\d+)-(\d+)/.exec((headers as Record<string, string>)['range'] ?? '') ?? [];
     const bytesMax = Math.max(BODY_BYTES_MAX, Number(last) - Number(first) + 1);
     const payload = typeof body === 'string' ? utf8(body) : (body as Uint8Array | undefined);
-    const params = [{ vault, method, url, headers, bytesMax, ca }];
+    const params = [{ vault: account, method, url, headers, bytesMax, ca }];
     const answer = await requests.ask<ResponseHead>('fetch', params, { payload, signal });
     return responseOf(answer.result, answer.payload ?? new Uint8Array());
   };
@@ -80,16 +80,16 @@ function filesOf(functions: FileFunctions, requests: OpenRequests): DeviceFiles 
 
 /**
  * Returns the mobile platform that is backed by the host.
- * @param vault the vault's handle, by which the host chooses the HTTP client
+ * @param account the account's handle, by which the host chooses the HTTP client
  */
-export function platformFor(vault: number, requests: OpenRequests): MobilePlatform {
+export function platformFor(account: number, requests: OpenRequests): MobilePlatform {
   const { primitives, files } = host();
   if (!primitives || !files) return fail('configuration', 'holdfastHost needs "primitives" and "files"');
   return {
     primitives,
     argon2id,
-    fetch: fetchOf(vault, requests),
-    fetchTrusting: (ca) => fetchOf(vault, requests, ca),
+    fetch: fetchOf(account, requests),
+    fetchTrusting: (ca) => fetchOf(account, requests, ca),
     watchesSilence: true,
     files: filesOf(files, requests),
   };

@@ -1,5 +1,6 @@
 /** Provides `connect` for a phone, which supplies a state folder and native implementations. */
 
+import { fail } from '#protocol/base';
 import { STATE_FOLDER } from '../../history/files/list-files.ts';
 import { fetchUnder } from '../../vault/authority.ts';
 import { type ConnectOptions, connect } from '../../vault/connect.ts';
@@ -51,7 +52,12 @@ export async function connectMobile(
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
   };
   const storage = closable(state);
-  const fetch = fetchUnder(options.profile, platform.fetch, fetchTrusting);
+  const send = fetchUnder(options.profile, platform.fetch, fetchTrusting);
+  let hasFailed = false;
+  const fetch: typeof send = async (url, init) => {
+    if (hasFailed) fail('aborted', 'the call was aborted');
+    return send(url, init);
+  };
   const vault = await connect({
     ...limits,
     storage: platform.storage ?? storage,
@@ -60,8 +66,9 @@ export async function connectMobile(
     fetch,
     ...options,
   }).catch(async (error: unknown) => {
-    // Close the storage: an aborted `connect` keeps running in the background, and would write to a folder that the
-    // app may now delete.
+    // Stop the requests and close the storage: an aborted `connect` keeps running in the background. It would ask
+    // the next node, and write to a folder that the app may now delete.
+    hasFailed = true;
     await storage.close();
     throw error;
   });

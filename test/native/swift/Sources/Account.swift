@@ -16,16 +16,6 @@ private actor Observer {
 }
 
 extension Device {
-  func openAccount(
-    keyStore: any BackupKeyStore, suffix: String = "",
-    verifyPerson: @escaping @Sendable (GuardedAction) async throws -> Bool = { _ in true }
-  ) async throws -> BackupAccount {
-    try await Holdfast.openBackupAccount(
-      profile: profile, folder: URL(fileURLWithPath: folder + suffix), userId: user, keyStore: keyStore,
-      patienceMs: Self.patienceMs, verifyPerson: verifyPerson
-    ) { try await post("/login", $0.clientKey) }
-  }
-
   /// Only compiled: without `verifyPerson`, the trailing closure must still be the login.
   func openWithoutVerifyPerson(keyStore: any BackupKeyStore) async throws -> BackupAccount {
     try await Holdfast.openBackupAccount(

@@ -28,13 +28,6 @@ struct Device: Decodable {
   let folder: String
   let data: String
 
-  var items: [BackupItem] {
-    [
-      BackupItem(name: "messages.db", file: URL(fileURLWithPath: "\(data)/messages.db"), inPlace: true),
-      BackupItem(name: "media", file: URL(fileURLWithPath: "\(data)/media")),
-    ]
-  }
-
   func post(_ path: String, _ body: String = "") async throws -> String {
     var request = URLRequest(url: URL(string: server + path)!, timeoutInterval: 600)
     request.httpMethod = "POST"
@@ -43,26 +36,36 @@ struct Device: Decodable {
     return try await String(decoding: URLSession.shared.data(for: request).0, as: UTF8.self)
   }
 
-  func connect(at path: String? = nil, keptKeys: Bool? = nil) async throws -> Vault {
-    let state = URL(fileURLWithPath: path ?? folder)
-    return try await Holdfast.connect(
-      profile: profile, folder: state, patienceMs: Self.patienceMs, keptKeys: keptKeys
+  func openAccount(
+    keyStore: any BackupKeyStore = MemoryKeyStore(), suffix: String = "",
+    verifyPerson: @escaping @Sendable (GuardedAction) async throws -> Bool = { _ in true }
+  ) async throws -> BackupAccount {
+    try await Holdfast.openBackupAccount(
+      profile: profile, folder: URL(fileURLWithPath: folder + suffix), userId: user, keyStore: keyStore,
+      patienceMs: Self.patienceMs, verifyPerson: verifyPerson
     ) { try await post("/login", $0.clientKey) }
   }
 
-  func recoverOrStore(in vault: Vault) async throws -> BackupKey {
-    if case .opened(let key, _) = try await vault.recover(passcode: passcode) { return key }
-    let key = BackupKey.generate()
-    try await vault.store(passcode: passcode, key: key)
-    return key
+  /// Turns backups on, or unlocks if they are on.
+  func openUnlocked(suffix: String = "") async throws -> BackupAccount {
+    let account = try await openAccount(suffix: suffix)
+    if try await account.refresh().screen == .off {
+      try await account.turnOn(passcode: passcode).requireDone()
+    } else {
+      try await account.unlock(passcode: passcode).requireDone()
+    }
+    return account
   }
 
-  func openHistory() async throws -> (key: BackupKey, history: History) {
-    let vault = try await connect(keptKeys: true)
-    let key = try await recoverOrStore(in: vault)
-    let history = try await vault.openHistory(key: key, url: "\(server)/history") {
+  func openBackups(of account: BackupAccount) async throws -> Backups {
+    try await account.openBackups(url: "\(server)/history", folder: URL(fileURLWithPath: data)) {
       ["authorization": "Bearer \(user)"]
     }
-    return (key, history)
+  }
+}
+
+extension ActionResult {
+  func requireDone() {
+    guard case .done = self else { fatalError("\(self)") }
   }
 }

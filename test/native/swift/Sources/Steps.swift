@@ -8,132 +8,93 @@ import Holdfast
 private struct LeftTheScreen: Error {}
 
 @MainActor private final class Screen {
-  var code = ""
-  var done = 0
-  var leftBytes = -1
+  var progress: HistoryProgress?
 }
 
 @MainActor extension Device {
+  /// See `NATIVE_TOUR` in scenario.ts.
   func tour() async throws -> Report {
-    let vault = try await connect()
-    let key = BackupKey.generate()
     var seen = Report()
-    seen["statusAtFirst"] = try await "\(vault.status().passcode)"
-    seen["weakPasscode"] = await codeOf { try await vault.store(passcode: "123456", key: key) }
-    let weak = await errorOf { try await vault.store(passcode: "240685", key: key) } as? HoldfastError
-    if case .string(let reason) = weak?.evidence["reason"] { seen["refusalReason"] = reason }
-    let offline = await errorOf {
-      _ = try await Holdfast.connect(profile: profile, folder: URL(fileURLWithPath: folder)) { _ in
-        throw URLError(.timedOut)
-      }
-    }
-    seen["offlineLogin"] = (offline as? HoldfastError)?.isRetryable
-    try await vault.store(passcode: passcode, key: key)
-    if case .wrong(let guessesLeft, _, _, _) = try await vault.recover(passcode: "11111111") {
-      seen["guessesAfterWrong"] = guessesLeft
-    }
-    let recovered = try await vault.recover(passcode: passcode)
-    seen["recovered"] = recovered == .opened(key: key, stale: false)
-    seen["printsKey"] = "\(recovered)".contains(key.hex)
+    let account = try await openAccount()
+    let key = BackupKey.generate()
+    let code = try await account.newRecoveryCode()
+    try await account.turnOn(passcode: passcode, recoveryCode: code, key: key).requireDone()
+    seen["keepsOwnKey"] = try await account.exportKey() == key
+    seen["printsKey"] = try await "\(account.prepareBackup())".contains(key.hex)
+    try await account.addPasskey(
+      name: "phone",
+      relyingParty: RelyingParty(id: "vault.example", name: "Example"),
+      user: PasskeyUser(name: user, displayName: user),
+      createPasskey: { try await post("/createPasskey", $0) },
+      getPasskey: { try await post("/getPasskey", $0) }
+    ).requireDone()
+    try await account.setSecret(name: "seed", value: Data([0, 255, 128])).requireDone()
 
-    try await useOtherMethods(of: vault, key: key, seen: &seen)
-    try await rotateAndDelete(vault, key: key, seen: &seen)
+    let second = try await openAccount(suffix: "-second")
+    if case .wrong(_, let left?) = try await second.unlock(passcode: "11111111") { seen["guessesAfterWrong"] = left }
+    try await second.unlockWithRecoveryCode(recoveryCode: code).requireDone()
+    try await second.unlockWithPasskey { try await post("/getPasskey", $0) }.requireDone()
+    seen["unlocked"] = try await second.exportKey() == key
 
-    await vault.close()
-    seen["afterClose"] = await codeOf { _ = try await vault.status() }
-    seen["unusableFolder"] = await codeOf { _ = try await connect(at: "\(caFile)/state") }
+    try await account.removeMethod(id: account.state.methods.first { $0.name == "phone" }!.id).requireDone()
+    if case .done(_, _, _, let ended?) = try await account.reportLostDevice(newPasscode: "55190273") {
+      seen["endedByRotation"] = ended.map(\.kind.rawValue)
+    }
+    seen["keepsEarlierKey"] = try await account.keysForRestore().last == key
+    seen["secondScreen"] = try await second.refresh().screen.rawValue
+    seen["moved"] = try await account.move().moved!.moved.count
+    seen["resumed"] = try await account.resumeChanges().count
+    seen["secret"] = try await [UInt8](account.secrets().secrets!["seed"]!)
+    try await account.turnOff(accept: [.backups]).requireDone()
+    seen["screenAtLast"] = account.state.screen.rawValue
+
+    let refusing = try await openAccount(suffix: "-refusing") { _ in throw LeftTheScreen() }
+    let refusal = await errorOf { _ = try await refusing.exportKey() }
+    seen["callbackErrorIsRethrown"] = refusal is LeftTheScreen
+    let offline = try await openOffline(at: "\(folder)-offline")
+    let outage = await errorOf { _ = try await offline.overview() }
+    seen["offlineLogin"] = (outage as? HoldfastError)?.isRetryable
+    seen["unusableFolder"] = try await openOffline(at: "\(caFile)/state").refresh().problem?.code
     return seen
   }
 
   func backup() async throws -> Report {
-    let (key, history) = try await openHistory()
+    let account = try await openUnlocked()
     let screen = Screen()
-    let result = try await history.backup(items: items, marks: [UUID().uuidString]) { @MainActor in
-      screen.done = $0.done
-      screen.leftBytes = ($0.totalBytes ?? -1) - $0.bytes
-    }
-    _ = try await history.prune(keep: 7)
-    return ["key": key.hex, "uploadedBytes": result.uploadedBytes, "done": screen.done, "leftBytes": screen.leftBytes]
-  }
-
-  /// The media are absent during a restore, and then vanish for one backup.
-  func nights() async throws -> Report {
-    let (key, history) = try await openHistory()
-    let marks = (1...4).map { _ in UUID().uuidString }
-    let first = try await history.backup(items: items, marks: [marks[0]])
-    let during = try await history.backup(items: [items[0]], marks: Array(marks[...1]), restoring: true)
-    let loss = try await history.backup(items: [items[0]], marks: Array(marks[...2]))
-    let last = try await history.backup(items: items, replaces: loss.held, marks: marks, repack: true)
-    let pruned = try await history.prune(keep: 1, keepDays: 1)
-    let gone: [GoneItem] = loss.gone ?? []
-    var seen: Report = ["key": key.hex, "removed": pruned.removed.count]
-    seen["gone"] = gone.filter(\.isAbsent).count
-    seen["kept"] = during.skipped.filter(\.kept).count
-    seen["holdsParent"] = loss.held == [during.id]
-    seen["hasRepacked"] = 2 * last.uploadedBytes > first.uploadedBytes
+    let result = try await openBackups(of: account).backUp { @MainActor in screen.progress = $0 }
+    precondition(result.kind == .done, "\(result)")
+    let last = screen.progress!
+    var seen: Report = ["uploadedBytes": last.uploadedBytes, "done": last.done]
+    seen["leftBytes"] = last.totalBytes! - last.bytes
+    seen["key"] = try await account.exportKey()!.hex
     return seen
   }
 
   func restore() async throws -> Report {
-    let (key, history) = try await openHistory()
-    let restored = try await history.restore(folder: URL(fileURLWithPath: data))
-    let checked = try await history.check(budgetBytes: 1_000_000)
-    return ["key": key.hex, "failed": restored.failed.count, "damage": checked.damage.count]
+    let account = try await openUnlocked()
+    let backups = try await openBackups(of: account)
+    try await backups.restore().requireDone()
+    var seen: Report = try await ["key": account.exportKey()!.hex]
+    seen["failed"] = backups.state.alerts.filter { $0.kind == .unrestoredFiles }.count
+    seen["damage"] = backups.state.alerts.filter { $0.kind == .damagedBackups }.count
+    return seen
   }
 
   func cancel() async throws -> Report {
-    let history = try await openHistory().history
-    let backup = Task { await errorOf { _ = try await history.backup(items: items, marks: [UUID().uuidString]) } }
+    let backups = try await openBackups(of: openUnlocked())
+    let backup = Task { await errorOf { _ = try await backups.backUp() } }
     _ = try await post("/stalled")
     backup.cancel()
     let wasCancelled = await backup.value is CancellationError
     let leftOpen = try await post("/cancelled")
-    _ = try await history.backup(items: items, marks: [UUID().uuidString])
-    return try await ["wasCancelled": wasCancelled, "leftOpen": leftOpen, "snapshots": history.list().count]
+    _ = try await backups.backUp()
+    return try await ["wasCancelled": wasCancelled, "leftOpen": leftOpen, "snapshots": backups.list().count]
   }
 
-  private func useOtherMethods(of vault: Vault, key: BackupKey, seen: inout Report) async throws {
-    let screen = Screen()
-    _ = try await vault.addRecoveryCode(key: key) { @MainActor in screen.code = $0 }
-    let refusal = await errorOf { _ = try await vault.addRecoveryCode(key: key) { _ in throw LeftTheScreen() } }
-    seen["showErrorIsRethrown"] = refusal is LeftTheScreen
-    seen["recoveredWithCode"] = try await vault.recoverWithCode(code: screen.code) == .opened(key: key, stale: false)
-
-    try await vault.addPasskey(
-      key: key, name: "phone",
-      relyingParty: RelyingParty(id: "vault.example", name: "Example"),
-      user: PasskeyUser(name: user, displayName: user),
-      createPasskey: { try await post("/createPasskey", $0) },
-      getPasskey: { try await post("/getPasskey", $0) })
-    let byPasskey = try await vault.recoverWithPasskey { try await post("/getPasskey", $0) }
-    seen["recoveredWithPasskey"] = byPasskey == .opened(key: key, stale: false)
-
-    try await vault.addContact(key: key, name: "Zoë 🙂", waitSeconds: 1) { @MainActor in screen.code = $0 }
-    seen["contacts"] = try await vault.contacts(key: key).names
-    var helped = try await vault.recoverWithContacts(codes: [screen.code])
-    while case .waiting(let waitMs) = helped {
-      try await Task.sleep(for: .milliseconds(waitMs))
-      helped = try await vault.recoverWithContacts(codes: [screen.code])
-    }
-    seen["recoveredWithContacts"] = helped == .opened(key: key, stale: false)
-  }
-
-  private func rotateAndDelete(_ vault: Vault, key: BackupKey, seen: inout Report) async throws {
-    try await vault.setSecret(key: key, name: "seed", value: Data([0, 255, 128]))
-    let methods = try await vault.account.overview().methods
-    seen["methods"] = methods.map(\.kind.rawValue).sorted()
-    for method in methods where method.name == "phone" { try await vault.account.remove(method: method, key: key) }
-
-    let rotated = try await vault.rotate(oldKey: key, newPasscode: "55190273")
-    seen["endedByRotation"] = rotated.ended.map(\.kind.rawValue).sorted()
-    seen["oldKey"] = try await vault.checkKey(key: key).rawValue
-    seen["keepsEarlierKey"] = try await vault.earlierKeys(key: rotated.key).contains(key)
-    seen["moved"] = try await vault.move(key: rotated.key).moved.count
-    seen["secret"] = try await [UInt8](vault.secrets(key: rotated.key)["seed"] ?? Data())
-    try await vault.setSecret(key: rotated.key, name: "seed", value: nil)
-    seen["secretsAfterRemoval"] = try await vault.secrets(key: rotated.key).count
-    try await vault.delete(key: rotated.key)
-    seen["statusAtLast"] = try await "\(vault.status().passcode)"
+  private func openOffline(at path: String) async throws -> BackupAccount {
+    try await Holdfast.openBackupAccount(
+      profile: profile, folder: URL(fileURLWithPath: path), userId: user, keyStore: MemoryKeyStore()
+    ) { _ in throw URLError(.timedOut) }
   }
 
   private func errorOf(_ call: @MainActor () async throws -> Void) async -> (any Error)? {
@@ -143,9 +104,5 @@ private struct LeftTheScreen: Error {}
     } catch {
       return error
     }
-  }
-
-  private func codeOf(_ call: @MainActor () async throws -> Void) async -> String {
-    await (errorOf(call) as? HoldfastError)?.code.rawValue ?? "none"
   }
 }

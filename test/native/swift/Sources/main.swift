@@ -3,8 +3,8 @@ let device: Device = try readSettings()
 
 switch CommandLine.arguments[1] {
 case "tour": try await show(device.tour())
+case "extras": try await show(device.extras())
 case "backup": try await show(device.backup())
-case "nights": try await show(device.nights())
 case "restore": try await show(device.restore())
 case "cancel": try await show(device.cancel())
 case "account": try await show(device.account())

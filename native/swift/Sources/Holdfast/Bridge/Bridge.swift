@@ -46,12 +46,12 @@ actor Bridge {
   }
 
   /// Runs a call that makes an object.
-  func create(_ call: Call, http: HTTPOptions? = nil) async throws -> (handle: Handle, properties: JSON) {
+  func create(_ call: Call, http: HTTPOptions? = nil) async throws -> Handle {
     let id = nextId()
     objects[id] = (call.target?.id, http.map { HTTPClient(options: $0) })
     do {
-      let properties = try await perform(call, id: id, handle: id)
-      return (Handle(id: id, bridge: self, parent: call.target), properties)
+      _ = try await perform(call, id: id, handle: id)
+      return Handle(id: id, bridge: self, parent: call.target)
     } catch {
       // A cancelled call may have succeeded.
       await close(id)
@@ -132,7 +132,7 @@ actor Bridge {
     }
   }
 
-  /// Fails all calls. The next one starts a new engine, in which all earlier vaults are closed.
+  /// Fails all calls. The next one starts a new engine, in which all earlier objects are closed.
   private func reset(after error: HoldfastError) {
     engine = nil
     for job in jobs.values { job.task.cancel() }
@@ -163,7 +163,7 @@ actor Bridge {
   private func answer(_ method: String, _ params: JSON, payload: Data?) async throws -> Message {
     switch method {
     case "fetch":
-      guard let http = try objects[Int(json: params[0]["vault"])]?.http else { throw HostError("the vault is closed") }
+      guard let http = try objects[Int(json: params[0]["vault"])]?.http else { throw HostError("the account is closed") }
       return try await http.fetch(params[0], body: payload)
     case "argon2id":
       return try await Message(json: argon2id(params[0]).json)

@@ -13,7 +13,7 @@ struct Call: Sendable {
 final class Handle: Sendable {
   let id: Int
   private let bridge: Bridge
-  /// A history keeps its vault open, and a vault its account.
+  /// Backups keep their account open.
   private let parent: Handle?
 
   init(id: Int, bridge: Bridge, parent: Handle?) {
@@ -31,7 +31,7 @@ final class Handle: Sendable {
   }
 }
 
-/// A dump of a vault would otherwise walk into the bridge, whose messages hold keys.
+/// A dump of an account would otherwise walk into the bridge, whose messages hold keys.
 extension Handle: CustomReflectable {
   var customMirror: Mirror { Mirror(self, children: ["id": id]) }
 }

@@ -43,9 +43,14 @@ extension BackupAccount {
   /// - Parameters:
   ///   - passcode: At least 6 digits, or 8 characters.
   ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it. You should always pass one.
-  public func turnOn(passcode: String, recoveryCode: String? = nil) async throws -> ActionResult {
+  ///   - key: A key that your app already has, instead of a new one.
+  public func turnOn(
+    passcode: String,
+    recoveryCode: String? = nil,
+    key: BackupKey? = nil
+  ) async throws -> ActionResult {
     var call = Call(method: "backupAccount.turnOn", target: self.handle)
-    call.arguments = ["passcode": passcode, "recoveryCode": recoveryCode]
+    call.arguments = ["passcode": passcode, "recoveryCode": recoveryCode, "key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -209,13 +214,27 @@ extension BackupAccount {
   ///   - passcode: At least 6 digits, or 8 characters.
   ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
   ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it. You should always pass one.
+  ///   - resetOrder: The text of your staff's signed order, which names this device's `resetClaim`. Nobody can cancel
+  ///     it.
+  ///   - replaceLostRecord: Replaces a passcode whose record the nodes have lost, without `requestReset`.
+  ///   - key: A key that your app already has, instead of a new one.
   public func finishReset(
     passcode: String,
     accept: [Loss]? = nil,
-    recoveryCode: String? = nil
+    recoveryCode: String? = nil,
+    resetOrder: String? = nil,
+    replaceLostRecord: Bool? = nil,
+    key: BackupKey? = nil
   ) async throws -> ActionResult {
     var call = Call(method: "backupAccount.finishReset", target: self.handle)
-    call.arguments = ["passcode": passcode, "accept": accept, "recoveryCode": recoveryCode]
+    call.arguments = [
+      "passcode": passcode,
+      "accept": accept,
+      "recoveryCode": recoveryCode,
+      "resetOrder": resetOrder,
+      "replaceLostRecord": replaceLostRecord,
+      "key": key,
+    ]
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -224,9 +243,15 @@ extension BackupAccount {
   /// - Parameters:
   ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it.
   ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
-  public func finishResetWithRecoveryCode(recoveryCode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+  ///   - resetOrder: The text of your staff's signed order, which names this device's `resetClaim`. Nobody can cancel
+  ///     it.
+  public func finishResetWithRecoveryCode(
+    recoveryCode: String,
+    accept: [Loss]? = nil,
+    resetOrder: String? = nil
+  ) async throws -> ActionResult {
     var call = Call(method: "backupAccount.finishResetWithRecoveryCode", target: self.handle)
-    call.arguments = ["recoveryCode": recoveryCode, "accept": accept]
+    call.arguments = ["recoveryCode": recoveryCode, "accept": accept, "resetOrder": resetOrder]
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -311,6 +336,120 @@ extension BackupAccount {
     return try await Bridge.shared.run(call).decoded()
   }
 
+  /// Reads your app's own secrets, which follow the key through rotations and moves.
+  public func secrets() async throws -> SecretsResult {
+    let call = Call(method: "backupAccount.secrets", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Keeps a secret of your app under the key. It asks to confirm if the name has another value.
+  ///
+  /// - Parameters:
+  ///   - name: At most 32 bytes.
+  ///   - value: An account has at most 16 secrets, with 4,096 bytes in all.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func setSecret(name: String, value: Data, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.setSecret", target: self.handle)
+    call.arguments = ["name": name, "value": value, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Removes a secret. It asks to confirm, unless the secret is gone already.
+  ///
+  /// - Parameters:
+  ///   - name: At most 32 bytes.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func removeSecret(name: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.removeSecret", target: self.handle)
+    call.arguments = ["name": name, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Lists the recovery contacts.
+  public func contacts() async throws -> ContactsResult {
+    let call = Call(method: "backupAccount.contacts", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Adds a recovery contact. It calls `verifyPerson`, and asks to confirm if a contact has this name.
+  ///
+  /// - Parameters:
+  ///   - name: What the person calls the contact, in at most 64 bytes.
+  ///   - code: From `newRecoveryCode`, once the contact has saved it.
+  ///   - needed: How many contacts must help from now on. At first one.
+  ///   - waitSeconds: How long the owner can cancel a recovery from now on.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func addContact(
+    name: String,
+    code: String,
+    needed: Int? = nil,
+    waitSeconds: Int? = nil,
+    accept: [Loss]? = nil
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.addContact", target: self.handle)
+    call.arguments = ["name": name, "code": code, "needed": needed, "waitSeconds": waitSeconds, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Removes a recovery contact. It asks to confirm, calls `verifyPerson`, and refuses the last method.
+  ///
+  /// - Parameters:
+  ///   - name: As `contacts` lists it.
+  ///   - needed: How many contacts must help from now on. At first one.
+  ///   - waitSeconds: How long the owner can cancel a recovery from now on.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func removeContact(
+    name: String,
+    needed: Int? = nil,
+    waitSeconds: Int? = nil,
+    accept: [Loss]? = nil
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.removeContact", target: self.handle)
+    call.arguments = ["name": name, "needed": needed, "waitSeconds": waitSeconds, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Gives the claim that your staff name in a reset order for this device. It sends no request.
+  public func resetClaim() async throws -> String {
+    let call = Call(method: "backupAccount.resetClaim", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Deletes the account without its key. It asks to confirm. Call it again after the waiting time.
+  ///
+  /// - Parameters:
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  ///   - resetOrder: The text of your staff's signed order, which names this device's `resetClaim`. Nobody can cancel
+  ///     it.
+  public func requestDeletion(accept: [Loss]? = nil, resetOrder: String? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.requestDeletion", target: self.handle)
+    call.arguments = ["accept": accept, "resetOrder": resetOrder]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Refreshes the state, and gives the fleet's safety number and the account's events. It throws if the fleet fails.
+  public func overview() async throws -> AccountOverview {
+    let call = Call(method: "backupAccount.overview", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Moves the account out of retiring fleets, as a refresh does, and lists what stays behind.
+  ///
+  /// - Parameters:
+  ///   - endSuperseded: The person agrees to end what an earlier call listed in `superseded`. It calls
+  ///     `verifyPerson`.
+  public func move(endSuperseded: Bool? = nil) async throws -> MoveResult {
+    var call = Call(method: "backupAccount.move", target: self.handle)
+    call.arguments = ["endSuperseded": endSuperseded]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Continues the changes that this device has announced, or that were interrupted. It throws if the fleet fails.
+  public func resumeChanges() async throws -> [Resumed] {
+    let call = Call(method: "backupAccount.resumeChanges", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
   /// Opens the backups of the app's folder and database. It makes no request. They are closed with the account.
   ///
   /// - Parameters:
@@ -375,11 +514,5 @@ extension BackupAccount {
     call.callbacks["onState"] = states.callback
     call.callbacks["headers"] = { _ in try await headers().json }
     return try await Backups(Bridge.shared.create(call), states)
-  }
-
-  /// Connects to the lower layer, for histories, secrets and contacts. Ask again for each task, and close it after.
-  public func vault() async throws -> Vault {
-    let call = Call(method: "backupAccount.vault", target: self.handle)
-    return try await Vault(Bridge.shared.create(call))
   }
 }

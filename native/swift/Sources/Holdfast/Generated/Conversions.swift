@@ -35,16 +35,6 @@ extension AccountEvent: FromJSON {
   }
 }
 
-extension AccountHealth: FromJSON {
-  init(json: JSON) throws {
-    fleet = try json["fleet"].decoded()
-    access = try json["access"].decoded()
-    waiting = try json["waiting"].decoded()
-    conflicts = try json["conflicts"].decoded()
-    requests = try json["requests"].decoded()
-  }
-}
-
 extension AccountItem: FromJSON {
   init(json: JSON) throws {
     kind = try json["kind"].decoded()
@@ -59,6 +49,16 @@ extension AccountMethod: FromJSON {
     kind = try json["kind"].decoded()
     name = try json["name"].decoded()
     relyingParty = try json["relyingParty"].decoded()
+  }
+}
+
+extension AccountOverview: FromJSON {
+  init(json: JSON) throws {
+    accountId = try json["accountId"].decoded()
+    safetyNumber = try json["safetyNumber"].decoded()
+    events = try json["events"].decoded()
+    unmoved = try json["unmoved"].decoded()
+    unreached = try json["unreached"].decoded()
   }
 }
 
@@ -137,22 +137,6 @@ extension AnswerId: ToJSON {}
 
 extension AnswerId: FromJSON {}
 
-extension BackedUp: FromJSON {
-  init(json: JSON) throws {
-    id = try json["id"].decoded()
-    isDefault = try json["isDefault"].decoded()
-    rivals = try json["rivals"].decoded()
-    skipped = try json["skipped"].decoded()
-    lockedOut = try json["lockedOut"].decoded()
-    checkDue = try json["checkDue"].decoded()
-    keyChecked = try json["keyChecked"].decoded()
-    missing = try json["missing"].decoded()
-    uploadedBytes = try json["uploadedBytes"].decoded()
-    gone = try json["gone"].decoded()
-    held = try json["held"].decoded()
-  }
-}
-
 extension BackupAlert: FromJSON {
   init(json: JSON) throws {
     id = try json["id"].decoded()
@@ -183,12 +167,6 @@ extension BackupAlert: FromJSON {
     changedAtMs = try json["changedAtMs"].decoded()
     isRestored = try json["isRestored"].decoded()
     holders = try json["holders"].decoded()
-  }
-}
-
-extension BackupItem: ToJSON {
-  var json: JSON {
-    ["name": name, "file": file, "inPlace": inPlace, "compress": compress]
   }
 }
 
@@ -225,14 +203,6 @@ extension BackupsUsage: FromJSON {
 
 extension ChangeOutcome: FromJSON {}
 
-extension Checked: FromJSON {
-  init(json: JSON) throws {
-    intact = try json["intact"].decoded()
-    damage = try json["damage"].decoded()
-    roundEnded = try json["roundEnded"].decoded()
-  }
-}
-
 extension Conflict: FromJSON {
   init(json: JSON) throws {
     kind = try json["kind"].decoded()
@@ -251,34 +221,10 @@ extension Contacts: FromJSON {
   }
 }
 
-extension Damage: FromJSON {
+extension ContactsResult: FromJSON {
   init(json: JSON) throws {
-    snapshot = try json["snapshot"].decoded()
-    item = try json["item"].decoded()
-    why = try json["why"].decoded()
-  }
-}
-
-extension Deletion: FromJSON {
-  init(json: JSON) throws {
-    kind = try json["kind"].decoded()
-    fleet = try json["fleet"].decoded()
-    secondsLeft = try json["secondsLeft"].decoded()
-  }
-}
-
-extension FailedItem: FromJSON {
-  init(json: JSON) throws {
-    name = try json["name"].decoded()
-    why = try json["why"].decoded()
-  }
-}
-
-extension FleetError: FromJSON {
-  init(json: JSON) throws {
-    fleet = try json["fleet"].decoded()
-    code = try json["code"].decoded()
-    message = try json["message"].decoded()
+    result = try json["result"].decoded()
+    contacts = try json["contacts"].decoded()
   }
 }
 
@@ -289,23 +235,7 @@ extension FromSnapshot: FromJSON {
   }
 }
 
-extension GoneItem: FromJSON {
-  init(json: JSON) throws {
-    name = try json["name"].decoded()
-    bytes = try json["bytes"].decoded()
-    isAbsent = try json["isAbsent"].decoded()
-  }
-}
-
 extension GuardedAction: FromJSON {}
-
-extension Guesses: FromJSON {
-  init(json: JSON) throws {
-    guessesLeft = try json["guessesLeft"].decoded()
-    guessesUsed = try json["guessesUsed"].decoded()
-    waitMs = try json["waitMs"].decoded()
-  }
-}
 
 extension HistoryProgress: FromJSON {
   init(json: JSON) throws {
@@ -321,37 +251,12 @@ extension HistoryProgress: FromJSON {
 
 extension HolderKind: FromJSON {}
 
-extension Interrupted: FromJSON {}
-
 extension ItemInfo: FromJSON {
   init(json: JSON) throws {
     name = try json["name"].decoded()
     bytes = try json["bytes"].decoded()
   }
 }
-
-extension KeyAccess: FromJSON {
-  init(json: JSON) throws {
-    switch try String(json: json["kind"]) {
-    case "passcode":
-      self = try .passcode(guessesLeft: json["guessesLeft"].decoded(), isLow: json["isLow"].decoded())
-    case "locked":
-      self = try .locked(otherMethod: json["otherMethod"].decoded(), hasSecrets: json["hasSecrets"].decoded())
-    case "no-passcode":
-      self = try .noPasscode(otherMethod: json["otherMethod"].decoded(), hasSecrets: json["hasSecrets"].decoded())
-    case "replaced":
-      self = .replaced
-    case "record-lost":
-      self = .recordLost
-    case "nothing":
-      self = .nothing
-    default:
-      throw JSON.mismatch
-    }
-  }
-}
-
-extension KeyState: FromJSON {}
 
 extension LoginRequest: FromJSON {
   init(json: JSON) throws {
@@ -365,14 +270,12 @@ extension Loss: ToJSON {}
 
 extension Loss: FromJSON {}
 
-extension MethodKind: ToJSON {}
-
 extension MethodKind: FromJSON {}
 
-extension MovePlan: FromJSON {
+extension MoveResult: FromJSON {
   init(json: JSON) throws {
-    unmoved = try json["unmoved"].decoded()
-    unlockWith = try json["unlockWith"].decoded()
+    result = try json["result"].decoded()
+    moved = try json["moved"].decoded()
   }
 }
 
@@ -386,49 +289,6 @@ extension Moved: FromJSON {
   }
 }
 
-extension OtherHistory: FromJSON {
-  init(json: JSON) throws {
-    keyId = try json["keyId"].decoded()
-    bytes = try json["bytes"].decoded()
-    snapshots = try json["snapshots"].decoded()
-  }
-}
-
-extension Overview: FromJSON {
-  init(json: JSON) throws {
-    guesses = try json["guesses"].decoded()
-    methods = try json["methods"].decoded()
-    waiting = try json["waiting"].decoded()
-    events = try json["events"].decoded()
-    unmoved = try json["unmoved"].decoded()
-    unreached = try json["unreached"].decoded()
-    conflicts = try json["conflicts"].decoded()
-    requests = try json["requests"].decoded()
-    isRecordLost = try json["isRecordLost"].decoded()
-  }
-}
-
-extension PasscodePolicy: ToJSON {
-  var json: JSON {
-    ["guesses": guesses, "coolingOffSeconds": coolingOffSeconds, "graceSeconds": graceSeconds]
-  }
-}
-
-extension PasscodeState: FromJSON {
-  init(json: JSON) throws {
-    switch try String(json: json["kind"]) {
-    case "nothing":
-      self = .nothing
-    case "stored":
-      self = try .stored(guessesLeft: json["guessesLeft"].decoded(), waitMs: json["waitMs"].decoded())
-    case "locked":
-      self = .locked
-    default:
-      throw JSON.mismatch
-    }
-  }
-}
-
 extension PasskeyUser: ToJSON {
   var json: JSON {
     ["name": name, "displayName": displayName]
@@ -436,15 +296,6 @@ extension PasskeyUser: ToJSON {
 }
 
 extension PendingKind: FromJSON {}
-
-extension PendingRequest: FromJSON {
-  init(json: JSON) throws {
-    kind = try json["kind"].decoded()
-    announcedMs = try json["announcedMs"].decoded()
-    earliestMs = try json["earliestMs"].decoded()
-    methods = try json["methods"].decoded()
-  }
-}
 
 extension PreparedBackup: FromJSON {
   init(json: JSON) throws {
@@ -455,130 +306,13 @@ extension PreparedBackup: FromJSON {
 
 extension ProgressPhase: FromJSON {}
 
-extension Pruned: FromJSON {
-  init(json: JSON) throws {
-    removed = try json["removed"].decoded()
-    freedBytes = try json["freedBytes"].decoded()
-    blockedBy = try json["blockedBy"].decoded()
-  }
-}
-
-extension Recovered: FromJSON {
-  init(json: JSON) throws {
-    switch try String(json: json["kind"]) {
-    case "opened":
-      self = try .opened(key: json["key"].decoded(), stale: json["stale"].decoded())
-    case "nothing":
-      self = .nothing
-    case "unfinished":
-      self = try .unfinished(agreed: json["agreed"].decoded())
-    case "wrong":
-      self = try .wrong(
-        guessesLeft: json["guessesLeft"].decoded(),
-        waitMs: json["waitMs"].decoded(),
-        sure: json["sure"].decoded(),
-        fromSnapshot: json["fromSnapshot"].decoded()
-      )
-    case "waiting":
-      self = try .waiting(guessesLeft: json["guessesLeft"].decoded(), waitMs: json["waitMs"].decoded())
-    case "locked":
-      self = .locked
-    case "last-guess":
-      self = try .lastGuess(waitMs: json["waitMs"].decoded())
-    default:
-      throw JSON.mismatch
-    }
-  }
-}
-
-extension RecoveredByContacts: FromJSON {
-  init(json: JSON) throws {
-    switch try String(json: json["kind"]) {
-    case "opened":
-      self = try .opened(key: json["key"].decoded(), stale: json["stale"].decoded())
-    case "nothing":
-      self = .nothing
-    case "unfinished":
-      self = try .unfinished(agreed: json["agreed"].decoded())
-    case "too-few":
-      self = try .tooFew(accepted: json["accepted"].decoded(), needed: json["needed"].decoded())
-    case "waiting":
-      self = try .waiting(waitMs: json["waitMs"].decoded())
-    case "cancelled":
-      self = .cancelled
-    default:
-      throw JSON.mismatch
-    }
-  }
-}
-
-extension RecoveredByPasskey: FromJSON {
-  init(json: JSON) throws {
-    switch try String(json: json["kind"]) {
-    case "opened":
-      self = try .opened(key: json["key"].decoded(), stale: json["stale"].decoded())
-    case "nothing":
-      self = .nothing
-    case "unfinished":
-      self = try .unfinished(agreed: json["agreed"].decoded())
-    case "another-value":
-      self = .anotherValue
-    default:
-      throw JSON.mismatch
-    }
-  }
-}
-
-extension RecoveryMethod: ToJSON {
-  var json: JSON {
-    ["id": id, "kind": kind, "name": name, "fleet": fleet]
-  }
-}
-
-extension RecoveryMethod: FromJSON {
-  init(json: JSON) throws {
-    id = try json["id"].decoded()
-    kind = try json["kind"].decoded()
-    name = try json["name"].decoded()
-    fleet = try json["fleet"].decoded()
-  }
-}
-
-extension Refusal: FromJSON {
-  init(json: JSON) throws {
-    code = try json["code"].decoded()
-    message = try json["message"].decoded()
-  }
-}
-
 extension RelyingParty: ToJSON {
   var json: JSON {
     ["id": id, "name": name]
   }
 }
 
-extension Reminder: ToJSON {
-  var json: JSON {
-    ["dueMs": dueMs, "days": days]
-  }
-}
-
-extension Reminder: FromJSON {
-  init(json: JSON) throws {
-    dueMs = try json["dueMs"].decoded()
-    days = try json["days"].decoded()
-  }
-}
-
 extension RestoreStage: FromJSON {}
-
-extension Restored: FromJSON {
-  init(json: JSON) throws {
-    snapshot = try json["snapshot"].decoded()
-    failed = try json["failed"].decoded()
-    rivals = try json["rivals"].decoded()
-  }
-}
 
 extension Resumed: FromJSON {
   init(json: JSON) throws {
@@ -587,23 +321,10 @@ extension Resumed: FromJSON {
   }
 }
 
-extension Rotated: FromJSON {
+extension SecretsResult: FromJSON {
   init(json: JSON) throws {
-    key = try json["key"].decoded()
-    fleet = try json["fleet"].decoded()
-    resumed = try json["resumed"].decoded()
-    ended = try json["ended"].decoded()
-    unfinished = try json["unfinished"].decoded()
-  }
-}
-
-extension RotationState: FromJSON {}
-
-extension SkippedItem: FromJSON {
-  init(json: JSON) throws {
-    name = try json["name"].decoded()
-    why = try json["why"].decoded()
-    kept = try json["kept"].decoded()
+    result = try json["result"].decoded()
+    secrets = try json["secrets"].decoded()
   }
 }
 
@@ -639,40 +360,8 @@ extension SpaceHolder: FromJSON {
   }
 }
 
-extension StartOver: FromJSON {
-  init(json: JSON) throws {
-    untilMs = try json["untilMs"].decoded()
-    handle = try json["handle"].decoded()
-  }
-}
-
-extension Usage: FromJSON {
-  init(json: JSON) throws {
-    keyId = try json["keyId"].decoded()
-    bytes = try json["bytes"].decoded()
-    others = try json["others"].decoded()
-  }
-}
-
-extension VaultInfo: FromJSON {
-  init(json: JSON) throws {
-    accountId = try json["accountId"].decoded()
-    safetyNumber = try json["safetyNumber"].decoded()
-  }
-}
-
 extension VaultPolicy: ToJSON {
   var json: JSON {
     ["guesses": guesses, "coolingOffSeconds": coolingOffSeconds, "graceSeconds": graceSeconds, "pinDigits": pinDigits]
-  }
-}
-
-extension VaultStatus: FromJSON {
-  init(json: JSON) throws {
-    passcode = try json["passcode"].decoded()
-    interrupted = try json["interrupted"].decoded()
-    interruptedCode = try json["interruptedCode"].decoded()
-    fromSnapshot = try json["fromSnapshot"].decoded()
-    conflicts = try json["conflicts"].decoded()
   }
 }

@@ -121,32 +121,6 @@ public struct AccountEvent: Sendable, Equatable {
   }
 }
 
-/// What opens the key, and what is announced.
-public struct AccountHealth: Sendable, Equatable {
-  public var fleet: String
-  public var access: KeyAccess
-  /// What is announced, and the owner can still cancel.
-  public var waiting: [MethodKind]
-  /// While there are any, discard no key.
-  public var conflicts: [Conflict]?
-  /// All of `waiting` by request, the most urgent first.
-  public var requests: [PendingRequest]?
-
-  public init(
-    fleet: String,
-    access: KeyAccess,
-    waiting: [MethodKind],
-    conflicts: [Conflict]? = nil,
-    requests: [PendingRequest]? = nil
-  ) {
-    self.fleet = fleet
-    self.access = access
-    self.waiting = waiting
-    self.conflicts = conflicts
-    self.requests = requests
-  }
-}
-
 /// A recovery method or the secrets, in one fleet.
 public struct AccountItem: Sendable, Equatable {
   public var kind: MethodKind
@@ -176,6 +150,34 @@ public struct AccountMethod: Sendable, Equatable {
     self.kind = kind
     self.name = name
     self.relyingParty = relyingParty
+  }
+}
+
+/// The details of an account that its state leaves out.
+public struct AccountOverview: Sendable, Equatable {
+  /// Names the account in all fleets.
+  public var accountId: String
+  /// People who see the same digits use the same fleet keys.
+  public var safetyNumber: [String]
+  /// The newest first.
+  public var events: [AccountEvent]
+  /// Retiring fleets that still have something of the key.
+  public var unmoved: [String]
+  /// Retiring fleets that did not answer.
+  public var unreached: [String]
+
+  public init(
+    accountId: String,
+    safetyNumber: [String],
+    events: [AccountEvent],
+    unmoved: [String],
+    unreached: [String]
+  ) {
+    self.accountId = accountId
+    self.safetyNumber = safetyNumber
+    self.events = events
+    self.unmoved = unmoved
+    self.unreached = unreached
   }
 }
 
@@ -407,55 +409,6 @@ public struct AnswerId: RawRepresentable, Sendable, Hashable {
   public static let adopt = Self(rawValue: "adopt")
 }
 
-/// The result of a backup.
-public struct BackedUp: Sendable, Equatable {
-  public var id: String
-  /// If false, there are rivals, and a restore needs an id.
-  public var isDefault: Bool
-  /// These may have data that this snapshot lacks. Ask the person.
-  public var rivals: [SnapshotInfo]
-  public var skipped: [SkippedItem]
-  /// No recovery method works. Have the person choose a new passcode.
-  public var lockedOut: Bool
-  /// It relies on data from before a rotation that no check has read.
-  public var checkDue: Bool
-  /// If false, no fleet answered, and the key may have been replaced.
-  public var keyChecked: Bool
-  /// Earlier snapshots that the storage has lost, or hides.
-  public var missing: [String]
-  public var uploadedBytes: Int
-  /// What its parent had, and it lacks.
-  public var gone: [GoneItem]?
-  /// The snapshots from before a large loss. `replaces` confirms it.
-  public var held: [String]?
-
-  public init(
-    id: String,
-    isDefault: Bool,
-    rivals: [SnapshotInfo],
-    skipped: [SkippedItem],
-    lockedOut: Bool,
-    checkDue: Bool,
-    keyChecked: Bool,
-    missing: [String],
-    uploadedBytes: Int,
-    gone: [GoneItem]? = nil,
-    held: [String]? = nil
-  ) {
-    self.id = id
-    self.isDefault = isDefault
-    self.rivals = rivals
-    self.skipped = skipped
-    self.lockedOut = lockedOut
-    self.checkDue = checkDue
-    self.keyChecked = keyChecked
-    self.missing = missing
-    self.uploadedBytes = uploadedBytes
-    self.gone = gone
-    self.held = held
-  }
-}
-
 /// An alert about the key, which has `actions`, or about the data, which has `answers`. Times are milliseconds
 /// since 1970.
 public struct BackupAlert: Sendable, Equatable {
@@ -576,24 +529,6 @@ public struct BackupAlert: Sendable, Equatable {
   }
 }
 
-/// A file, or a folder with all the files in it.
-public struct BackupItem: Sendable, Equatable {
-  /// Its relative path in the snapshot, such as `messages.db` or `media`.
-  public var name: String
-  public var file: URL
-  /// Set it for the copy of a database, which is then compared in small chunks.
-  public var inPlace: Bool?
-  /// False makes sizes say less about the content.
-  public var compress: Bool?
-
-  public init(name: String, file: URL, inPlace: Bool? = nil, compress: Bool? = nil) {
-    self.name = name
-    self.file = file
-    self.inPlace = inPlace
-    self.compress = compress
-  }
-}
-
 /// What became of a backup. A later release may add values.
 public struct BackupOutcome: RawRepresentable, Sendable, Hashable {
   public let rawValue: String
@@ -693,21 +628,6 @@ public enum ChangeOutcome: String, Sendable, CaseIterable {
   case failed
 }
 
-/// The result of a check.
-public struct Checked: Sendable, Equatable {
-  /// The snapshots that restore completely.
-  public var intact: [String]
-  public var damage: [Damage]
-  /// With a budget: all has been covered.
-  public var roundEnded: Bool?
-
-  public init(intact: [String], damage: [Damage], roundEnded: Bool? = nil) {
-    self.intact = intact
-    self.damage = damage
-    self.roundEnded = roundEnded
-  }
-}
-
 /// A change that this device knows of, and a restored fleet lacks.
 public struct Conflict: Sendable, Equatable {
   public var kind: MethodKind
@@ -743,54 +663,15 @@ public struct Contacts: Sendable, Equatable {
   }
 }
 
-/// What a check found wrong.
-public struct Damage: Sendable, Equatable {
-  public var snapshot: String
-  public var item: String?
-  public var why: String
+/// The result of `BackupAccount.contacts`.
+public struct ContactsResult: Sendable, Equatable {
+  public var result: ActionResult
+  /// Set exactly if the result is `done`.
+  public var contacts: Contacts?
 
-  public init(snapshot: String, item: String? = nil, why: String) {
-    self.snapshot = snapshot
-    self.item = item
-    self.why = why
-  }
-}
-
-/// What became of one recovery method, or of the secrets.
-public struct Deletion: Sendable, Equatable {
-  public var kind: MethodKind
-  public var fleet: String
-  /// Set if the deletion must wait. Call again after this time.
-  public var secondsLeft: Int?
-
-  public init(kind: MethodKind, fleet: String, secondsLeft: Int? = nil) {
-    self.kind = kind
-    self.fleet = fleet
-    self.secondsLeft = secondsLeft
-  }
-}
-
-/// An item that is damaged, or whose place is taken.
-public struct FailedItem: Sendable, Equatable {
-  public var name: String
-  public var why: String
-
-  public init(name: String, why: String) {
-    self.name = name
-    self.why = why
-  }
-}
-
-/// Why a call went on without a fleet.
-public struct FleetError: Sendable, Equatable {
-  public var fleet: String
-  public var code: String
-  public var message: String
-
-  public init(fleet: String, code: String, message: String) {
-    self.fleet = fleet
-    self.code = code
-    self.message = message
+  public init(result: ActionResult, contacts: Contacts? = nil) {
+    self.result = result
+    self.contacts = contacts
   }
 }
 
@@ -804,21 +685,6 @@ public struct FromSnapshot: Sendable, Equatable {
   public init(takenMs: Int? = nil, isLater: Bool? = nil) {
     self.takenMs = takenMs
     self.isLater = isLater
-  }
-}
-
-/// A file that has vanished or shrunk.
-public struct GoneItem: Sendable, Equatable {
-  public var name: String
-  /// How many it has lost.
-  public var bytes: Int
-  /// False if it has only shrunk.
-  public var isAbsent: Bool
-
-  public init(name: String, bytes: Int, isAbsent: Bool) {
-    self.name = name
-    self.bytes = bytes
-    self.isAbsent = isAbsent
   }
 }
 
@@ -839,19 +705,6 @@ public struct GuardedAction: RawRepresentable, Sendable, Hashable {
   public static let deleteBackups = Self(rawValue: "deleteBackups")
 }
 
-/// The guesses at the passcode.
-public struct Guesses: Sendable, Equatable {
-  public var guessesLeft: Int
-  public var guessesUsed: Int
-  public var waitMs: Int
-
-  public init(guessesLeft: Int, guessesUsed: Int, waitMs: Int) {
-    self.guessesLeft = guessesLeft
-    self.guessesUsed = guessesUsed
-    self.waitMs = waitMs
-  }
-}
-
 /// How far a call has come.
 public struct HistoryProgress: Sendable, Equatable {
   /// Finished items. A check counts snapshots, and a prune packs.
@@ -862,7 +715,7 @@ public struct HistoryProgress: Sendable, Equatable {
   public var downloadedBytes: Int
   /// What `bytes` will reach. A backup lowers it as it finds files unchanged.
   public var totalBytes: Int?
-  /// Set by `Backups`, whose `bytes` of `totalBytes` only rise.
+  /// In all phases together, `bytes` of `totalBytes` only rise.
   public var phase: ProgressPhase?
 
   public init(
@@ -899,13 +752,6 @@ public struct HolderKind: RawRepresentable, Sendable, Hashable {
   public static let otherKey = Self(rawValue: "other-key")
 }
 
-/// What became of a change whose call did not return.
-public enum Interrupted: String, Sendable, CaseIterable {
-  case tookEffect = "took-effect"
-  case noEffect = "no-effect"
-  case waiting
-}
-
 /// An item in a snapshot.
 public struct ItemInfo: Sendable, Equatable {
   public var name: String
@@ -915,38 +761,6 @@ public struct ItemInfo: Sendable, Equatable {
     self.name = name
     self.bytes = bytes
   }
-}
-
-/// What would bring the key back.
-public enum KeyAccess: Sendable, Equatable {
-  /// The passcode does.
-  ///
-  /// - Parameters:
-  ///   - isLow: Half of the guesses are used.
-  case passcode(guessesLeft: Int, isLow: Bool)
-  /// The passcode is locked.
-  ///
-  /// - Parameters:
-  ///   - otherMethod: Another recovery method of this key.
-  case locked(otherMethod: MethodKind? = nil, hasSecrets: Bool)
-  /// There is no passcode.
-  ///
-  /// - Parameters:
-  ///   - otherMethod: Another recovery method of this key.
-  case noPasscode(otherMethod: MethodKind? = nil, hasSecrets: Bool)
-  /// The passcode opens another key.
-  case replaced
-  /// The nodes have lost the record of the passcode. It may come back.
-  case recordLost
-  /// No fleet has anything of this key.
-  case nothing
-}
-
-/// Whether the passcode opens this key, another one, or none.
-public enum KeyState: String, Sendable, CaseIterable {
-  case current
-  case replaced
-  case nothing
 }
 
 /// What a login needs to bind its token to this device.
@@ -998,19 +812,19 @@ public enum MethodKind: String, Sendable, CaseIterable {
   case keyHistory = "key-history"
 }
 
-/// What is left to move.
-public struct MovePlan: Sendable, Equatable {
-  public var unmoved: [RecoveryMethod]
-  /// These give the key for `move`. Empty if nothing of it is left.
-  public var unlockWith: [RecoveryMethod]
+/// The result of `BackupAccount.move`.
+public struct MoveResult: Sendable, Equatable {
+  public var result: ActionResult
+  /// Set exactly if the result is `done`.
+  public var moved: Moved?
 
-  public init(unmoved: [RecoveryMethod], unlockWith: [RecoveryMethod]) {
-    self.unmoved = unmoved
-    self.unlockWith = unlockWith
+  public init(result: ActionResult, moved: Moved? = nil) {
+    self.result = result
+    self.moved = moved
   }
 }
 
-/// The result of a move.
+/// What a move has done.
 public struct Moved: Sendable, Equatable {
   /// The fleet that has the account now.
   public var fleet: String
@@ -1037,90 +851,6 @@ public struct Moved: Sendable, Equatable {
   }
 }
 
-/// A history under a forgotten key, or under a later one.
-public struct OtherHistory: Sendable, Equatable {
-  public var keyId: String
-  public var bytes: Int
-  public var snapshots: Int
-
-  public init(keyId: String, bytes: Int, snapshots: Int) {
-    self.keyId = keyId
-    self.bytes = bytes
-    self.snapshots = snapshots
-  }
-}
-
-/// What a settings screen shows.
-public struct Overview: Sendable, Equatable {
-  public var guesses: Guesses?
-  public var methods: [RecoveryMethod]
-  /// What is announced, and the owner can still cancel.
-  public var waiting: [MethodKind]
-  /// The newest first.
-  public var events: [AccountEvent]
-  /// Retiring fleets that still have something of the key.
-  public var unmoved: [String]
-  /// Retiring fleets that did not answer.
-  public var unreached: [String]
-  /// While there are any, discard no key.
-  public var conflicts: [Conflict]?
-  /// All of `waiting` by request, the most urgent first.
-  public var requests: [PendingRequest]?
-  /// The account has a passcode, and the nodes cannot open it now.
-  public var isRecordLost: Bool?
-
-  public init(
-    guesses: Guesses? = nil,
-    methods: [RecoveryMethod],
-    waiting: [MethodKind],
-    events: [AccountEvent],
-    unmoved: [String],
-    unreached: [String],
-    conflicts: [Conflict]? = nil,
-    requests: [PendingRequest]? = nil,
-    isRecordLost: Bool? = nil
-  ) {
-    self.guesses = guesses
-    self.methods = methods
-    self.waiting = waiting
-    self.events = events
-    self.unmoved = unmoved
-    self.unreached = unreached
-    self.conflicts = conflicts
-    self.requests = requests
-    self.isRecordLost = isRecordLost
-  }
-}
-
-/// The limits of one passcode.
-public struct PasscodePolicy: Sendable, Equatable {
-  /// So many wrong guesses in a row lock the passcode: at most 10.
-  public var guesses: Int?
-  /// How long the owner can cancel a change that was made without the key.
-  public var coolingOffSeconds: Int?
-  /// How long the nodes keep a locked key.
-  public var graceSeconds: Int?
-
-  public init(guesses: Int? = nil, coolingOffSeconds: Int? = nil, graceSeconds: Int? = nil) {
-    self.guesses = guesses
-    self.coolingOffSeconds = coolingOffSeconds
-    self.graceSeconds = graceSeconds
-  }
-}
-
-/// The state of the passcode.
-public enum PasscodeState: Sendable, Equatable {
-  /// No key is stored under a passcode.
-  case nothing
-  /// A key is stored.
-  ///
-  /// - Parameters:
-  ///   - waitMs: The time until the next guess is counted.
-  case stored(guessesLeft: Int, waitMs: Int)
-  /// The guesses are used up for good.
-  case locked
-}
-
 /// The names of the account and the person.
 public struct PasskeyUser: Sendable, Equatable {
   public var name: String
@@ -1138,24 +868,6 @@ public enum PendingKind: String, Sendable, CaseIterable {
   case replacement
   case recovery
   case unknown
-}
-
-/// One request that the owner can still cancel.
-public struct PendingRequest: Sendable, Equatable {
-  public var kind: PendingKind
-  /// When it was announced, in milliseconds since 1970.
-  public var announcedMs: Int
-  /// When it can take effect at the earliest. That may be in the past.
-  public var earliestMs: Int
-  /// One for each of its announcements.
-  public var methods: [MethodKind]
-
-  public init(kind: PendingKind, announcedMs: Int, earliestMs: Int, methods: [MethodKind]) {
-    self.kind = kind
-    self.announcedMs = announcedMs
-    self.earliestMs = earliestMs
-    self.methods = methods
-  }
 }
 
 /// What a scheduled backup needs.
@@ -1187,113 +899,6 @@ public struct ProgressPhase: RawRepresentable, Sendable, Hashable {
   public static let check = Self(rawValue: "check")
 }
 
-/// The result of a prune or a deletion.
-public struct Pruned: Sendable, Equatable {
-  public var removed: [String]
-  public var freedBytes: Int
-  /// Unreadable snapshots. All data that they could need stays.
-  public var blockedBy: [String]
-
-  public init(removed: [String], freedBytes: Int, blockedBy: [String]) {
-    self.removed = removed
-    self.freedBytes = freedBytes
-    self.blockedBy = blockedBy
-  }
-}
-
-/// The result of a guess.
-public enum Recovered: Sendable, Equatable {
-  /// The key is back.
-  ///
-  /// - Parameters:
-  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
-  case opened(key: BackupKey, stale: Bool)
-  /// The account has no such recovery method.
-  case nothing
-  /// Too few nodes answered. The same call continues this attempt.
-  case unfinished(agreed: Refusal? = nil)
-  /// The guess was wrong.
-  ///
-  /// - Parameters:
-  ///   - waitMs: The time until the next guess is counted.
-  ///   - sure: If false, try the same guess again when more nodes answer.
-  case wrong(guessesLeft: Int, waitMs: Int, sure: Bool, fromSnapshot: FromSnapshot? = nil)
-  /// It is too soon after a wrong guess. This one was not made.
-  ///
-  /// - Parameters:
-  ///   - waitMs: The time until the next guess is counted.
-  case waiting(guessesLeft: Int, waitMs: Int)
-  /// The guesses are used up for good.
-  case locked
-  /// All guesses are used, but the last one may have been right. This one was not made.
-  ///
-  /// - Parameters:
-  ///   - waitMs: The time until the nodes decide.
-  case lastGuess(waitMs: Int)
-}
-
-/// The result of a recovery with contacts.
-public enum RecoveredByContacts: Sendable, Equatable {
-  /// The key is back.
-  ///
-  /// - Parameters:
-  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
-  case opened(key: BackupKey, stale: Bool)
-  /// The account has no such recovery method.
-  case nothing
-  /// Too few nodes answered. The same call continues this attempt.
-  case unfinished(agreed: Refusal? = nil)
-  /// More contacts must help.
-  case tooFew(accepted: Int, needed: Int)
-  /// The owner is told. Call again after this time, on this device.
-  case waiting(waitMs: Int)
-  /// The owner has cancelled it.
-  case cancelled
-}
-
-/// The result of a recovery with a passkey.
-public enum RecoveredByPasskey: Sendable, Equatable {
-  /// The key is back.
-  ///
-  /// - Parameters:
-  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
-  case opened(key: BackupKey, stale: Bool)
-  /// The account has no such recovery method.
-  case nothing
-  /// Too few nodes answered. The same call continues this attempt.
-  case unfinished(agreed: Refusal? = nil)
-  /// The authenticator gave another value than when the passkey was added.
-  case anotherValue
-}
-
-/// A recovery method, or the secrets.
-public struct RecoveryMethod: Sendable, Equatable {
-  /// Tells it from the others of its kind.
-  public var id: String
-  public var kind: MethodKind
-  /// Of a passkey. Show it as text: a thief may have chosen it.
-  public var name: String?
-  public var fleet: String
-
-  public init(id: String, kind: MethodKind, name: String? = nil, fleet: String) {
-    self.id = id
-    self.kind = kind
-    self.name = name
-    self.fleet = fleet
-  }
-}
-
-/// The reason that the nodes agree on.
-public struct Refusal: Sendable, Equatable {
-  public var code: String
-  public var message: String
-
-  public init(code: String, message: String) {
-    self.code = code
-    self.message = message
-  }
-}
-
 /// Your domain, and a name to show.
 public struct RelyingParty: Sendable, Equatable {
   public var id: String
@@ -1302,18 +907,6 @@ public struct RelyingParty: Sendable, Equatable {
   public init(id: String, name: String) {
     self.id = id
     self.name = name
-  }
-}
-
-/// When to ask for the passcode next.
-public struct Reminder: Sendable, Equatable {
-  /// In milliseconds since 1970.
-  public var dueMs: Int
-  public var days: Int
-
-  public init(dueMs: Int, days: Int) {
-    self.dueMs = dueMs
-    self.days = days
   }
 }
 
@@ -1329,20 +922,6 @@ public struct RestoreStage: RawRepresentable, Sendable, Hashable {
   public static let files = Self(rawValue: "files")
 }
 
-/// The result of a restore.
-public struct Restored: Sendable, Equatable {
-  public var snapshot: SnapshotInfo
-  public var failed: [FailedItem]
-  /// These may have data that this snapshot lacks. Ask the person.
-  public var rivals: [SnapshotInfo]
-
-  public init(snapshot: SnapshotInfo, failed: [FailedItem], rivals: [SnapshotInfo]) {
-    self.snapshot = snapshot
-    self.failed = failed
-    self.rivals = rivals
-  }
-}
-
 /// What became of a change.
 public struct Resumed: Sendable, Equatable {
   public var kind: MethodKind
@@ -1354,45 +933,15 @@ public struct Resumed: Sendable, Equatable {
   }
 }
 
-/// The result of a rotation.
-public struct Rotated: Sendable, Equatable {
-  /// The new backup key.
-  public var key: BackupKey
-  public var fleet: String
-  /// This call finished the work of an earlier one.
-  public var resumed: Bool
-  /// The recovery codes, passkeys and contacts that no longer work.
-  public var ended: [AccountItem]
-  /// The old key may still have power there. Repeat the call later.
-  public var unfinished: [FleetError]
+/// The result of `BackupAccount.secrets`.
+public struct SecretsResult: Sendable, Equatable {
+  public var result: ActionResult
+  /// By their names. Set exactly if the result is `done`.
+  public var secrets: [String: Data]?
 
-  public init(key: BackupKey, fleet: String, resumed: Bool, ended: [AccountItem], unfinished: [FleetError]) {
-    self.key = key
-    self.fleet = fleet
-    self.resumed = resumed
-    self.ended = ended
-    self.unfinished = unfinished
-  }
-}
-
-/// Whether a rotation made the account's key.
-public enum RotationState: String, Sendable, CaseIterable {
-  case none
-  case interrupted
-  case rotated
-}
-
-/// A file that could not be read, or is not restored yet.
-public struct SkippedItem: Sendable, Equatable {
-  public var name: String
-  public var why: String
-  /// The snapshot has its last copy.
-  public var kept: Bool
-
-  public init(name: String, why: String, kept: Bool) {
-    self.name = name
-    self.why = why
-    self.kept = kept
+  public init(result: ActionResult, secrets: [String: Data]? = nil) {
+    self.result = result
+    self.secrets = secrets
   }
 }
 
@@ -1487,41 +1036,6 @@ public struct SpaceHolder: Sendable, Equatable {
   }
 }
 
-/// A new beginning of the account, which this device has announced.
-public struct StartOver: Sendable, Equatable {
-  /// Until then the owner can cancel it, in milliseconds since 1970.
-  public var untilMs: Int
-  /// A secret for the person to keep. With the login, it finishes this on any device.
-  public var handle: String?
-
-  public init(untilMs: Int, handle: String? = nil) {
-    self.untilMs = untilMs
-    self.handle = handle
-  }
-}
-
-/// What a storage holds.
-public struct Usage: Sendable, Equatable {
-  /// Names this history.
-  public var keyId: String
-  public var bytes: Int
-  public var others: [OtherHistory]
-
-  public init(keyId: String, bytes: Int, others: [OtherHistory]) {
-    self.keyId = keyId
-    self.bytes = bytes
-    self.others = others
-  }
-}
-
-/// The properties of a vault.
-struct VaultInfo: Sendable, Equatable {
-  /// Names the account in all fleets.
-  var accountId: String
-  /// People who see the same digits use the same fleet keys.
-  var safetyNumber: [String]
-}
-
 /// The limits of the passcodes that this app stores.
 public struct VaultPolicy: Sendable, Equatable {
   /// So many wrong guesses in a row lock the passcode: at most 10.
@@ -1538,32 +1052,5 @@ public struct VaultPolicy: Sendable, Equatable {
     self.coolingOffSeconds = coolingOffSeconds
     self.graceSeconds = graceSeconds
     self.pinDigits = pinDigits
-  }
-}
-
-/// Whether a passcode opens the vault.
-public struct VaultStatus: Sendable, Equatable {
-  public var passcode: PasscodeState
-  /// Of this device's last change of the passcode.
-  public var interrupted: Interrupted?
-  /// The same for the recovery code.
-  public var interruptedCode: Interrupted?
-  /// If it is set, say so before you ask for the passcode.
-  public var fromSnapshot: FromSnapshot?
-  /// While there are any, discard no key.
-  public var conflicts: [Conflict]?
-
-  public init(
-    passcode: PasscodeState,
-    interrupted: Interrupted? = nil,
-    interruptedCode: Interrupted? = nil,
-    fromSnapshot: FromSnapshot? = nil,
-    conflicts: [Conflict]? = nil
-  ) {
-    self.passcode = passcode
-    self.interrupted = interrupted
-    self.interruptedCode = interruptedCode
-    self.fromSnapshot = fromSnapshot
-    self.conflicts = conflicts
   }
 }

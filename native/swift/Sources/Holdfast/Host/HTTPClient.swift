@@ -4,7 +4,7 @@ import Foundation
   import FoundationNetworking
 #endif
 
-/// The connections of one vault.
+/// The connections of one account.
 final class HTTPClient: Sendable {
   /// How long no byte may move. The script sees only whole answers, so the host finds a silent connection.
   private let idleSeconds: TimeInterval

@@ -11,7 +11,39 @@ import {
   string,
   union,
 } from './describe.ts';
-import { accountItems, conflict, fromSnapshot, methodKind, pendingKind } from './vault-types.ts';
+
+export const methodKind = enumOf('MethodKind', 'A recovery method, or other data of an account.', [
+  'passcode',
+  'recovery-code',
+  'passkey',
+  'contacts',
+  'secrets',
+  'key-history',
+]);
+
+const fromSnapshot = record('FromSnapshot', 'The passcode is from before the fleet was restored.', {
+  takenMs: [optional(integer), 'When the fleet snapshot was taken, in milliseconds since 1970.'],
+  isLater: [optional(boolean), 'Whether the passcode was set after that time, and has come back since.'],
+});
+
+const conflict = record('Conflict', 'A change that this device knows of, and a restored fleet lacks.', {
+  kind: methodKind,
+  state: enumOf('ConflictState', 'Whether another change has taken its place.', ['missing', 'replaced']),
+});
+
+const pendingKind = enumOf(
+  'PendingKind',
+  'A reset is a `deletion`. An `unknown` change can be any of the others.',
+  ['deletion', 'replacement', 'recovery', 'unknown'],
+);
+
+export const accountItems = list(
+  record('AccountItem', 'A recovery method or the secrets, in one fleet.', {
+    kind: methodKind,
+    name: [optional(string), 'Of a passkey or a contact. Show it as text: a thief may have chosen it.'],
+    fleet: string,
+  }),
+);
 
 const actions = list(
   openEnumOf('AccountAction', 'Names a method of `BackupAccount`, or a family such as `unlockWithKey`.', [
@@ -161,7 +193,7 @@ export const accountState = record('AccountState', 'What to show. Times are mill
   problem: [optional(accountProblem), 'If it is set, the rest is as of `checkedAtMs`.'],
 });
 
-export const losses = list(
+const losses = list(
   openEnumOf('Loss', 'What an action would lose.', [
     'backups',
     'recovery-code',
@@ -178,6 +210,11 @@ export const losses = list(
     'other-account-data',
   ]),
 );
+
+export const accept = [
+  optional(losses),
+  'The `losses` of a result that asks to confirm, once the person has agreed.',
+] as const;
 
 export const actionResult = union('ActionResult', 'The result of an action.', {
   done: [

@@ -2,9 +2,21 @@
 import type { AdvancedActions } from '../../../account/advanced-actions.ts';
 import type { BackupAccount } from '../../../account/backup-account.ts';
 import type { HostedAccount, Passkeys } from '../hosted-account.ts';
-import { accountState, actionResult, losses, preparedBackup } from './backup-account-types.ts';
-import { key, list, type Method, methodsOf, nullable, type ObjectOf, optional, string } from './describe.ts';
-import { authenticatorsOf, type MethodNames, newPasskey, passkeyCallbacks, passkeyToUse } from './vault.ts';
+import { parseOptionalOrder, resetOrder } from './advanced-actions.ts';
+import { accept, accountState, actionResult, preparedBackup } from './backup-account-types.ts';
+import {
+  boolean,
+  key,
+  list,
+  type Method,
+  type MethodNames,
+  methodsOf,
+  nullable,
+  type ObjectOf,
+  optional,
+  string,
+} from './describe.ts';
+import { authenticatorsOf, newPasskey, passkeyCallbacks, passkeyToUse } from './passkeys.ts';
 
 interface Target {
   readonly hosted: HostedAccount;
@@ -18,21 +30,20 @@ const secondMethod = [
   optional(string),
   'From `newRecoveryCode`, once the person has saved it. You should always pass one.',
 ] as const;
-export const accept = [
-  optional(losses),
-  'The `losses` of a result that asks to confirm, once the person has agreed.',
-] as const;
+const ownKey = [optional(key), 'A key that your app already has, instead of a new one.'] as const;
 const passkey = { ...newPasskey, ...passkeyCallbacks } as const;
 
-function passkeysOf({ relyingParty, user, origins, ...ask }: ObjectOf<typeof passkey>): Passkeys {
-  const authenticators = authenticatorsOf(ask.getPasskey, ask.createPasskey);
+function passkeysOf(
+  { relyingParty, user, origins, ...ask }: ObjectOf<typeof passkey>,
+  signal: AbortSignal,
+): Passkeys {
+  const authenticators = authenticatorsOf(signal, ask.getPasskey, ask.createPasskey);
   return { relyingParty, user, ...(origins && { origins }), authenticators };
 }
 
 /**
  * The methods that have no direct counterpart in this table. The host observes the state instead of `subscribe`,
- * `vault` creates an object, and `addMethod` is split into `addRecoveryCode` and `addPasskey`. A phone keeps the
- * backup key, and uses the vault instead of the advanced actions.
+ * `addMethod` is split into `addRecoveryCode` and `addPasskey`, and native apps get no `vault`.
  */
 type Elsewhere = 'subscribe' | 'vault' | 'addMethod' | keyof AdvancedActions;
 
@@ -73,9 +84,9 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
   }),
   turnOn: method({
     doc: 'Turns backups on with a new key, which this passcode and this code open.',
-    params: { passcode, recoveryCode: secondMethod },
+    params: { passcode, recoveryCode: secondMethod, key: ownKey },
     result: actionResult,
-    run: ({ hosted }, { signal, ...given }) => hosted.account.turnOn(given, { signal }),
+    run: ({ hosted }, { signal, key, ...given }) => hosted.account.turnOn(given, { key, signal }),
   }),
   turnOnWithRecoveryCode: method({
     doc: 'Turns backups on with only a recovery code, and no passcode to remember.',
@@ -88,7 +99,7 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
     params: passkey,
     result: actionResult,
     run: ({ hosted }, { signal, ...given }) =>
-      hosted.withPasskeys(passkeysOf(given), signal, (account) =>
+      hosted.withPasskeys(passkeysOf(given, signal), signal, (account) =>
         account.turnOn({ passkeyName: given.name }, { signal }),
       ),
   }),
@@ -110,7 +121,10 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
     result: actionResult,
     run({ hosted }, { relyingParty: id, getPasskey, signal }) {
       // An unlock reads only these fields of the passkey options.
-      const passkeys = { authenticators: authenticatorsOf(getPasskey), ...(id && { relyingParty: { id } }) };
+      const passkeys = {
+        authenticators: authenticatorsOf(signal, getPasskey),
+        ...(id && { relyingParty: { id } }),
+      };
       return hosted.withPasskeys(passkeys as Passkeys, signal, (account) =>
         account.unlock({ passkey: true }, { signal }),
       );
@@ -151,7 +165,7 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
     params: passkey,
     result: actionResult,
     run: ({ hosted }, { signal, ...given }) =>
-      hosted.withPasskeys(passkeysOf(given), signal, (account) =>
+      hosted.withPasskeys(passkeysOf(given, signal), signal, (account) =>
         account.addMethod({ passkeyName: given.name }, { signal }),
       ),
   }),
@@ -174,22 +188,39 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
   }),
   finishReset: method({
     doc: 'Deletes the old key after the waiting time, and turns backups on with a new one. It asks to confirm.',
-    params: { passcode, accept, recoveryCode: secondMethod },
+    params: {
+      passcode,
+      accept,
+      recoveryCode: secondMethod,
+      resetOrder,
+      replaceLostRecord: [
+        optional(boolean),
+        'Replaces a passcode whose record the nodes have lost, without `requestReset`.',
+      ],
+      key: ownKey,
+    },
     result: actionResult,
-    run: ({ hosted }, { accept, signal, ...given }) => hosted.account.finishReset(given, { accept, signal }),
+    run({ hosted }, { accept, resetOrder, replaceLostRecord, key, signal, ...given }) {
+      const options = { accept, resetOrder: parseOptionalOrder(resetOrder), replaceLostRecord, key, signal };
+      return hosted.account.finishReset(given, options);
+    },
   }),
   finishResetWithRecoveryCode: method({
     doc: 'Finishes a reset with only a recovery code for the new key.',
-    params: { recoveryCode, accept },
+    params: { recoveryCode, accept, resetOrder },
     result: actionResult,
-    run: ({ hosted }, { recoveryCode, ...options }) => hosted.account.finishReset({ recoveryCode }, options),
+    run: ({ hosted }, { recoveryCode, resetOrder, ...options }) =>
+      hosted.account.finishReset(
+        { recoveryCode },
+        { ...options, resetOrder: parseOptionalOrder(resetOrder) },
+      ),
   }),
   finishResetWithPasskey: method({
     doc: 'Finishes a reset with only a new passkey for the new key.',
     params: { ...newPasskey, accept, ...passkeyCallbacks },
     result: actionResult,
     run: ({ hosted }, { signal, accept, ...given }) =>
-      hosted.withPasskeys(passkeysOf(given), signal, (account) =>
+      hosted.withPasskeys(passkeysOf(given, signal), signal, (account) =>
         account.finishReset({ passkeyName: given.name }, { accept, signal }),
       ),
   }),

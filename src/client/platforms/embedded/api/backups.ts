@@ -1,14 +1,14 @@
 /** The state, the results and the calls of `Backups`, for native apps. */
 import type { Backups } from '../../../backups/backups.ts';
 import { withProgress } from '../progress.ts';
-import { accept } from './backup-account.ts';
-import { accountProblem, actionResult, alertMembers, message } from './backup-account-types.ts';
+import { accept, accountProblem, actionResult, alertMembers, message } from './backup-account-types.ts';
 import {
   boolean,
   bytes,
   integer,
   list,
   type Method,
+  type MethodNames,
   methodsOf,
   nothing,
   openEnumOf,
@@ -17,8 +17,7 @@ import {
   resultRecord,
   string,
 } from './describe.ts';
-import { describeSnapshot, itemInfo, onProgress, progress, snapshotInfo } from './history.ts';
-import type { MethodNames } from './vault.ts';
+import { describeSnapshot, itemInfo, onProgress, progress, snapshotInfo } from './snapshot-types.ts';
 
 interface Target {
   readonly backups: Backups;

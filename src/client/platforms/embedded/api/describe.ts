@@ -132,10 +132,12 @@ export interface Method<Target> {
   readonly doc: string;
   readonly params: Fields;
   readonly result: Type;
-  /** Set if the call creates an object of this class under a new handle. The result has its properties. */
-  readonly creates?: 'backupAccount' | 'backups' | 'vault' | 'history';
+  /** Set if the call creates an object of this class under a new handle. */
+  readonly creates?: 'backupAccount' | 'backups';
   run(target: Target, args: object): unknown;
 }
+
+export type MethodNames<T> = { [N in keyof T]-?: T[N] extends CallableFunction ? N : never }[keyof T];
 
 interface MethodOf<Target, P, R> extends Pick<Method<Target>, 'doc' | 'creates'> {
   readonly params?: P;

@@ -3,7 +3,7 @@ package holdfast
 import holdfast.internal.Primitives
 import java.security.MessageDigest
 
-/** The 32 bytes that a vault keeps, and that a history is encrypted under. Printing it shows nothing of them. */
+/** The 32 bytes that an account keeps, and that encrypt its backups. Printing it shows nothing of them. */
 public class BackupKey private constructor(
     // Transient, so that loggers that serialise by reflection leave it out.
     @Transient private val bytes: ByteArray,

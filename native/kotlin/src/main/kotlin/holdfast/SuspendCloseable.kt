@@ -1,6 +1,6 @@
 package holdfast
 
-/** An account, its backups, a vault or a history. It keeps its keys and the app's callbacks until it is closed. */
+/** An account or its backups. It keeps its keys and the app's callbacks until it is closed. */
 public interface SuspendCloseable {
     /**
      * Aborts the running calls, and returns once they have ended. It also closes the objects that came from this one.

@@ -24,7 +24,7 @@ class AndroidApiTest {
     }
 
     @Test
-    fun `the library uses only what API level 26 has`() = assertEquals("", missingOnAndroid(Vault::class.java))
+    fun `the library uses only what API level 26 has`() = assertEquals("", missingOnAndroid(Backups::class.java))
 
     @Test
     fun `the check finds the later method that this test uses`() =

@@ -98,12 +98,12 @@ class BridgeTest {
     }
 
     @Test
-    fun `keeps the callbacks of a history until its vault is closed`() = suspending {
+    fun `keeps the callbacks of backups until their account is closed`() = suspending {
         val bridge = bridgeTo("make() {}")
-        val vault = Remote(bridge).create("make", "login" to Callback.of {}) { made, _ -> made }
-        vault.create("make", "headers" to Callback.of {}) { _, _ -> }
+        val account = Remote(bridge).create("make", "login" to Callback.of {}) { made, _ -> made }
+        account.create("make", "headers" to Callback.of {}) { _, _ -> }
         assertEquals(2, bridge.callbacks.size)
-        repeat(2) { vault.close() }
+        repeat(2) { account.close() }
         assertTrue(bridge.callbacks.isEmpty() && bridge.httpClients.isEmpty())
     }
 

@@ -5,7 +5,6 @@ import android.database.sqlite.SQLiteDatabase
 import app.MemoryKeyStore
 import app.Phone
 import app.Report
-import app.openAccount
 import holdfast.ActionResult
 import holdfast.AndroidDatabase
 import holdfast.Backups

@@ -46,12 +46,14 @@ public class BackupAccount internal constructor(
      *
      * @param passcode At least 6 digits, or 8 characters.
      * @param recoveryCode From `newRecoveryCode`, once the person has saved it. You should always pass one.
+     * @param key A key that your app already has, instead of a new one.
      */
-    public suspend fun turnOn(passcode: String, recoveryCode: String? = null): ActionResult {
+    public suspend fun turnOn(passcode: String, recoveryCode: String? = null, key: BackupKey? = null): ActionResult {
         return remote.call(
             "backupAccount.turnOn",
             "passcode" to passcode,
             "recoveryCode" to recoveryCode,
+            "key" to key,
         ) { it.asActionResult() }
     }
 
@@ -222,17 +224,27 @@ public class BackupAccount internal constructor(
      * @param passcode At least 6 digits, or 8 characters.
      * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
      * @param recoveryCode From `newRecoveryCode`, once the person has saved it. You should always pass one.
+     * @param resetOrder The text of your staff's signed order, which names this device's `resetClaim`. Nobody can
+     * cancel it.
+     * @param replaceLostRecord Replaces a passcode whose record the nodes have lost, without `requestReset`.
+     * @param key A key that your app already has, instead of a new one.
      */
     public suspend fun finishReset(
         passcode: String,
         accept: List<Loss>? = null,
         recoveryCode: String? = null,
+        resetOrder: String? = null,
+        replaceLostRecord: Boolean? = null,
+        key: BackupKey? = null,
     ): ActionResult {
         return remote.call(
             "backupAccount.finishReset",
             "passcode" to passcode,
             "accept" to accept?.map { it.value },
             "recoveryCode" to recoveryCode,
+            "resetOrder" to resetOrder,
+            "replaceLostRecord" to replaceLostRecord,
+            "key" to key,
         ) { it.asActionResult() }
     }
 
@@ -241,12 +253,19 @@ public class BackupAccount internal constructor(
      *
      * @param recoveryCode From `newRecoveryCode`, once the person has saved it.
      * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     * @param resetOrder The text of your staff's signed order, which names this device's `resetClaim`. Nobody can
+     * cancel it.
      */
-    public suspend fun finishResetWithRecoveryCode(recoveryCode: String, accept: List<Loss>? = null): ActionResult {
+    public suspend fun finishResetWithRecoveryCode(
+        recoveryCode: String,
+        accept: List<Loss>? = null,
+        resetOrder: String? = null,
+    ): ActionResult {
         return remote.call(
             "backupAccount.finishResetWithRecoveryCode",
             "recoveryCode" to recoveryCode,
             "accept" to accept?.map { it.value },
+            "resetOrder" to resetOrder,
         ) { it.asActionResult() }
     }
 
@@ -341,6 +360,138 @@ public class BackupAccount internal constructor(
         return remote.call("backupAccount.signOut", "accept" to accept?.map { it.value }) { it.asActionResult() }
     }
 
+    /** Reads your app's own secrets, which follow the key through rotations and moves. */
+    public suspend fun secrets(): SecretsResult {
+        return remote.call("backupAccount.secrets") { it.asSecretsResult() }
+    }
+
+    /**
+     * Keeps a secret of your app under the key. It asks to confirm if the name has another value.
+     *
+     * @param name At most 32 bytes.
+     * @param value An account has at most 16 secrets, with 4,096 bytes in all.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun setSecret(name: String, value: ByteArray, accept: List<Loss>? = null): ActionResult {
+        return remote.call(
+            "backupAccount.setSecret",
+            "name" to name,
+            "value" to value,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
+    /**
+     * Removes a secret. It asks to confirm, unless the secret is gone already.
+     *
+     * @param name At most 32 bytes.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun removeSecret(name: String, accept: List<Loss>? = null): ActionResult {
+        return remote.call(
+            "backupAccount.removeSecret",
+            "name" to name,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
+    /** Lists the recovery contacts. */
+    public suspend fun contacts(): ContactsResult {
+        return remote.call("backupAccount.contacts") { it.asContactsResult() }
+    }
+
+    /**
+     * Adds a recovery contact. It calls `verifyPerson`, and asks to confirm if a contact has this name.
+     *
+     * @param name What the person calls the contact, in at most 64 bytes.
+     * @param code From `newRecoveryCode`, once the contact has saved it.
+     * @param needed How many contacts must help from now on. At first one.
+     * @param waitSeconds How long the owner can cancel a recovery from now on.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun addContact(
+        name: String,
+        code: String,
+        needed: Long? = null,
+        waitSeconds: Long? = null,
+        accept: List<Loss>? = null,
+    ): ActionResult {
+        return remote.call(
+            "backupAccount.addContact",
+            "name" to name,
+            "code" to code,
+            "needed" to needed,
+            "waitSeconds" to waitSeconds,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
+    /**
+     * Removes a recovery contact. It asks to confirm, calls `verifyPerson`, and refuses the last method.
+     *
+     * @param name As `contacts` lists it.
+     * @param needed How many contacts must help from now on. At first one.
+     * @param waitSeconds How long the owner can cancel a recovery from now on.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun removeContact(
+        name: String,
+        needed: Long? = null,
+        waitSeconds: Long? = null,
+        accept: List<Loss>? = null,
+    ): ActionResult {
+        return remote.call(
+            "backupAccount.removeContact",
+            "name" to name,
+            "needed" to needed,
+            "waitSeconds" to waitSeconds,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
+    /** Gives the claim that your staff name in a reset order for this device. It sends no request. */
+    public suspend fun resetClaim(): String {
+        return remote.call("backupAccount.resetClaim") { it.asString() }
+    }
+
+    /**
+     * Deletes the account without its key. It asks to confirm. Call it again after the waiting time.
+     *
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     * @param resetOrder The text of your staff's signed order, which names this device's `resetClaim`. Nobody can
+     * cancel it.
+     */
+    public suspend fun requestDeletion(accept: List<Loss>? = null, resetOrder: String? = null): ActionResult {
+        return remote.call(
+            "backupAccount.requestDeletion",
+            "accept" to accept?.map { it.value },
+            "resetOrder" to resetOrder,
+        ) { it.asActionResult() }
+    }
+
+    /**
+     * Refreshes the state, and gives the fleet's safety number and the account's events. It throws if the fleet
+     * fails.
+     */
+    public suspend fun overview(): AccountOverview {
+        return remote.call("backupAccount.overview") { it.asAccountOverview() }
+    }
+
+    /**
+     * Moves the account out of retiring fleets, as a refresh does, and lists what stays behind.
+     *
+     * @param endSuperseded The person agrees to end what an earlier call listed in `superseded`. It calls
+     * `verifyPerson`.
+     */
+    public suspend fun move(endSuperseded: Boolean? = null): MoveResult {
+        return remote.call("backupAccount.move", "endSuperseded" to endSuperseded) { it.asMoveResult() }
+    }
+
+    /** Continues the changes that this device has announced, or that were interrupted. It throws if the fleet fails. */
+    public suspend fun resumeChanges(): List<Resumed> {
+        return remote.call("backupAccount.resumeChanges") { it.asList { it.asResumed() } }
+    }
+
     /**
      * Opens the backups of the app's folder and database. It makes no request. They are closed with the account.
      *
@@ -400,22 +551,6 @@ public class BackupAccount internal constructor(
             "headers" to Callback.of(headers),
         ) { created, _ ->
             Backups(created, states.flowOf(created))
-        }
-    }
-
-    /**
-     * Connects to the lower layer, for histories, secrets and contacts. Ask again for each task, and close it
-     * after.
-     */
-    public suspend fun vault(): Vault {
-        return remote.create(
-            "backupAccount.vault",
-        ) { created, json ->
-            Vault(
-                created,
-                accountId = json["accountId"].asString(),
-                safetyNumber = json["safetyNumber"].asList { it.asString() },
-            )
         }
     }
 

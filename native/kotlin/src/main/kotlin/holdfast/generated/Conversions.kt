@@ -4,31 +4,9 @@ package holdfast
 import holdfast.internal.*
 import kotlinx.serialization.json.JsonElement
 
-internal fun BackupItem.toMap(): Map<String, Any?> = mapOf(
-    "name" to name,
-    "file" to file,
-    "inPlace" to inPlace,
-    "compress" to compress,
-)
-
-internal fun PasscodePolicy.toMap(): Map<String, Any?> = mapOf(
-    "guesses" to guesses,
-    "coolingOffSeconds" to coolingOffSeconds,
-    "graceSeconds" to graceSeconds,
-)
-
 internal fun PasskeyUser.toMap(): Map<String, Any?> = mapOf("name" to name, "displayName" to displayName)
 
-internal fun RecoveryMethod.toMap(): Map<String, Any?> = mapOf(
-    "id" to id,
-    "kind" to kind.value,
-    "name" to name,
-    "fleet" to fleet,
-)
-
 internal fun RelyingParty.toMap(): Map<String, Any?> = mapOf("id" to id, "name" to name)
-
-internal fun Reminder.toMap(): Map<String, Any?> = mapOf("dueMs" to dueMs, "days" to days)
 
 internal fun VaultPolicy.toMap(): Map<String, Any?> = mapOf(
     "guesses" to guesses,
@@ -67,14 +45,6 @@ internal fun JsonElement.asAccountEvent() = AccountEvent(
     certain = this["certain"].asBoolean(),
 )
 
-internal fun JsonElement.asAccountHealth() = AccountHealth(
-    fleet = this["fleet"].asString(),
-    access = this["access"].asKeyAccess(),
-    waiting = this["waiting"].asList { it.asMethodKind() },
-    conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
-    requests = this["requests"].orNull()?.asList { it.asPendingRequest() },
-)
-
 internal fun JsonElement.asAccountItem() = AccountItem(
     kind = this["kind"].asMethodKind(),
     name = this["name"].orNull()?.asString(),
@@ -86,6 +56,14 @@ internal fun JsonElement.asAccountMethod() = AccountMethod(
     kind = this["kind"].asMethodKind(),
     name = this["name"].orNull()?.asString(),
     relyingParty = this["relyingParty"].orNull()?.asString(),
+)
+
+internal fun JsonElement.asAccountOverview() = AccountOverview(
+    accountId = this["accountId"].asString(),
+    safetyNumber = this["safetyNumber"].asList { it.asString() },
+    events = this["events"].asList { it.asAccountEvent() },
+    unmoved = this["unmoved"].asList { it.asString() },
+    unreached = this["unreached"].asList { it.asString() },
 )
 
 internal fun JsonElement.asAccountProblem() = AccountProblem(
@@ -147,20 +125,6 @@ internal fun JsonElement.asAlertKind() = AlertKind(asString())
 
 internal fun JsonElement.asAnswerId() = AnswerId(asString())
 
-internal fun JsonElement.asBackedUp() = BackedUp(
-    id = this["id"].asString(),
-    isDefault = this["isDefault"].asBoolean(),
-    rivals = this["rivals"].asList { it.asSnapshotInfo() },
-    skipped = this["skipped"].asList { it.asSkippedItem() },
-    lockedOut = this["lockedOut"].asBoolean(),
-    checkDue = this["checkDue"].asBoolean(),
-    keyChecked = this["keyChecked"].asBoolean(),
-    missing = this["missing"].asList { it.asString() },
-    uploadedBytes = this["uploadedBytes"].asLong(),
-    gone = this["gone"].orNull()?.asList { it.asGoneItem() },
-    held = this["held"].orNull()?.asList { it.asString() },
-)
-
 internal fun JsonElement.asBackupAlert() = BackupAlert(
     id = this["id"].asString(),
     kind = this["kind"].asAlertKind(),
@@ -219,12 +183,6 @@ internal fun JsonElement.asBackupsUsage() = BackupsUsage(
 
 internal fun JsonElement.asChangeOutcome() = ChangeOutcome.entries.first { it.value == asString() }
 
-internal fun JsonElement.asChecked() = Checked(
-    intact = this["intact"].asList { it.asString() },
-    damage = this["damage"].asList { it.asDamage() },
-    roundEnded = this["roundEnded"].orNull()?.asBoolean(),
-)
-
 internal fun JsonElement.asConflict() = Conflict(
     kind = this["kind"].asMethodKind(),
     state = this["state"].asConflictState(),
@@ -239,27 +197,9 @@ internal fun JsonElement.asContacts() = Contacts(
     ofEarlierKey = this["ofEarlierKey"].asBoolean(),
 )
 
-internal fun JsonElement.asDamage() = Damage(
-    snapshot = this["snapshot"].asString(),
-    item = this["item"].orNull()?.asString(),
-    why = this["why"].asString(),
-)
-
-internal fun JsonElement.asDeletion() = Deletion(
-    kind = this["kind"].asMethodKind(),
-    fleet = this["fleet"].asString(),
-    secondsLeft = this["secondsLeft"].orNull()?.asLong(),
-)
-
-internal fun JsonElement.asFailedItem() = FailedItem(
-    name = this["name"].asString(),
-    why = this["why"].asString(),
-)
-
-internal fun JsonElement.asFleetError() = FleetError(
-    fleet = this["fleet"].asString(),
-    code = this["code"].asString(),
-    message = this["message"].asString(),
+internal fun JsonElement.asContactsResult() = ContactsResult(
+    result = this["result"].asActionResult(),
+    contacts = this["contacts"].orNull()?.asContacts(),
 )
 
 internal fun JsonElement.asFromSnapshot() = FromSnapshot(
@@ -267,19 +207,7 @@ internal fun JsonElement.asFromSnapshot() = FromSnapshot(
     isLater = this["isLater"].orNull()?.asBoolean(),
 )
 
-internal fun JsonElement.asGoneItem() = GoneItem(
-    name = this["name"].asString(),
-    bytes = this["bytes"].asLong(),
-    isAbsent = this["isAbsent"].asBoolean(),
-)
-
 internal fun JsonElement.asGuardedAction() = GuardedAction(asString())
-
-internal fun JsonElement.asGuesses() = Guesses(
-    guessesLeft = this["guessesLeft"].asLong(),
-    guessesUsed = this["guessesUsed"].asLong(),
-    waitMs = this["waitMs"].asLong(),
-)
 
 internal fun JsonElement.asHistoryProgress() = HistoryProgress(
     done = this["done"].asLong(),
@@ -293,27 +221,7 @@ internal fun JsonElement.asHistoryProgress() = HistoryProgress(
 
 internal fun JsonElement.asHolderKind() = HolderKind(asString())
 
-internal fun JsonElement.asInterrupted() = Interrupted.entries.first { it.value == asString() }
-
 internal fun JsonElement.asItemInfo() = ItemInfo(name = this["name"].asString(), bytes = this["bytes"].asLong())
-
-internal fun JsonElement.asKeyAccess() = when (this["kind"].asString()) {
-    "passcode" -> KeyAccess.Passcode(guessesLeft = this["guessesLeft"].asLong(), isLow = this["isLow"].asBoolean())
-    "locked" -> KeyAccess.Locked(
-        otherMethod = this["otherMethod"].orNull()?.asMethodKind(),
-        hasSecrets = this["hasSecrets"].asBoolean(),
-    )
-    "no-passcode" -> KeyAccess.NoPasscode(
-        otherMethod = this["otherMethod"].orNull()?.asMethodKind(),
-        hasSecrets = this["hasSecrets"].asBoolean(),
-    )
-    "replaced" -> KeyAccess.Replaced
-    "record-lost" -> KeyAccess.RecordLost
-    "nothing" -> KeyAccess.Nothing
-    else -> error("unknown kind")
-}
-
-internal fun JsonElement.asKeyState() = KeyState.entries.first { it.value == asString() }
 
 internal fun JsonElement.asLoginRequest() = LoginRequest(
     nonce = this["nonce"].asString(),
@@ -325,9 +233,9 @@ internal fun JsonElement.asLoss() = Loss(asString())
 
 internal fun JsonElement.asMethodKind() = MethodKind.entries.first { it.value == asString() }
 
-internal fun JsonElement.asMovePlan() = MovePlan(
-    unmoved = this["unmoved"].asList { it.asRecoveryMethod() },
-    unlockWith = this["unlockWith"].asList { it.asRecoveryMethod() },
+internal fun JsonElement.asMoveResult() = MoveResult(
+    result = this["result"].asActionResult(),
+    moved = this["moved"].orNull()?.asMoved(),
 )
 
 internal fun JsonElement.asMoved() = Moved(
@@ -338,39 +246,7 @@ internal fun JsonElement.asMoved() = Moved(
     superseded = this["superseded"].asList { it.asAccountItem() },
 )
 
-internal fun JsonElement.asOtherHistory() = OtherHistory(
-    keyId = this["keyId"].asString(),
-    bytes = this["bytes"].asLong(),
-    snapshots = this["snapshots"].asLong(),
-)
-
-internal fun JsonElement.asOverview() = Overview(
-    guesses = this["guesses"].orNull()?.asGuesses(),
-    methods = this["methods"].asList { it.asRecoveryMethod() },
-    waiting = this["waiting"].asList { it.asMethodKind() },
-    events = this["events"].asList { it.asAccountEvent() },
-    unmoved = this["unmoved"].asList { it.asString() },
-    unreached = this["unreached"].asList { it.asString() },
-    conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
-    requests = this["requests"].orNull()?.asList { it.asPendingRequest() },
-    isRecordLost = this["isRecordLost"].orNull()?.asBoolean(),
-)
-
-internal fun JsonElement.asPasscodeState() = when (this["kind"].asString()) {
-    "nothing" -> PasscodeState.Nothing
-    "stored" -> PasscodeState.Stored(guessesLeft = this["guessesLeft"].asLong(), waitMs = this["waitMs"].asLong())
-    "locked" -> PasscodeState.Locked
-    else -> error("unknown kind")
-}
-
 internal fun JsonElement.asPendingKind() = PendingKind.entries.first { it.value == asString() }
-
-internal fun JsonElement.asPendingRequest() = PendingRequest(
-    kind = this["kind"].asPendingKind(),
-    announcedMs = this["announcedMs"].asLong(),
-    earliestMs = this["earliestMs"].asLong(),
-    methods = this["methods"].asList { it.asMethodKind() },
-)
 
 internal fun JsonElement.asPreparedBackup() = PreparedBackup(
     urgentAlerts = this["urgentAlerts"].asList { it.asAccountAlert() },
@@ -379,87 +255,16 @@ internal fun JsonElement.asPreparedBackup() = PreparedBackup(
 
 internal fun JsonElement.asProgressPhase() = ProgressPhase(asString())
 
-internal fun JsonElement.asPruned() = Pruned(
-    removed = this["removed"].asList { it.asString() },
-    freedBytes = this["freedBytes"].asLong(),
-    blockedBy = this["blockedBy"].asList { it.asString() },
-)
-
-internal fun JsonElement.asRecovered() = when (this["kind"].asString()) {
-    "opened" -> Recovered.Opened(key = this["key"].asBackupKey(), stale = this["stale"].asBoolean())
-    "nothing" -> Recovered.Nothing
-    "unfinished" -> Recovered.Unfinished(agreed = this["agreed"].orNull()?.asRefusal())
-    "wrong" -> Recovered.Wrong(
-        guessesLeft = this["guessesLeft"].asLong(),
-        waitMs = this["waitMs"].asLong(),
-        sure = this["sure"].asBoolean(),
-        fromSnapshot = this["fromSnapshot"].orNull()?.asFromSnapshot(),
-    )
-    "waiting" -> Recovered.Waiting(guessesLeft = this["guessesLeft"].asLong(), waitMs = this["waitMs"].asLong())
-    "locked" -> Recovered.Locked
-    "last-guess" -> Recovered.LastGuess(waitMs = this["waitMs"].asLong())
-    else -> error("unknown kind")
-}
-
-internal fun JsonElement.asRecoveredByContacts() = when (this["kind"].asString()) {
-    "opened" -> RecoveredByContacts.Opened(key = this["key"].asBackupKey(), stale = this["stale"].asBoolean())
-    "nothing" -> RecoveredByContacts.Nothing
-    "unfinished" -> RecoveredByContacts.Unfinished(agreed = this["agreed"].orNull()?.asRefusal())
-    "too-few" -> RecoveredByContacts.TooFew(accepted = this["accepted"].asLong(), needed = this["needed"].asLong())
-    "waiting" -> RecoveredByContacts.Waiting(waitMs = this["waitMs"].asLong())
-    "cancelled" -> RecoveredByContacts.Cancelled
-    else -> error("unknown kind")
-}
-
-internal fun JsonElement.asRecoveredByPasskey() = when (this["kind"].asString()) {
-    "opened" -> RecoveredByPasskey.Opened(key = this["key"].asBackupKey(), stale = this["stale"].asBoolean())
-    "nothing" -> RecoveredByPasskey.Nothing
-    "unfinished" -> RecoveredByPasskey.Unfinished(agreed = this["agreed"].orNull()?.asRefusal())
-    "another-value" -> RecoveredByPasskey.AnotherValue
-    else -> error("unknown kind")
-}
-
-internal fun JsonElement.asRecoveryMethod() = RecoveryMethod(
-    id = this["id"].asString(),
-    kind = this["kind"].asMethodKind(),
-    name = this["name"].orNull()?.asString(),
-    fleet = this["fleet"].asString(),
-)
-
-internal fun JsonElement.asRefusal() = Refusal(
-    code = this["code"].asString(),
-    message = this["message"].asString(),
-)
-
-internal fun JsonElement.asReminder() = Reminder(dueMs = this["dueMs"].asLong(), days = this["days"].asLong())
-
 internal fun JsonElement.asRestoreStage() = RestoreStage(asString())
-
-internal fun JsonElement.asRestored() = Restored(
-    snapshot = this["snapshot"].asSnapshotInfo(),
-    failed = this["failed"].asList { it.asFailedItem() },
-    rivals = this["rivals"].asList { it.asSnapshotInfo() },
-)
 
 internal fun JsonElement.asResumed() = Resumed(
     kind = this["kind"].asMethodKind(),
     outcome = this["outcome"].asChangeOutcome(),
 )
 
-internal fun JsonElement.asRotated() = Rotated(
-    key = this["key"].asBackupKey(),
-    fleet = this["fleet"].asString(),
-    resumed = this["resumed"].asBoolean(),
-    ended = this["ended"].asList { it.asAccountItem() },
-    unfinished = this["unfinished"].asList { it.asFleetError() },
-)
-
-internal fun JsonElement.asRotationState() = RotationState.entries.first { it.value == asString() }
-
-internal fun JsonElement.asSkippedItem() = SkippedItem(
-    name = this["name"].asString(),
-    why = this["why"].asString(),
-    kept = this["kept"].asBoolean(),
+internal fun JsonElement.asSecretsResult() = SecretsResult(
+    result = this["result"].asActionResult(),
+    secrets = this["secrets"].orNull()?.asMap { it.asByteArray() },
 )
 
 internal fun JsonElement.asSnapshotInfo() = SnapshotInfo(
@@ -488,23 +293,4 @@ internal fun JsonElement.asSpaceHolder() = SpaceHolder(
     bytes = this["bytes"].asLong(),
     ownBytes = this["ownBytes"].asLong(),
     snapshotId = this["snapshotId"].orNull()?.asString(),
-)
-
-internal fun JsonElement.asStartOver() = StartOver(
-    untilMs = this["untilMs"].asLong(),
-    handle = this["handle"].orNull()?.asString(),
-)
-
-internal fun JsonElement.asUsage() = Usage(
-    keyId = this["keyId"].asString(),
-    bytes = this["bytes"].asLong(),
-    others = this["others"].asList { it.asOtherHistory() },
-)
-
-internal fun JsonElement.asVaultStatus() = VaultStatus(
-    passcode = this["passcode"].asPasscodeState(),
-    interrupted = this["interrupted"].orNull()?.asInterrupted(),
-    interruptedCode = this["interruptedCode"].orNull()?.asInterrupted(),
-    fromSnapshot = this["fromSnapshot"].orNull()?.asFromSnapshot(),
-    conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
 )

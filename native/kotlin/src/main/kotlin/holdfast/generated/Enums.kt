@@ -143,20 +143,6 @@ public data class HolderKind(public val value: String) {
     }
 }
 
-/** What became of a change whose call did not return. */
-public enum class Interrupted(public val value: String) {
-    TOOK_EFFECT("took-effect"),
-    NO_EFFECT("no-effect"),
-    WAITING("waiting"),
-}
-
-/** Whether the passcode opens this key, another one, or none. */
-public enum class KeyState(public val value: String) {
-    CURRENT("current"),
-    REPLACED("replaced"),
-    NOTHING("nothing"),
-}
-
 /** What an action would lose. A later release may add values. */
 public data class Loss(public val value: String) {
     public companion object {
@@ -212,13 +198,6 @@ public data class RestoreStage(public val value: String) {
         public val DATABASE: RestoreStage = RestoreStage("database")
         public val FILES: RestoreStage = RestoreStage("files")
     }
-}
-
-/** Whether a rotation made the account's key. */
-public enum class RotationState(public val value: String) {
-    NONE("none"),
-    INTERRUPTED("interrupted"),
-    ROTATED("rotated"),
 }
 
 /** A thief may have made one that is untrusted. */

@@ -26,7 +26,7 @@ internal class Answer(val result: Any?, val payload: ByteArray? = null)
 internal class Bridge(private val script: () -> String) {
     val callbacks: MutableMap<Long, Callback> = ConcurrentHashMap()
 
-    /** By the handles of their accounts or vaults. */
+    /** By the handles of their accounts. */
     val httpClients: MutableMap<Long, Http> = ConcurrentHashMap()
 
     private val calls: MutableMap<Long, CompletableDeferred<Result<JsonElement>>> = ConcurrentHashMap()
@@ -58,7 +58,7 @@ internal class Bridge(private val script: () -> String) {
     @Synchronized
     private fun engine(): Engine = running ?: Engine(script, ::receive, ::reset).also { running = it }
 
-    /** A message is lost, and any call may be waiting for it. The next call starts a new engine, without vaults. */
+    /** A message is lost, and any call may be waiting for it. The next call starts a new engine, without objects. */
     @Synchronized
     private fun reset(error: Throwable) {
         running = null

@@ -20,7 +20,7 @@ import java.util.concurrent.ConcurrentHashMap
 import java.util.concurrent.TimeUnit
 import javax.net.ssl.SSLException
 
-/** Enough for seven nodes, the app's server and the parallel transfers of a history. */
+/** Enough for seven nodes, the app's server and the parallel transfers of a backup. */
 private const val IDLE_CONNECTIONS_MAX = 16
 
 /** The script sees only whole answers, so the host finds a connection on which nothing moves any more. */
@@ -29,7 +29,7 @@ private const val IDLE_MS = 25_000L
 /** What waits in this buffer looks sent. With the usual megabytes, a slow upload would look silent. */
 private const val SEND_BUFFER_BYTES = 128 * 1024
 
-/** The HTTP client of one vault. Of the app's client it keeps how that connects: trust, pins, proxy and DNS. */
+/** The HTTP client of one account. Of the app's client it keeps how that connects: trust, pins, proxy and DNS. */
 internal class Http(appClient: OkHttpClient?, idleMs: Long = IDLE_MS) {
     private val pool = ConnectionPool(IDLE_CONNECTIONS_MAX, 1, TimeUnit.MINUTES)
 

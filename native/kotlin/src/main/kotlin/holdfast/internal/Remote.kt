@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentLinkedQueue
 
 private typealias Argument = Pair<String, Any?>
 
-/** An object in the script: an account, its backups, a vault, a history, or the root. It owns what that needs here. */
+/** An object in the script: an account, its backups, or the root. It owns what that needs here. */
 internal class Remote(
     private val bridge: Bridge,
     private val parent: Remote? = null,

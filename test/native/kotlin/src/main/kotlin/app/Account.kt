@@ -4,10 +4,6 @@ import holdfast.AccountScreen
 import holdfast.AccountState
 import holdfast.ActionResult
 import holdfast.AlertKind
-import holdfast.BackupAccount
-import holdfast.BackupKeyStore
-import holdfast.GuardedAction
-import holdfast.Holdfast
 import holdfast.HoldfastException
 import holdfast.Loss
 import holdfast.PasskeyUser
@@ -25,21 +21,6 @@ import samples.restore
 import samples.setUp
 import samples.signOut
 import samples.unlock
-import java.io.File
-
-suspend fun Phone.openAccount(
-    folder: File,
-    keyStore: BackupKeyStore,
-    verifyPerson: suspend (GuardedAction) -> Boolean = { true },
-): BackupAccount = Holdfast.openBackupAccount(
-    setting("profile"),
-    folder,
-    user,
-    keyStore,
-    patienceMs = PATIENCE_MS,
-    verifyPerson = verifyPerson,
-    httpClient = client,
-) { post("/login", it.clientKey) }
 
 /** Reads the account as the manual's samples do with a trial fleet. */
 suspend fun Phone.refresh(): Report = Messenger(this).openAccount().use {

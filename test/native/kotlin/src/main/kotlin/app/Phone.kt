@@ -1,8 +1,10 @@
 package app
 
-import holdfast.BackupItem
+import holdfast.ActionResult
+import holdfast.BackupAccount
+import holdfast.BackupKeyStore
+import holdfast.GuardedAction
 import holdfast.Holdfast
-import holdfast.Vault
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.withContext
 import kotlinx.serialization.json.Json
@@ -32,10 +34,6 @@ class Phone(settingsFile: File) {
     val historyUrl = "${setting("server")}/history"
     val headers = mapOf("authorization" to "Bearer $user")
     val client = clientTrusting(File(setting("caFile")))
-    val items = listOf(
-        BackupItem("messages.db", File(data, "messages.db"), inPlace = true),
-        BackupItem("media", File(data, "media")),
-    )
 
     fun setting(name: String): String = settings.getValue(name).jsonPrimitive.content
 
@@ -44,14 +42,25 @@ class Phone(settingsFile: File) {
         client.newCall(request.post(body.toRequestBody()).build()).execute().use { it.body.string() }
     }
 
-    suspend fun connect(folder: File = File(setting("folder")), keptKeys: Boolean? = null): Vault = Holdfast.connect(
+    suspend fun openAccount(
+        folder: File = File(setting("folder")),
+        keyStore: BackupKeyStore = MemoryKeyStore(),
+        verifyPerson: suspend (GuardedAction) -> Boolean = { true },
+    ): BackupAccount = Holdfast.openBackupAccount(
         setting("profile"),
         folder,
+        user,
+        keyStore,
         patienceMs = PATIENCE_MS,
+        verifyPerson = verifyPerson,
         httpClient = client,
-        keptKeys = keptKeys,
     ) { post("/login", it.clientKey) }
+
+    /** Opens the account as another device of the same person. */
+    suspend fun openAccountOn(device: String) = openAccount(File("${setting("folder")}-$device"))
 }
+
+fun ActionResult.requireDone() = this as? ActionResult.Done ?: error("$this")
 
 private fun clientTrusting(caFile: File): OkHttpClient {
     val authority = caFile.inputStream().use(CertificateFactory.getInstance("X.509")::generateCertificate)

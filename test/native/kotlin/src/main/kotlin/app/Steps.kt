@@ -11,8 +11,8 @@ typealias Report = Map<String, Any?>
 
 val scenarioSteps = mapOf<String, suspend Phone.() -> Report>(
     "tour" to Phone::tour,
+    "extras" to Phone::extras,
     "backup" to Phone::backup,
-    "nights" to Phone::nights,
     "restore" to Phone::restore,
     "cancel" to Phone::cancelBackup,
 )
