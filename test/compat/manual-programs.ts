@@ -4,25 +4,30 @@ import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { codeBlocks } from '../docs/pages.ts';
 
-export interface Exception {
+interface UpgradeStep {
   /** A name in the changelog's upgrade step, which the newest entry must have in backticks. */
   readonly step: string;
+}
+
+interface ChangedSample extends UpgradeStep {
   /** The text of a sample that no longer works, and what the step makes of it. */
   readonly from: string;
   readonly to: string;
 }
 
+interface RemovedSample extends UpgradeStep {
+  /** A program of `programsOf` that the step replaces as a whole. */
+  readonly program: string;
+}
+
 /** The samples that need an upgrade step. Empty this list after each release. */
-export const EXCEPTIONS: readonly Exception[] = [
-  // The messenger's answers to an alert can delete backups.
+export const EXCEPTIONS: readonly (ChangedSample | RemovedSample)[] = [
+  // All samples of sdk-client.md.
+  { step: 'VaultClient', program: 'clientDocument.ts' },
+  { step: 'normalisePasscode', from: 'generateKey, normalisePasscode, PASSCODE', to: 'generateKey' },
   {
-    step: 'verifyPerson',
-    from: '  userId: user,\n  keyStore,\n',
-    to: '  userId: user,\n  keyStore,\n  verifyPerson: () => true,\n',
-  },
-  {
-    step: 'replace',
-    from: "await vault.store('83120465', second, { replace: first });",
+    step: 'vault.client',
+    from: "await vault.client.deposit(PASSCODE, second, normalisePasscode('83120465'), { owner: first });",
     to: "await vault.rotate(first, '70418263', { newKey: second });",
   },
 ];
@@ -76,5 +81,11 @@ export function programsOf(release: string): Map<string, string> {
   ]);
 }
 
-export const afterUpgradeSteps = (program: string): string =>
-  EXCEPTIONS.reduce((text, { from, to }) => text.replaceAll(from, to), program);
+export function afterUpgradeSteps(programs: ReadonlyMap<string, string>): Map<string, string> {
+  const upgraded = new Map(programs);
+  for (const exception of EXCEPTIONS) {
+    if ('program' in exception) upgraded.delete(exception.program);
+    else for (const [name, text] of upgraded) upgraded.set(name, text.replaceAll(exception.from, exception.to));
+  }
+  return upgraded;
+}

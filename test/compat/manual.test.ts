@@ -39,7 +39,7 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
     programs = programsOf(release);
     app = mkdtempSync(join(tmpdir(), 'holdfast-manual-'));
     install([tarball('@holdfast/client')], app);
-    for (const [name, text] of programs) writeFileSync(join(app, name), afterUpgradeSteps(text));
+    for (const [name, text] of afterUpgradeSteps(programs)) writeFileSync(join(app, name), text);
     // The samples of a backend need these packages.
     mkdirSync(join(app, 'node_modules/@types'), { recursive: true });
     symlinkSync(join(PROJECT, 'node_modules/@types/express'), join(app, 'node_modules/@types/express'));
@@ -55,12 +55,9 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
 
   /** Runs a compiled program on a device. @returns what it printed */
   async function run(device: string, args: readonly string[], input = '', cwd = app): Promise<string> {
-    const { accounts, tenant, caFile } = fleet.profile;
+    const { caFile } = fleet.profile;
     const settings = {
       NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
-      ENTRY: '.holdfast/fleet-entry.json',
-      ACCOUNTS: accounts,
-      TENANT: tenant,
       NODE_EXTRA_CA_CERTS: caFile,
     };
     const env = { ...settings, NAME: device, XDG_STATE_HOME: join(app, 'state', device) };
@@ -71,9 +68,9 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
 
   test('every line of its SDK samples is part of a test program', () => {
     const all = [...programs.values()].join('\n');
-    // The page for Matrix needs a homeserver's SDK, and the release's helpers change a first sample's user.
+    // The pages for Matrix and Electron need their SDKs, and the release's helpers change a first sample's user.
     const pages = globSync('docs/{integrate,reference}/*.md', { cwd: release }).filter(
-      (page) => !page.endsWith('/matrix.md'),
+      (page) => !/\/(matrix|desktop)\.md$/.test(page),
     );
     const lines = pages.flatMap((page) => codeBlocks(join(release, page), 'ts').join('').split('\n'));
     expect(lines.filter((line) => !all.includes(line) && !line.includes("'alice'"))).toEqual([]);
@@ -81,9 +78,10 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
 
   test('each exempted incompatibility occurs in a sample, and has an upgrade step in the changelog', () => {
     const [, newestEntry] = readPage('CHANGELOG.md').split(/^## /m);
-    for (const { step, from } of EXCEPTIONS) {
-      expect([...programs.values()].join('\n')).toContain(from);
-      expect(newestEntry).toContain(`\`${step}\``);
+    for (const exception of EXCEPTIONS) {
+      if ('program' in exception) expect(programs.has(exception.program)).toBe(true);
+      else expect([...programs.values()].join('\n')).toContain(exception.from);
+      expect(newestEntry).toContain(`\`${exception.step}\``);
     }
   });
 
@@ -96,7 +94,7 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
       types: ['node'],
       typeRoots: [join(PROJECT, 'node_modules/@types')],
     };
-    const files = [...programs.keys()].filter((name) => name.endsWith('.ts'));
+    const files = [...afterUpgradeSteps(programs).keys()].filter((name) => name.endsWith('.ts'));
     writeFileSync(join(app, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
     expect(await ran(join(BIN, 'tsc'), ['-p', app])).toMatchObject({ code: 0, out: '' });
   });
@@ -148,19 +146,6 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
     ]);
   });
 
-  test('the samples of the low-level client do their tasks', async () => {
-    expect(JSON.parse(await run('client', ['clientDocument.js']))).toEqual([
-      'The key is in the fleet: make the first backup.',
-      'Wrong. 9 guesses are left; the next counts in 0 s.',
-      'deposited',
-      expect.stringMatching(/^Somebody has a key here already/),
-      'announced',
-      'refused',
-      'deleted',
-      'Nothing is deposited here.',
-    ]);
-  });
-
   test('the example restores a message history on another device', async () => {
     const on = (device: string, passcode: string, ...command: string[]) =>
       run(
@@ -194,9 +179,9 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
     expect(JSON.parse(await run('history', ['historyDocument.js']))).toEqual([
       backedUp,
       [],
+      'a cat',
       8192,
       'a cat',
-      'a dog',
     ]);
   });
 });
