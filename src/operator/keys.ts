@@ -60,13 +60,11 @@ export async function signWithReleaseKeys<T>(
       ...RELEASE_KEY,
       label: key,
     });
-    try {
-      const vkey = wanted.keys.find((key) => equalBytes(key.key, signer.publicKey));
-      if (vkey !== undefined && !signed.has(vkey.text))
-        signed.set(vkey.text, await sign(vkey, (bytes) => signer.sign(bytes)));
-    } finally {
-      await signer.close();
-    }
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(() => signer.close());
+    const vkey = wanted.keys.find((key) => equalBytes(key.key, signer.publicKey));
+    if (vkey !== undefined && !signed.has(vkey.text))
+      signed.set(vkey.text, await sign(vkey, (bytes) => signer.sign(bytes)));
   }
   if (signed.size < wanted.threshold)
     fail('configuration', 'release: fewer entry-signing keys are available than the roots require', {

@@ -10,18 +10,17 @@ import { decodeUncompressed, encodePoint } from '#protocol/curve';
 /** The order of P-256's group. */
 const ORDER = BigInt('0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551');
 /** The SubjectPublicKeyInfo of an Ed25519 key (RFC 8410, section 4) without the key. */
-const ED25519_SPKI_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
+const ED25519_SPKI_PREFIX = Uint8Array.fromHex('302a300506032b6570032100');
 const IEEE = 'ieee-p1363' as const;
 
-const sOf = (signature: Uint8Array): bigint =>
-  BigInt(`0x${Buffer.from(signature.subarray(32)).toString('hex')}`);
+const sOf = (signature: Uint8Array): bigint => BigInt(`0x${signature.subarray(32).toHex()}`);
 const isLowS = (signature: Uint8Array): boolean => sOf(signature) <= ORDER / 2n;
 
 /** Normalises an ECDSA signature to its low-s form. HSMs may return either form. */
 export function toLowS(signature: Uint8Array): Uint8Array {
   if (isLowS(signature)) return signature;
   const s = (ORDER - sOf(signature)).toString(16).padStart(64, '0');
-  return concatBytes(signature.subarray(0, 32), Uint8Array.from(Buffer.from(s, 'hex')));
+  return concatBytes(signature.subarray(0, 32), Uint8Array.fromHex(s));
 }
 
 /**

@@ -94,7 +94,7 @@ function checkBootOrder(report: Report, before: readonly LoggedEvent[], loader: 
     report.add(
       'warning',
       'firmware',
-      `it first runs ${describeEvent(program)} (${program.digest.toString('hex')})`,
+      `it first runs ${describeEvent(program)} (${program.digest.toHex()})`,
       "Make sure that this is the vendor's own. It is enrolled with the firmware, and trusted as much.",
     );
 }

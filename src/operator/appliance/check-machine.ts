@@ -80,7 +80,7 @@ export async function checkMachine(machine: CheckedMachine): Promise<Report> {
     const file = at(TPM_FOLDER, 'pcr-sha256', `${pcr}`);
     if (!existsSync(file))
       report.add('warning', 'event log', 'it was not compared with the PCRs, which needs Linux 5.12');
-    else if (readText(file).trim().toLowerCase() !== replay(log, pcr).toString('hex'))
+    else if (readText(file).trim().toLowerCase() !== replay(log, pcr).toHex())
       // Report a mismatch as an error only for the boot PCR. The other two PCRs are pinned by value, and their
       // events serve only to explain a change.
       report.add(

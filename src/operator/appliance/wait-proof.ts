@@ -30,10 +30,10 @@ async function withWitness<T>(
   log: LogAccess,
   use: (get: (path: string) => Promise<Uint8Array>) => Promise<T>,
 ): Promise<T> {
-  const web = new Web({ authority: log.authority, who: 'the witness' });
+  await using web = new Web({ authority: log.authority, who: 'the witness' });
   const get = async (path: string): Promise<Uint8Array> =>
     (await web.get(`${log.url}/${path}`)) ?? fail('not-found', `the witness has no /${path}`);
-  return use(get).finally(() => web.close());
+  return await use(get);
 }
 
 /**

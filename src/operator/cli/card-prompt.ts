@@ -16,12 +16,8 @@ export type WantedPin = Pick<UnlockState, 'ceremony' | 'token'>;
 export const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
 export async function withReader<T>(ask: (reader: LineReader) => Promise<T>): Promise<T> {
-  const reader = new LineReader();
-  try {
-    return await ask(reader);
-  } finally {
-    reader.close();
-  }
+  using reader = new LineReader();
+  return await ask(reader);
 }
 
 /** Reads a custodian's cards from a file descriptor. Without one, they type a card, or the path of a file with cards. */

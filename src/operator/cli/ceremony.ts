@@ -25,9 +25,8 @@ import { DEFAULT_FOLDER } from '../local/layout.ts';
 import { chooseParameters, runDevelopmentCeremony } from '../local/run.ts';
 import { DevelopmentWorkspace } from '../local/workspace.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
-import { LineReader } from './ceremony/line-reader.ts';
 import { showVerified } from './ceremony/output.ts';
-import { makeSigningKey, openSigningKey } from './ceremony/signing-key.ts';
+import { makeSigningKey, openKeyAtTerminal } from './ceremony/signing-key.ts';
 import { nodesOption, showStepProgress } from './dev/options.ts';
 
 const attendedKinds = CEREMONY_KINDS.filter(({ attended: prompter }) => prompter !== undefined).map(
@@ -175,8 +174,7 @@ Examples:
 async function attest(archive: string, { key }: { readonly key: string }): Promise<void> {
   if (!existsSync(archive)) fail('path', `there is no file ${archive}: "npm run release" builds it`);
   const release = await readReleaseArchive(archive);
-  const reader = new LineReader();
-  const signer = await openSigningKey(key, reader).finally(() => reader.close());
+  const signer = await openKeyAtTerminal(key);
   printJson(await attestBuild(release, signer));
 }
 

@@ -58,6 +58,10 @@ export class Web {
     return this.#client.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async #ask(method: 'GET' | 'POST', url: string, sent?: { readonly type: string; readonly body: string }) {
     try {
       const { status, body } = await this.#client.read(url, {

@@ -45,14 +45,14 @@ export async function readPage(
   path: string,
   timeoutMs = ANSWER_MS,
 ): Promise<{ status: number; text: string }> {
-  const client = clientFor(endpoint, timeoutMs);
+  await using client = clientFor(endpoint, timeoutMs);
   // Send the secret only to a TLS endpoint. The URL of a metrics listener may contain a password for a proxy
   // instead.
   const answer =
     typeof endpoint === 'string'
       ? client.read(new URL(path, endpoint).href)
       : client.read(pageUrl(endpoint, path), { headers: bearer(endpoint.secret) });
-  const { status, body } = await answer.finally(() => client.close());
+  const { status, body } = await answer;
   return { status, text: body.toString() };
 }
 
@@ -61,8 +61,8 @@ export async function readPage(
  * does not see the secret if the routes are disabled.
  */
 async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
-  const client = clientFor(endpoint, ANSWER_MS);
-  const { status } = await client.read(pageUrl(endpoint, '/health')).finally(() => client.close());
+  await using client = clientFor(endpoint, ANSWER_MS);
+  const { status } = await client.read(pageUrl(endpoint, '/health'));
   if (status >= 500) fail('unreachable', `status ${status}`);
   return status !== 404;
 }

@@ -30,7 +30,7 @@ export async function ping(address: string, hasFailed: boolean, text: string): P
 }
 
 async function whyRefused(url: URL, body: string): Promise<string | undefined> {
-  const client = new HttpClient({ timeoutMs: ANSWER_MS, proxy: true });
+  await using client = new HttpClient({ timeoutMs: ANSWER_MS, proxy: true });
   try {
     const headers = { 'content-type': 'text/plain; charset=utf-8' };
     const answer = await client.read(url.href, { method: 'POST', headers, body });
@@ -39,7 +39,5 @@ async function whyRefused(url: URL, body: string): Promise<string | undefined> {
     return answer.status < 300 ? undefined : `answers with status ${answer.status}`;
   } catch (error) {
     return `does not answer: ${describe(error).replaceAll(url.href, url.origin)}`;
-  } finally {
-    await client.close();
   }
 }

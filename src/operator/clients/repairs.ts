@@ -17,13 +17,11 @@ export async function fetchBehind(metricsUrl: string, peer: string): Promise<num
 
 /** Fetches a list from a node. It is empty if the node does not answer. */
 async function fetchList<T>({ href }: URL, schema: v.Schema<readonly T[]>): Promise<readonly T[]> {
-  const client = probeClient(undefined);
+  await using client = probeClient(undefined);
   try {
     const { body } = await client.read(href);
     return v.parse(schema, JSON.parse(body.toString()));
   } catch {
     return [];
-  } finally {
-    await client.close();
   }
 }

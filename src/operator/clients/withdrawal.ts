@@ -24,7 +24,7 @@ async function askOthers<T>(
   site: Id,
   ask: (web: Web, node: EntryNode) => Promise<T>,
 ): Promise<T[]> {
-  const web = new Web({ authority });
+  await using web = new Web({ authority });
   const answers: T[] = [];
   const causes: string[] = [];
   const askOne = async (node: EntryNode): Promise<void> => {
@@ -35,7 +35,7 @@ async function askOthers<T>(
       causes.push(`${node.name}: ${error.message}`);
     }
   };
-  await Promise.all(nodes.filter(({ id }) => id !== site).map(askOne)).finally(() => web.close());
+  await Promise.all(nodes.filter(({ id }) => id !== site).map(askOne));
   if (answers.length + 1 < fleet.quorum)
     fail(
       'no-quorum',

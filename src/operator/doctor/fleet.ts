@@ -133,7 +133,8 @@ async function keysOf(
 ): Promise<{ entry: FleetEntry; root?: string; roots?: Root }> {
   if ('entryFile' in pinned) return { entry: parseEntry(readJsonLine(pinned.entryFile, 'entryFile')) };
   const root = readJsonLine(pinned.rootFile, 'rootFile');
-  const web = fetchWith(ca);
+  await using cleanup = new AsyncDisposableStack();
+  const web = cleanup.adopt(fetchWith(ca), (opened) => opened.close());
   const { trusted } = await learnFleet({
     root,
     urls: pinned.urls,
@@ -142,7 +143,7 @@ async function keysOf(
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: web.fetch,
     verify: fastVerify(),
-  }).finally(() => web.close());
+  });
   return { entry: trusted.entry, root, roots: trusted.roots };
 }
 

@@ -30,14 +30,12 @@ type Answer = InstallationPage | string;
 
 async function ask(url: string, ca: string | undefined): Promise<Answer> {
   if (isExample(hostOf(url))) return 'it has a name for examples';
-  const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
+  await using client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
   try {
     const { status, body } = await client.read(`${url}${INSTALLATION_PATH}`);
     return status === 200 ? decodeText(installationPage, body.toString(), 'the answer') : `status ${status}`;
   } catch (error) {
     return describe(error);
-  } finally {
-    await client.close();
   }
 }
 

@@ -66,8 +66,8 @@ export async function checkWitness(
   try {
     const authority =
       witness.authorityFile && readAuthorities(witness.authorityFile, 'witness.authorityFile');
-    const web = new Web({ authority, limitMs: 10_000 });
-    const size = await fetchLogSize(web, witness.url).finally(() => web.close());
+    await using web = new Web({ authority, limitMs: 10_000 });
+    const size = await fetchLogSize(web, witness.url);
     if (size < published) fail('missing', `the log at ${witness.url} lacks entries`, { size, published });
     report.add('ok', 'witness', `${witness.url} answers`);
     if (size > published && !sharedLog)

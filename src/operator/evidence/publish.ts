@@ -97,14 +97,12 @@ async function composeSigned(
     const message = `${error.message}. To publish without the operator's key, use --unsigned`;
     return fail(error.code, message, error.evidence, error);
   });
-  try {
-    const composed = composeFor(vkey.text);
-    const timeSeconds = Math.floor(systemClock() / 1000);
-    const note = await signList(composed.listed, { vkey, sign: key.sign, timeSeconds });
-    return { ...composed, files: new Map([...composed.files, [LIST_NOTE_FILE, note]]) };
-  } finally {
-    await key.close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => key.close());
+  const composed = composeFor(vkey.text);
+  const timeSeconds = Math.floor(systemClock() / 1000);
+  const note = await signList(composed.listed, { vkey, sign: key.sign, timeSeconds });
+  return { ...composed, files: new Map([...composed.files, [LIST_NOTE_FILE, note]]) };
 }
 
 function requireSameBundle(existing: Listed, bundle: string, archive: EvidenceArchive): void {

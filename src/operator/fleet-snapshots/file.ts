@@ -10,12 +10,8 @@ type Scanned = Omit<SnapshotFile, 'pages'>;
 
 /** Reads and checks the whole file. @throws as `readSnapshot` */
 export async function scanSnapshot(path: string, onPage?: OnPage): Promise<Scanned> {
-  const file = await open(path);
-  try {
-    return await scanLines(file.readLines(), onPage);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  return await scanLines(file.readLines(), onPage);
 }
 
 /** Checks a snapshot from a stream, like `scanSnapshot`, without needing room on a disk. */
@@ -23,11 +19,9 @@ export async function scanSnapshotBytes(bytes: AsyncIterable<Uint8Array>): Promi
   const input = Readable.from(copiesOf(bytes), { objectMode: false });
   // Ignore error events: the iterator reports errors while it is read, and a later one must not end the process.
   const lines = createInterface({ input }).on('error', () => undefined);
-  try {
-    return await scanLines(lines);
-  } finally {
-    input.destroy();
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => input.destroy());
+  return await scanLines(lines);
 }
 
 /** Copies each chunk, because a store reuses its buffers, and a stream reads ahead. */
@@ -45,20 +39,16 @@ const BATCH_LENGTH = 1 << 20;
 
 /** Yields a snapshot's lines in batches, for a drill in another process. */
 export async function* batchesOf(path: string): AsyncGenerator<readonly string[]> {
-  const file = await open(path);
+  await using file = await open(path);
   const lines: string[] = [];
   let length = 0;
-  try {
-    for await (const line of file.readLines()) {
-      if (length >= BATCH_LENGTH) {
-        yield lines.splice(0);
-        length = 0;
-      }
-      lines.push(line);
-      length += line.length;
+  for await (const line of file.readLines()) {
+    if (length >= BATCH_LENGTH) {
+      yield lines.splice(0);
+      length = 0;
     }
-    yield lines;
-  } finally {
-    await file.close();
+    lines.push(line);
+    length += line.length;
   }
+  yield lines;
 }

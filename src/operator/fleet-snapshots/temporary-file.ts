@@ -11,17 +11,13 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * SIGKILL. `createFile` returns a path that works only in this process.
  */
 export async function withUnnamedFiles<T>(use: (createFile: () => string) => Promise<T>): Promise<T> {
-  const files = new DisposableStack();
-  try {
-    return await use(() => {
-      const name = join(tmpdir(), `holdfast-snapshot-${randomUUID()}`);
-      const fd = files.adopt(openSync(name, 'wx', 0o600), closeSync);
-      rmSync(name);
-      return `/dev/fd/${fd}`;
-    });
-  } finally {
-    files.dispose();
-  }
+  using files = new DisposableStack();
+  return await use(() => {
+    const name = join(tmpdir(), `holdfast-snapshot-${randomUUID()}`);
+    const fd = files.adopt(openSync(name, 'wx', 0o600), closeSync);
+    rmSync(name);
+    return `/dev/fd/${fd}`;
+  });
 }
 
 /**
@@ -40,9 +36,7 @@ export async function withTemporaryFile<T>(use: (file: string) => Promise<T>, pr
   };
   const folder = mkdtempSync(prefix);
   for (const signal of SIGNALS) process.on(signal, stop);
-  try {
-    return await use(join(folder, 'snapshot'));
-  } finally {
-    remove();
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(remove);
+  return await use(join(folder, 'snapshot'));
 }

@@ -108,7 +108,6 @@ export async function runDevelopmentCeremony(
 ): Promise<void> {
   const { size, firstPort, address, modules, mode, report, hosts, finish } = options;
   for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
-  const workspace = new DevelopmentWorkspace(folder);
   await withFolderLock(folder, async () => {
     if (readRehearsal(folder) !== undefined)
       fail('configuration', 'the folder holds a fleet in TPM custody: choose another folder with --dir', {
@@ -120,6 +119,7 @@ export async function runDevelopmentCeremony(
     if (existing !== undefined) requireMatching(folder, existing, options);
     const chosen = existing ?? withModules(await chooseParameters(size, mode, firstPort, address), modules);
     const params = existing ?? (await hosts?.make(chosen)) ?? chosen;
+    using workspace = new DevelopmentWorkspace(folder);
     workspace.useModulesOf(params.nodes);
     try {
       const execute = async () =>
@@ -129,8 +129,6 @@ export async function runDevelopmentCeremony(
       await finish?.(workspace, params);
     } catch (error) {
       throw withRestartHint(error, folder);
-    } finally {
-      workspace.close();
     }
   });
 }

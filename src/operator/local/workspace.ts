@@ -115,4 +115,8 @@ export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, T
   close(): void {
     for (const token of this.#tokens.values()) token.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

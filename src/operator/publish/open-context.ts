@@ -44,49 +44,43 @@ export async function withContext<T>(
   { report, logger, releasePin, clock = systemClock }: ContextDependencies,
   work: (context: OperatorContext) => Promise<T>,
 ): Promise<T> {
-  const closers = new AsyncDisposableStack();
-  try {
-    // The abort signal is never fired, because a process signal ends the whole process anyway.
-    const pinOptions = { logger, stop: new AbortController().signal };
-    const roots = rootsIn(config);
-    const fleets = config.fleets.flatMap(plannedOf);
-    const cosigning = closers.adopt(
-      await openCosigningKey(config, roots.latest.operator, pinOptions),
-      (opened) => opened.close(),
-    );
-    const tls = closers.adopt(await openTls(config, pinOptions), (opened) => opened.close());
-    const witness = closers.adopt(connectWitness(config, tls.credentials), (access) => access.close());
-    const nodes = closers.adopt(connectNodes(config), (connections) => connections.close());
-    return await work({
-      roots,
-      state: new OperatorState(config.stateDir),
-      witness,
-      nodes,
-      fleets,
-      validDays: config.validDays,
-      sharedLog: config.sharedLog,
-      keepRunningReleases: config.keepRunningReleases,
-      minCosigners: config.minCosigners,
-      cosignaturesLimitMs: config.cosignaturesLimitMs,
-      release: (entry) =>
-        signWithReleaseKeys(
-          config,
-          roots.latest.release,
-          (vkey, signBytes) => signNote(entryText(entry), vkey, signBytes),
-          { ...pinOptions, cardsPin: releasePin },
-        ),
-      isReleaseUnattended: config.release.every(
-        ({ pin }) => pin === undefined || pin.credential !== undefined,
+  await using closers = new AsyncDisposableStack();
+  // The abort signal is never fired, because a process signal ends the whole process anyway.
+  const pinOptions = { logger, stop: new AbortController().signal };
+  const roots = rootsIn(config);
+  const fleets = config.fleets.flatMap(plannedOf);
+  const cosigning = closers.adopt(
+    await openCosigningKey(config, roots.latest.operator, pinOptions),
+    (opened) => opened.close(),
+  );
+  const tls = closers.adopt(await openTls(config, pinOptions), (opened) => opened.close());
+  const witness = closers.adopt(connectWitness(config, tls.credentials), (access) => access.close());
+  const nodes = closers.adopt(connectNodes(config), (connections) => connections.close());
+  return await work({
+    roots,
+    state: new OperatorState(config.stateDir),
+    witness,
+    nodes,
+    fleets,
+    validDays: config.validDays,
+    sharedLog: config.sharedLog,
+    keepRunningReleases: config.keepRunningReleases,
+    minCosigners: config.minCosigners,
+    cosignaturesLimitMs: config.cosignaturesLimitMs,
+    release: (entry) =>
+      signWithReleaseKeys(
+        config,
+        roots.latest.release,
+        (vkey, signBytes) => signNote(entryText(entry), vkey, signBytes),
+        { ...pinOptions, cardsPin: releasePin },
       ),
-      cosign: cosigning.sign,
-      verify: verifyP256,
-      clock,
-      sleep: (ms) => sleep(ms),
-      report,
-    });
-  } finally {
-    await closers.disposeAsync();
-  }
+    isReleaseUnattended: config.release.every(({ pin }) => pin === undefined || pin.credential !== undefined),
+    cosign: cosigning.sign,
+    verify: verifyP256,
+    clock,
+    sleep: (ms) => sleep(ms),
+    report,
+  });
 }
 
 /**

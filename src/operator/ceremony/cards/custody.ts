@@ -277,22 +277,22 @@ export class Custody {
       `${base}.cards${isEncrypted ? '.age' : ''}`,
     ];
     const taken: Record<string, Facts> = {};
-    try {
-      for (const file of files) {
-        const bytes = isEncrypted ? await sealCards(file.cards, recipient) : utf8(file.cards.reveal());
-        this.#folder.write(pathOf(file), bytes);
-        const how: Facts = isEncrypted ? { file: pathOf(file).join('/'), recipient } : { printed: true };
-        taken[file.key] = { ...how, digest: hash(bytes) };
-      }
-      const paths = files.map((file) => this.#folder.path(...pathOf(file)));
-      if (paths.length === 0) return taken;
-      const person = { role: 'custodian', name } as const;
-      await this.#session.handOver(person, paths, isEncrypted, HANDOVER);
-      for (const { readBack } of files)
-        await this.#session.prompter.readBack?.(person, readBack, isEncrypted ? [] : paths);
-    } finally {
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => {
       if (!isEncrypted) for (const file of files) this.#folder.remove(...pathOf(file));
+    });
+    for (const file of files) {
+      const bytes = isEncrypted ? await sealCards(file.cards, recipient) : utf8(file.cards.reveal());
+      this.#folder.write(pathOf(file), bytes);
+      const how: Facts = isEncrypted ? { file: pathOf(file).join('/'), recipient } : { printed: true };
+      taken[file.key] = { ...how, digest: hash(bytes) };
     }
+    const paths = files.map((file) => this.#folder.path(...pathOf(file)));
+    if (paths.length === 0) return taken;
+    const person = { role: 'custodian', name } as const;
+    await this.#session.handOver(person, paths, isEncrypted, HANDOVER);
+    for (const { readBack } of files)
+      await this.#session.prompter.readBack?.(person, readBack, isEncrypted ? [] : paths);
     return taken;
   }
 

@@ -23,10 +23,8 @@ export async function collectRemotely(
     else if (given.length > 0) print(`Given: ${given.map(({ index }) => nameOf(index)).join(', ')}`);
   };
   const unlock = await openUnlockSocket(socket, collector, onShare);
-  try {
-    print(`Waiting for custodians. Each runs, in this folder: holdfast custodian give --socket ${socket}`);
-    return { pin: await unlock.pin, names: collector.used.map(nameOf) };
-  } finally {
-    await unlock.close();
-  }
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => unlock.close());
+  print(`Waiting for custodians. Each runs, in this folder: holdfast custodian give --socket ${socket}`);
+  return { pin: await unlock.pin, names: collector.used.map(nameOf) };
 }

@@ -43,7 +43,7 @@ export async function splitPin(
   if (new Set(custodians).size !== count) fail('malformed', 'one custodian is named twice');
   const secret = utf8(pin.reveal());
   const values = await split(concatBytes(checkOf(entrusted, secret), secret), count, threshold);
-  const set = Buffer.from(random(SET_BYTES)).toString('hex');
+  const set = random(SET_BYTES).toHex();
   return values.map((value, i) => {
     const share = {
       ...entrusted,
@@ -63,7 +63,7 @@ export async function splitPin(
 export function codeOf(share: Share): string {
   const { threshold, count, index } = share;
   const value = share.value.reveal();
-  const set = Uint8Array.from(Buffer.from(share.set, 'hex'));
+  const set = Uint8Array.fromHex(share.set);
   const bytes = codeFields(value.length).write({
     format: FORMAT,
     threshold,

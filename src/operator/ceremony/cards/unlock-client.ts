@@ -41,24 +41,22 @@ async function exchange(
   requireSafeSocket(path);
   const socket = connect(path);
   socket.setTimeout(IDLE_MS, () => socket.destroy());
-  try {
-    const lines = linesOf(socket);
-    const next = async () =>
-      (await lines().catch(() => undefined)) ?? fail('missing', 'nobody waits for custodians there any more');
-    const before = readLine(unlockState, await next());
-    if (share === undefined) return before;
-    if (before.storesPin !== announced)
-      fail(
-        'not-allowed',
-        'the host has changed whether or how it stores the PIN, and got no share: begin again',
-      );
-    socket.write(formatLine({ share: share.reveal() }));
-    const answer = readLine(v.union([unlockState, refusal]), await next());
-    if (!('error' in answer)) return answer;
-    return fail(answer.error.code, answer.error.message, answer.error.evidence);
-  } finally {
-    socket.destroy();
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => socket.destroy());
+  const lines = linesOf(socket);
+  const next = async () =>
+    (await lines().catch(() => undefined)) ?? fail('missing', 'nobody waits for custodians there any more');
+  const before = readLine(unlockState, await next());
+  if (share === undefined) return before;
+  if (before.storesPin !== announced)
+    fail(
+      'not-allowed',
+      'the host has changed whether or how it stores the PIN, and got no share: begin again',
+    );
+  socket.write(formatLine({ share: share.reveal() }));
+  const answer = readLine(v.union([unlockState, refusal]), await next());
+  if (!('error' in answer)) return answer;
+  return fail(answer.error.code, answer.error.message, answer.error.evidence);
 }
 
 /**

@@ -165,7 +165,7 @@ export function createKeySteps(token: KeyedToken): Step<CeremonyWorkspace>[] {
       dependsOn: [misuseStepId(token.name)],
       readBack: async (_workspace, recorded) => ({
         vkey: vkeyOf(token, recorded).text,
-        publicKey: Buffer.from(signingKeyOf(recorded, token.name)).toString('hex'),
+        publicKey: signingKeyOf(recorded, token.name).toHex(),
       }),
       postconditions: [
         {

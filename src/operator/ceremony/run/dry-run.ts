@@ -3,7 +3,7 @@
  * under each step every command and PKCS#11 call that was really made. On an HSM the calls are the same,
  * except for mechanisms that the probe chooses.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '#protocol/base';
@@ -16,19 +16,16 @@ import type { ActionListener } from './folder.ts';
 import { rehearse, TRANSCRIPT_FILE } from './run.ts';
 
 /** Makes the workspace of a plan without people. */
-export type OpenWorkspace = (folder: string, onAction: ActionListener) => { close(): void };
+export type OpenWorkspace = (folder: string, onAction: ActionListener) => Disposable;
 
 export async function dryRun(name: string, parameters: unknown, unattended?: OpenWorkspace): Promise<string> {
   const kind = kindOf(name);
   const actions = new ActionLog();
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-dry-run-'));
-  try {
-    await (kind.attended === undefined && unattended
-      ? runUnattended(kind, folder, parameters, actions, unattended)
-      : runAttended(kind, folder, parameters, actions));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-dry-run-'));
+  const folder = temporary.path;
+  await (kind.attended === undefined && unattended
+    ? runUnattended(kind, folder, parameters, actions, unattended)
+    : runAttended(kind, folder, parameters, actions));
   return describePlan(kind.plan(parameters), actions.summary());
 }
 
@@ -48,16 +45,12 @@ async function runUnattended(
   actions: ActionLog,
   open: OpenWorkspace,
 ): Promise<void> {
-  const workspace = open(folder, actions.onAction);
+  using workspace = open(folder, actions.onAction);
   const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), systemClock);
-  try {
-    await executePlan(kind.plan(parameters), workspace as never, transcript, {
-      sequential: true,
-      report: actions.report,
-    });
-  } finally {
-    workspace.close();
-  }
+  await executePlan(kind.plan(parameters), workspace as never, transcript, {
+    sequential: true,
+    report: actions.report,
+  });
 }
 
 /** Collects the commands and calls of each step. */

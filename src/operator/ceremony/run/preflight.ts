@@ -130,33 +130,29 @@ async function findLocalToken(
   const pinFile = adopted && resolve(folder, adopted);
   const { location, environment } = resolveLocation(folder, name, configured);
   const pin = async () => ({ file: pinFile ?? fail('alarm', 'no PIN is known yet') });
-  const token = new RemoteToken({ ...location, isTrial: true }, { environment, pin });
-  try {
-    const slot = await token.readSlot();
-    if (!isNew && !slot['initialised']) fail('configuration', 'it is not there');
-    if ('module' in configured) {
-      const subject = { plan, name, token, slot, findings, configured, folder, triesWrongPin };
-      if (!isNew)
-        findings.add(
-          'incomplete',
-          "it is there. Only the custodians' cards open it, so nothing was tried in it",
-        );
-      else if (only?.includes(name) ?? true) await findings.attempt(() => checkNewToken(subject));
-      else await checkWithoutLogin(subject);
-    }
-    const { manufacturer, model, serial, label } = slot;
-    const info = { manufacturerID: String(manufacturer), model: String(model) };
-    const identity = serial && slot['initialised'] ? JSON.stringify([info, serial, label]) : undefined;
-    return {
-      isSimulated: (location.claims ?? claimsOf(info, chooseProfile(info, location.profile))).simulated,
-      unique: {
-        'PIN file': pinFile && existsSync(pinFile) ? realpathSync(pinFile) : pinFile,
-        'label and serial number': identity,
-      },
-    };
-  } finally {
-    token.close();
+  using token = new RemoteToken({ ...location, isTrial: true }, { environment, pin });
+  const slot = await token.readSlot();
+  if (!isNew && !slot['initialised']) fail('configuration', 'it is not there');
+  if ('module' in configured) {
+    const subject = { plan, name, token, slot, findings, configured, folder, triesWrongPin };
+    if (!isNew)
+      findings.add(
+        'incomplete',
+        "it is there. Only the custodians' cards open it, so nothing was tried in it",
+      );
+    else if (only?.includes(name) ?? true) await findings.attempt(() => checkNewToken(subject));
+    else await checkWithoutLogin(subject);
   }
+  const { manufacturer, model, serial, label } = slot;
+  const info = { manufacturerID: String(manufacturer), model: String(model) };
+  const identity = serial && slot['initialised'] ? JSON.stringify([info, serial, label]) : undefined;
+  return {
+    isSimulated: (location.claims ?? claimsOf(info, chooseProfile(info, location.profile))).simulated,
+    unique: {
+      'PIN file': pinFile && existsSync(pinFile) ? realpathSync(pinFile) : pinFile,
+      'label and serial number': identity,
+    },
+  };
 }
 
 async function requireAppliance(

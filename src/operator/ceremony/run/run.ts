@@ -60,7 +60,7 @@ export async function runCeremony({
     return fail('configuration', 'this plan is performed by a program, without people', { plan: name });
   const params = kind.attended.parse(plan.parameters);
   const locations = kind.attended.locations(plan.parameters);
-  const workspace = new CeremonyWorkspace(folder, locations, onAction);
+  using workspace = new CeremonyWorkspace(folder, locations, onAction);
   const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), clock);
   verifyCorrections(transcript.lines);
   const session = new CeremonySession(participants, prompter, transcript);
@@ -83,20 +83,16 @@ export async function runCeremony({
       former && new Custody({ ...former, shares, handover }, tokens, session, workspace),
     );
   };
-  try {
-    takeCustody();
-    if (corrects) {
-      await correctCeremony({ plan, params, workspace, transcript, session });
-      // Close the tokens and reload the custody: after a correction, the PINs in memory and the objects that
-      // a module has cached may be outdated.
-      workspace.close();
-      takeCustody();
-    }
-    await executePlan(plan, workspace as never, transcript, { session, ...(report && { report }) });
-    writeOutcome(workspace);
-  } finally {
+  takeCustody();
+  if (corrects) {
+    await correctCeremony({ plan, params, workspace, transcript, session });
+    // Close the tokens and reload the custody: after a correction, the PINs in memory and the objects that
+    // a module has cached may be outdated.
     workspace.close();
+    takeCustody();
   }
+  await executePlan(plan, workspace as never, transcript, { session, ...(report && { report }) });
+  writeOutcome(workspace);
 }
 
 /**

@@ -159,4 +159,8 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   close(): void {
     for (const token of this.#tokens.values()) token.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

@@ -12,17 +12,7 @@
  * signatures follow.
  */
 
-import {
-  closeSync,
-  copyFileSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  writeSync,
-} from 'node:fs';
+import { appendFileSync, copyFileSync, existsSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
 import { type Clock, fail, type Id, isId, NO_ID, toBase64url, utf8 } from '#protocol/base';
 import { fingerprintWords } from '#protocol/fingerprints';
@@ -255,13 +245,7 @@ export class Transcript {
       facts: lineFacts,
     };
     const text = JSON.stringify(next);
-    const file = openSync(this.#file, 'a', 0o600);
-    try {
-      writeSync(file, `${text}\n`);
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    appendFileSync(this.#file, `${text}\n`, { mode: 0o600, flush: true });
     this.#lines.push(next);
     this.#head = digestOf(text);
   }
@@ -277,15 +261,13 @@ export class Transcript {
   async appendTogether(write: (draft: Transcript) => Promise<void>): Promise<void> {
     const draftFile = `${this.#file}.draft`;
     copyFileSync(this.#file, draftFile);
-    try {
-      const draft = new Transcript(draftFile, this.#clock);
-      await write(draft);
-      writeAtomically(this.#file, readFileSync(draftFile));
-      this.#lines.push(...draft.lines.slice(this.#lines.length));
-      this.#head = draft.head;
-    } finally {
-      rmSync(draftFile);
-    }
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => rmSync(draftFile));
+    const draft = new Transcript(draftFile, this.#clock);
+    await write(draft);
+    writeAtomically(this.#file, readFileSync(draftFile));
+    this.#lines.push(...draft.lines.slice(this.#lines.length));
+    this.#head = draft.head;
   }
 
   #now(): string {

@@ -1,6 +1,6 @@
 /** Holds or rehearses a ceremony on this terminal, for `holdfast ceremony` and `holdfast deploy`. */
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { withFolderLock } from '#platform/deployment';
@@ -33,13 +33,9 @@ export async function holdCeremony(
   for (const warning of warningsOf(kindOf(kind), parameters)) say(`Warning: ${warning}`);
   requireKeys(participants, keyFiles);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const reader = new LineReader();
-  try {
-    const prompter = options.prompter ?? new TerminalPrompter(reader, participants, keyFiles);
-    await withFolderLock(folder, () => runCeremony({ ...options, prompter, report: showStep }));
-  } finally {
-    reader.close();
-  }
+  using reader = new LineReader();
+  const prompter = options.prompter ?? new TerminalPrompter(reader, participants, keyFiles);
+  await withFolderLock(folder, () => runCeremony({ ...options, prompter, report: showStep }));
   const { head } = new Transcript(join(folder, TRANSCRIPT_FILE), systemClock);
   say(`\nThe ceremony is done. Write down the digest of the transcript's last line:\n  ${head}`);
   for (const row of wordRows(head)) say(`  ${row}`);
@@ -61,16 +57,16 @@ export function requireKeys(participants: Participants, keyFiles: ReadonlyMap<st
  * @param keep the folder for the results; without it they are removed
  */
 export async function rehearseIn(name: string, parameters: unknown, keep?: string): Promise<void> {
-  const folder = keep === undefined ? mkdtempSync(join(tmpdir(), 'holdfast-rehearsal-')) : resolve(keep);
-  try {
-    for (const warning of warningsOf(kindOf(name), parameters)) say(`Warning: ${warning}`);
-    const { head, signers } = await rehearse({ kind: name, folder, parameters, report: showStepProgress });
-    say(
-      `Rehearsed and verified: ${signers.length} people would have signed. Digest of the transcript's last line: ${head}`,
-    );
-  } finally {
-    if (keep === undefined) rmSync(folder, { recursive: true, force: true });
-  }
+  using cleanup = new DisposableStack();
+  const folder =
+    keep === undefined
+      ? cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'holdfast-rehearsal-'))).path
+      : resolve(keep);
+  for (const warning of warningsOf(kindOf(name), parameters)) say(`Warning: ${warning}`);
+  const { head, signers } = await rehearse({ kind: name, folder, parameters, report: showStepProgress });
+  say(
+    `Rehearsed and verified: ${signers.length} people would have signed. Digest of the transcript's last line: ${head}`,
+  );
 }
 
 /** Reads a repeated option of the form NAME=VALUE. */

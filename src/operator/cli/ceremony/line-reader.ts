@@ -29,4 +29,8 @@ export class LineReader {
     this.#pipe?.close();
     if (this.#pipe !== undefined) process.stdin.destroy();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

@@ -28,9 +28,9 @@ export function makeSigningKey(file: string): string {
   return signerFromPem(pem).key;
 }
 
-export function openKeyAtTerminal(file: string): Promise<Signer> {
-  const reader = new LineReader();
-  return openSigningKey(file, reader).finally(() => reader.close());
+export async function openKeyAtTerminal(file: string): Promise<Signer> {
+  using reader = new LineReader();
+  return await openSigningKey(file, reader);
 }
 
 /** Makes the key unless the file exists. @returns the public key */
@@ -74,12 +74,10 @@ async function signerInToken(text: string, file: string, reader: LineReader): Pr
     key: publicKey,
     sign: async (bytes) => {
       const withPin = await openSigner({ module, label, pin }, { label: key, kind });
-      try {
-        const signature = await withPin.sign(bytes);
-        return kind === 'p256-sign' ? toLowS(signature) : signature;
-      } finally {
-        await withPin.close();
-      }
+      await using cleanup = new AsyncDisposableStack();
+      cleanup.defer(() => withPin.close());
+      const signature = await withPin.sign(bytes);
+      return kind === 'p256-sign' ? toLowS(signature) : signature;
     },
   };
 }

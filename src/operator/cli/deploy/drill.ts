@@ -169,22 +169,18 @@ async function drillToken(
   const pin = async () => ({
     pin: (await cards.pinOf({ token: spare, ceremony })).reveal(),
   });
-  const token = new RemoteToken(location, { environment, pin });
-  try {
-    if (!(await token.readSlot())['initialised'])
-      fail(
-        'token-unavailable',
-        `${spare} is not there: connect it. If it is dead, run "holdfast deploy spare ${site.name} --replace ${spare}"`,
-      );
-    let isFirst = true;
-    for await (const lines of batchesOf(path)) {
-      await token.drillSnapshot(lines, isFirst);
-      isFirst = false;
-    }
-    return (await token.drillSnapshot([], isFirst)) ?? fail('alarm', 'a drill without a result');
-  } finally {
-    token.close();
+  using token = new RemoteToken(location, { environment, pin });
+  if (!(await token.readSlot())['initialised'])
+    fail(
+      'token-unavailable',
+      `${spare} is not there: connect it. If it is dead, run "holdfast deploy spare ${site.name} --replace ${spare}"`,
+    );
+  let isFirst = true;
+  for await (const lines of batchesOf(path)) {
+    await token.drillSnapshot(lines, isFirst);
+    isFirst = false;
   }
+  return (await token.drillSnapshot([], isFirst)) ?? fail('alarm', 'a drill without a result');
 }
 
 /**

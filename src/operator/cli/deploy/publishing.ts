@@ -40,9 +40,9 @@ export async function partnersObstacle(context: Context): Promise<string | undef
   const { deployment, ceremonies, release } = context;
   for (const { change } of proposalsOf(deployment, ceremonies, release))
     if (!(await isApproved(context, change))) return APPROVE;
-  const answers = readPartners(deployment).cosigners.map(({ url, authority }) => {
-    const web = new Web({ authority, who: 'the cosigner' });
-    return web.get(`${url}/ready`).finally(() => web.close());
+  const answers = readPartners(deployment).cosigners.map(async ({ url, authority }) => {
+    await using web = new Web({ authority, who: 'the cosigner' });
+    return await web.get(`${url}/ready`);
   });
   await Promise.any(answers).catch(({ errors: [first] }: AggregateError) =>
     fail('unreachable', `a cosigner must join and start: ${first.message}`),

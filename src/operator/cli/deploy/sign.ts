@@ -72,29 +72,27 @@ async function signAndPublish(
 ): Promise<void> {
   const config = publisherOf(loaded.deployment).at(OPERATOR_CONFIG);
   const done = new AbortController();
-  try {
-    // Open the socket for the publishing cards before the signing ceremony, so that each custodian logs in
-    // only once for both.
-    const given =
-      options.remote && waitForPublishingCards(loaded.deployment, config, done.signal, signing !== undefined);
-    if (signing) await perform(loaded, signing.kind, signing.parameters, options);
-    say('\nThe release is signed. If publishing fails now, mend the cause and run this command again.');
-    const { ceremonies, plan } = await writeFiles(loaded);
-    await runWithCards(
-      { config },
-      (context) =>
-        publish(context, {
-          ...absenceIn(context, options),
-          permitDroppedRelease: options.permitDroppedRelease,
-        }),
-      () => given ?? askPublishingCards(loaded.deployment),
-    );
-    showDowntime(plan);
-    const published = { ...plan, parts: plan.parts.filter((part) => part !== 'log'), hasNewRelease: false };
-    showNext('The log permits the release.', nextSteps({ ...loaded, ceremonies }, published));
-  } finally {
-    done.abort();
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => done.abort());
+  // Open the socket for the publishing cards before the signing ceremony, so that each custodian logs in
+  // only once for both.
+  const given =
+    options.remote && waitForPublishingCards(loaded.deployment, config, done.signal, signing !== undefined);
+  if (signing) await perform(loaded, signing.kind, signing.parameters, options);
+  say('\nThe release is signed. If publishing fails now, mend the cause and run this command again.');
+  const { ceremonies, plan } = await writeFiles(loaded);
+  await runWithCards(
+    { config },
+    (context) =>
+      publish(context, {
+        ...absenceIn(context, options),
+        permitDroppedRelease: options.permitDroppedRelease,
+      }),
+    () => given ?? askPublishingCards(loaded.deployment),
+  );
+  showDowntime(plan);
+  const published = { ...plan, parts: plan.parts.filter((part) => part !== 'log'), hasNewRelease: false };
+  showNext('The log permits the release.', nextSteps({ ...loaded, ceremonies }, published));
 }
 
 function waitForPublishingCards(

@@ -151,8 +151,8 @@ export function requireUpgradable(
 /** Checks that the image's sources are served, because the witness admits no image whose sources it cannot fetch. */
 async function servingObstacle(imagesUrl: string, folder: string): Promise<string | undefined> {
   const url = `${imagesUrl.replace(/\/$/, '')}/${encodeURIComponent(basename(folder))}`;
-  const web = new Web({ who: 'the server of logged.imagesUrl' });
-  const served = await web.get(`${url}/${IMAGE.facts}`).finally(() => web.close());
+  await using web = new Web({ who: 'the server of logged.imagesUrl' });
+  const served = await web.get(`${url}/${IMAGE.facts}`);
   return served && equalBytes(served, readBytes(join(folder, IMAGE.facts)))
     ? undefined
     : `Serve ${folder} at ${url}.`;

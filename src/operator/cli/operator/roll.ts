@@ -44,21 +44,17 @@ export function roll(): Command {
     .option('--wait <seconds>', 'how long to wait for a node to vote', seconds, WAIT_SECONDS)
     .action(async (command: readonly string[], { entry, fleet, authority, only, wait }: Options) => {
       const selected = selectFleet(parseEntry(readJsonLine(entry, '--entry')), fleet);
-      const client = probeClient(
+      await using client = probeClient(
         authority === undefined ? undefined : readText(authority, { key: '--authority' }),
       );
-      try {
-        const failChanged = await rollingRestart(selected, {
-          only,
-          client,
-          waitMs: wait * 1000,
-          change: (name) => run(command, name),
-          say,
-        });
-        print(`Done: ${failChanged.join(', ')} changed, and all nodes vote.`);
-      } finally {
-        await client.close();
-      }
+      const failChanged = await rollingRestart(selected, {
+        only,
+        client,
+        waitMs: wait * 1000,
+        change: (name) => run(command, name),
+        say,
+      });
+      print(`Done: ${failChanged.join(', ')} changed, and all nodes vote.`);
     })
     .addHelpText(
       'after',

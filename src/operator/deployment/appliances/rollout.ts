@@ -172,12 +172,8 @@ export class Rollout {
   async #oneAtATime(change: (name: string) => Promise<void>): Promise<void> {
     const { at, tls } = this.#context.deployment;
     const [fleet = fail('alarm', 'the fleet entry lists no fleet')] = this.#context.ceremonies.entry.fleets;
-    const client = probeClient(tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile'));
-    try {
-      await rollingRestart(fleet, { only: this.sites, client, change, waitMs: READY_MS, say: this.#say });
-    } finally {
-      await client.close();
-    }
+    await using client = probeClient(tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile'));
+    await rollingRestart(fleet, { only: this.sites, client, change, waitMs: READY_MS, say: this.#say });
   }
 
   #host(name: string): Host {

@@ -29,7 +29,7 @@ export function certManager(deployment: Deployment, { site, hosts }: ContainerNo
     acme: {
       email,
       server,
-      ...(authority && { caBundle: Buffer.from(authority).toString('base64') }),
+      ...(authority && { caBundle: new TextEncoder().encode(authority).toBase64() }),
       privateKeySecretRef: { name: 'holdfast-acme-account' },
       solvers: [site.kubernetes.acmeSolver],
     },

@@ -34,8 +34,8 @@ export function pendingRoot(deployment: Deployment, ceremonies: CeremonyHistory)
 
 async function downloadRoot(deployment: Deployment, name: string): Promise<string> {
   const { url, authority } = readPartners(deployment).witness;
-  const web = new Web({ authority, who: `the witness, which must have joined with ${REQUEST_FILE},` });
-  const bytes = await web.get(`${url}/roots/${name}`).finally(() => web.close());
+  await using web = new Web({ authority, who: `the witness, which must have joined with ${REQUEST_FILE},` });
+  const bytes = await web.get(`${url}/roots/${name}`);
   return fromUtf8(
     bytes ??
       fail('missing', `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`),

@@ -53,12 +53,10 @@ export async function reportInstallation(configFile: string): Promise<void> {
   if (installed === undefined || !existsSync(file)) return;
   const nodes = readConfiguration(file, recipients).value.filter(({ url }) => !isExample(hostOf(url)));
   await Promise.allSettled(
-    nodes.map(({ url, ca, secret }) => {
-      const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
+    nodes.map(async ({ url, ca, secret }) => {
+      await using client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
       const headers = { authorization: `Bearer ${secret}`, 'content-type': 'application/json' };
-      return client
-        .read(url, { method: 'POST', headers, body: JSON.stringify(installed) })
-        .finally(() => client.close());
+      await client.read(url, { method: 'POST', headers, body: JSON.stringify(installed) });
     }),
   );
 }

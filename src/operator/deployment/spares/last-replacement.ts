@@ -38,18 +38,14 @@ export async function whyMaybeUnfinished(
  */
 async function hasAllForSpare(path: string, { incarnations }: Succession): Promise<boolean> {
   const spareKey = incarnations.at(-1)?.sealingKey ?? new Uint8Array();
-  const file = await open(path);
-  try {
-    let shares = 0;
-    for await (const line of file.readLines()) {
-      // Skip the header and the trailer.
-      if (/^\{"(format|shares)"/.test(line)) continue;
-      const { copies } = decodeText(drillShare, line, `a share in ${path}`);
-      if (!copies.some(({ to }) => equalBytes(to, spareKey))) return false;
-      shares += 1;
-    }
-    return shares > 0;
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  let shares = 0;
+  for await (const line of file.readLines()) {
+    // Skip the header and the trailer.
+    if (/^\{"(format|shares)"/.test(line)) continue;
+    const { copies } = decodeText(drillShare, line, `a share in ${path}`);
+    if (!copies.some(({ to }) => equalBytes(to, spareKey))) return false;
+    shares += 1;
   }
+  return shares > 0;
 }

@@ -72,7 +72,7 @@ export class OpenId {
    * Every DPoP proof must contain this nonce (RFC 9449, section 8). Many providers require one, so the page's
    * sign-in must handle it.
    */
-  readonly #nonce = randomBytes(16).toString('base64url');
+  readonly #nonce = randomBytes(16).toBase64({ alphabet: 'base64url', omitPadding: true });
   readonly #codes = new Map<string, AuthorizationRequest & { readonly untilMs: number }>();
   readonly #endedSessions = new Set<unknown>();
 
@@ -116,7 +116,7 @@ export class OpenId {
       };
     }
     if (!user) return { html: signInPage({ query }) };
-    const code = randomBytes(32).toString('base64url');
+    const code = randomBytes(32).toBase64({ alphabet: 'base64url', omitPadding: true });
     this.#codes.set(code, { ...parsed.output, untilMs: Date.now() + CODE_MS });
     if (this.#codes.size > CODES_MAX) this.#codes.delete(this.#codes.keys().next().value ?? code);
     const location = new URL(redirectUri);

@@ -118,9 +118,7 @@ function readService(file: string): Record<string, unknown> {
 function requireValid({ config }: Member, text: string): void {
   const draft = `${config}.new`;
   writeAtomically(draft, text);
-  try {
-    readConfig(draft);
-  } finally {
-    rmSync(draft);
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => rmSync(draft));
+  readConfig(draft);
 }

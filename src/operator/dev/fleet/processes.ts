@@ -55,29 +55,22 @@ function isRunning(pid: number, { config }: Member): boolean {
 export function start(member: Member, ...more: readonly string[]): boolean {
   if (pidOf(member) !== undefined) return false;
   // Set a private umask, because SoftHSM and the store create their files with the umask of the process.
-  const umask = process.umask(0o077);
-  const logFd = openSync(logFile(member), 'a', 0o600);
-  try {
-    const [program, ...before] = [...(member.launcher ?? []), process.execPath];
-    const options = [
-      ...LOW_MEMORY_FLAGS,
-      ...process.execArgv.filter((one) => INHERITED_OPTIONS.includes(one)),
-    ];
-    const child = spawn(program, [...before, ...options, MAIN, ...member.command, ...more], {
-      cwd: PROJECT,
-      env: { ...inheritedEnvironment(), ...LOW_MEMORY_ENVIRONMENT, ...member.environment },
-      stdio: ['ignore', logFd, logFd],
-      detached: true,
-    });
-    if (child.pid === undefined)
-      return fail('configuration', `${member.name} does not start`, { command: program });
-    writeFileSync(pidFile(member), `${child.pid}\n`, { mode: 0o600 });
-    child.unref();
-    return true;
-  } finally {
-    closeSync(logFd);
-    process.umask(umask);
-  }
+  using cleanup = new DisposableStack();
+  cleanup.adopt(process.umask(0o077), (before) => process.umask(before));
+  const logFd = cleanup.adopt(openSync(logFile(member), 'a', 0o600), closeSync);
+  const [program, ...before] = [...(member.launcher ?? []), process.execPath];
+  const options = [...LOW_MEMORY_FLAGS, ...process.execArgv.filter((one) => INHERITED_OPTIONS.includes(one))];
+  const child = spawn(program, [...before, ...options, MAIN, ...member.command, ...more], {
+    cwd: PROJECT,
+    env: { ...inheritedEnvironment(), ...LOW_MEMORY_ENVIRONMENT, ...member.environment },
+    stdio: ['ignore', logFd, logFd],
+    detached: true,
+  });
+  if (child.pid === undefined)
+    return fail('configuration', `${member.name} does not start`, { command: program });
+  writeFileSync(pidFile(member), `${child.pid}\n`, { mode: 0o600 });
+  child.unref();
+  return true;
 }
 
 export type Stopped = 'stopped' | 'killed' | 'was down';

@@ -64,7 +64,7 @@ export class Site {
       ...(module !== undefined && { module }),
     };
     const active = tokenName(name, Math.max(0, this.spares - 1));
-    const tokens = new DevelopmentWorkspace(this.#fleet.folder);
+    using tokens = new DevelopmentWorkspace(this.#fleet.folder);
     const folders = [name, ...[0, 1].map((i) => tokenName(name, this.spares + i))];
     tokens.useModulesOf(folders.map((folder) => ({ ...this.#node, name: folder })));
     const workspace = Object.assign(new Folder(this.folder), {
@@ -73,9 +73,9 @@ export class Site {
     });
     const transcript = new Transcript(workspace.path(FLEET_FILES.transcript), systemClock);
     const options = { sequential: true, report: (step: Progress) => step.status !== 'begun' && report(step) };
-    const recorded = await executePlan(developmentSpare(parameters), workspace, transcript, options).finally(
-      () => tokens.close(),
-    );
+    const recorded = await executePlan(developmentSpare(parameters), workspace, transcript, options);
+    // Close the tokens now, because their files move next.
+    tokens.close();
     if (this.spares > 0) await this.#installSuccessor(recorded);
     const file = successionFileName(name);
     this.#fleet.write([file], workspace.read(file) ?? '');

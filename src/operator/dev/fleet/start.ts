@@ -161,15 +161,14 @@ export async function agentsListen(hosts: readonly Member[]): Promise<void> {
     }
 }
 
-function listens(url: string): Promise<boolean> {
+async function listens(url: string): Promise<boolean> {
   const { hostname, port } = new URL(url);
-  const socket = connect(Number(port), hostname);
-  return once(socket, 'connect')
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
+  using cleanup = new DisposableStack();
+  const socket = cleanup.adopt(connect(Number(port), hostname), (opened) => opened.destroy());
+  return await once(socket, 'connect').then(
+    () => true,
+    () => false,
+  );
 }
 
 /**

@@ -39,20 +39,16 @@ export interface FleetStatus {
 }
 
 export async function fleetStatus(layout: FleetLayout): Promise<FleetStatus> {
-  const client = probeClient(layout.authority);
-  try {
-    const members = await Promise.all(membersOf(layout).map((member) => memberStatus(member, client)));
-    return {
-      folder: layout.folder,
-      entryFile: join(layout.folder, FLEET_FILES.entry),
-      ...(layout.witnesses.length > 0 && { rootFile: join(layout.folder, FLEET_FILES.root) }),
-      authorityFile: join(layout.folder, FLEET_FILES.authority),
-      ...(layout.vaultPage !== undefined && { vaultPage: layout.vaultPage }),
-      members,
-    };
-  } finally {
-    await client.close();
-  }
+  await using client = probeClient(layout.authority);
+  const members = await Promise.all(membersOf(layout).map((member) => memberStatus(member, client)));
+  return {
+    folder: layout.folder,
+    entryFile: join(layout.folder, FLEET_FILES.entry),
+    ...(layout.witnesses.length > 0 && { rootFile: join(layout.folder, FLEET_FILES.root) }),
+    authorityFile: join(layout.folder, FLEET_FILES.authority),
+    ...(layout.vaultPage !== undefined && { vaultPage: layout.vaultPage }),
+    members,
+  };
 }
 
 async function memberStatus(member: Member, client: HttpClient): Promise<MemberStatus> {

@@ -149,13 +149,13 @@ async function whileRunning<T>(
   const abort = (): void => lost.abort();
   const watch = setInterval(() => hosts.some((host) => pidOf(host) === undefined) && abort(), WATCH_MS);
   process.once('SIGTERM', abort);
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => clearInterval(watch));
+  cleanup.defer(() => process.off('SIGTERM', abort));
   try {
     return await work(lost.signal);
   } catch (error) {
     requireRunning(hosts);
     throw lost.signal.aborted ? new Stopped('SIGTERM') : error;
-  } finally {
-    clearInterval(watch);
-    process.off('SIGTERM', abort);
   }
 }

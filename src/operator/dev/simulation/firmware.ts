@@ -56,7 +56,7 @@ export function imageEvents(kernel: Buffer): LoggedEvent[] {
 /** The arguments of `tpm2` that measure these events. */
 export const extendCommand = (events: readonly LoggedEvent[]): string[] => [
   'pcrextend',
-  ...events.map(({ pcrIndex, digest }) => `${pcrIndex}:sha256=${digest.toString('hex')}`),
+  ...events.map(({ pcrIndex, digest }) => `${pcrIndex}:sha256=${digest.toHex()}`),
 ];
 
 /** Encodes these events as a TPM event log. Only the SHA-256 digests in it are real. */
