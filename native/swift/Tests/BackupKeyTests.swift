@@ -19,7 +19,7 @@ final class BackupKeyTests: XCTestCase {
 
   func testAllKeysPrintAlike() {
     func printed(_ key: BackupKey) -> String {
-      let result = Recovered.opened(key: key, stale: false)
+      let result = PreparedBackup(urgentAlerts: [], key: key)
       var text = "\(key) \(result) \(String(reflecting: result))"
       dump(result, to: &text)
       return text

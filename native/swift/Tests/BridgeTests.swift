@@ -54,8 +54,8 @@ final class BridgeTests: XCTestCase {
     XCTAssertTrue(Thread.isMainThread)
     let done = DispatchSemaphore(value: 0)
     Task.detached {
-      let reminder = try await Holdfast.nextReminder(nowMs: 1_800_000_000_000)
-      XCTAssertGreaterThan(reminder.dueMs, 1_800_000_000_000)
+      let answer = try await Bridge.shared.run(Call(method: "close"))
+      XCTAssertEqual(answer, .null)
       done.signal()
     }
     XCTAssertEqual(done.wait(timeout: .now() + 120), .success)

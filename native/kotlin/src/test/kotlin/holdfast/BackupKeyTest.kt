@@ -21,7 +21,7 @@ class BackupKeyTest {
 
     @Test
     fun `prints the same as any other key`() {
-        val (one, other) = listOf(key, BackupKey.generate()).map { Recovered.Opened(it, stale = false) }
+        val (one, other) = listOf(key, BackupKey.generate()).map { PreparedBackup(emptyList(), it) }
         assertEquals("$one ${one.hashCode()}", "$other ${other.hashCode()}")
     }
 

@@ -35,10 +35,10 @@ class BridgeTest {
             check(callerWentOn.await(1, TimeUnit.MINUTES))
             readResource("embedded.js")
         }
-        val reminder = async { Remote(bridge).call("holdfast.nextReminder", "nowMs" to 0) { it.asReminder() } }
+        val answer = async { Remote(bridge).call("close") { "$it" } }
         assertNotSame(Thread.currentThread(), loader.await())
         callerWentOn.countDown()
-        assertTrue(reminder.await().dueMs > 0)
+        assertEquals("null", answer.await())
     }
 
     @Test
