@@ -163,7 +163,9 @@ actor Bridge {
   private func answer(_ method: String, _ params: JSON, payload: Data?) async throws -> Message {
     switch method {
     case "fetch":
-      guard let http = try objects[Int(json: params[0]["vault"])]?.http else { throw HostError("the account is closed") }
+      guard let http = try objects[Int(json: params[0]["vault"])]?.http else {
+        throw HostError("the account is closed")
+      }
       return try await http.fetch(params[0], body: payload)
     case "argon2id":
       return try await Message(json: argon2id(params[0]).json)
