@@ -8,7 +8,7 @@ import type { Vault } from '../vault/vault.ts';
 import { openSealedKey } from './actions/check-passcode.ts';
 import { addContact, listContacts, removeContact } from './actions/contacts.ts';
 import { requireCurrentKey } from './actions/guards.ts';
-import { requestDeletion } from './actions/leave.ts';
+import { noteEarlyReport } from './actions/loss-report.ts';
 import {
   describeKey,
   forgetKeys,
@@ -18,22 +18,22 @@ import {
   resumeChanges,
 } from './actions/owner-keys.ts';
 import { resetClaim } from './actions/reset-order.ts';
-import { noteEarlyReport } from './actions/rotate.ts';
 import { readSecrets, setSecret } from './actions/secrets.ts';
+import { requestDeletion } from './actions/turn-off.ts';
 import type { KeyList } from './device/key-list.ts';
 import type { ConfirmOptions, ContactChangeOptions, DeletionOptions, NewContactOptions } from './options.ts';
-import { type Look, refresh } from './refresh.ts';
+import { type ActionContext, refresh } from './refresh.ts';
 import type { ActionResult } from './results.ts';
-import { betweenReadings, type Runner } from './runner.ts';
+import { type AccountRunner, betweenReadings } from './runner.ts';
 
 /** The result of `BackupAccount.overview`. */
 export type AccountOverview = Overview & Pick<Vault, 'fleet' | 'learned' | 'safetyNumber'>;
 
 export abstract class AdvancedActions {
-  readonly #runner: Runner;
+  readonly #runner: AccountRunner;
 
   /** @internal */
-  constructor(runner: Runner) {
+  constructor(runner: AccountRunner) {
     this.#runner = runner;
   }
 
@@ -87,9 +87,9 @@ export abstract class AdvancedActions {
    * await account.addContact('Bob', { show: (code) => console.log(code) });
    */
   addContact(name: string, options: NewContactOptions): Promise<ActionResult> {
-    const { signal, ...call } = options;
-    return this.#runner.runGuarded(['addMethod', name, call], signal, (device, requirePerson) =>
-      betweenReadings(device, signal, (look) => addContact(look, name, options, requirePerson)),
+    const { signal, ...callIdentity } = options;
+    return this.#runner.runGuarded(['addMethod', name, callIdentity], signal, (device, requirePerson) =>
+      betweenReadings(device, signal, (context) => addContact(context, name, options, requirePerson)),
     );
   }
 
@@ -102,9 +102,9 @@ export abstract class AdvancedActions {
    * await account.removeContact('Bob', { accept: ['contact'] });
    */
   removeContact(name: string, options: ContactChangeOptions = {}): Promise<ActionResult> {
-    const { signal, ...call } = options;
-    return this.#runner.runGuarded(['removeMethod', name, call], signal, (device, requirePerson) =>
-      betweenReadings(device, signal, (look) => removeContact(look, name, options, requirePerson)),
+    const { signal, ...callIdentity } = options;
+    return this.#runner.runGuarded(['removeMethod', name, callIdentity], signal, (device, requirePerson) =>
+      betweenReadings(device, signal, (context) => removeContact(context, name, options, requirePerson)),
     );
   }
 
@@ -127,8 +127,8 @@ export abstract class AdvancedActions {
    * await account.setSecret('seed', crypto.getRandomValues(new Uint8Array(64)));
    */
   setSecret(name: string, value: Uint8Array | null, options: ConfirmOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['set secret', name, value, options.accept], options.signal, (look) =>
-      setSecret(look, name, value, options),
+    return this.#runner.act(['set secret', name, value, options.accept], options.signal, (context) =>
+      setSecret(context, name, value, options),
     );
   }
 
@@ -141,9 +141,9 @@ export abstract class AdvancedActions {
    * await account.move();
    */
   move({ endSuperseded, signal }: Omit<MoveOptions, 'beforeDeletion'> = {}): Promise<ActionResult> {
-    const move = async (look: Look): Promise<ActionResult> => {
-      const moved = await look.vault.move(requireCurrentKey(look), { endSuperseded, signal });
-      look.device.context.disconnect();
+    const move = async (context: ActionContext): Promise<ActionResult> => {
+      const moved = await context.vault.move(requireCurrentKey(context), { endSuperseded, signal });
+      context.device.session.disconnect();
       return { kind: 'done', moved, message: 'Your key is on the newest servers.' };
     };
     if (!endSuperseded) return this.#runner.act(['move'], signal, move);
@@ -165,7 +165,7 @@ export abstract class AdvancedActions {
     return this.#runner.act(
       ['request deletion', options.accept, !options.resetOrder],
       options.signal,
-      (look) => requestDeletion(look, options),
+      (context) => requestDeletion(context, options),
     );
   }
 
@@ -214,8 +214,8 @@ export abstract class AdvancedActions {
    * const { kind } = await account.openSealedKey(typed);
    */
   openSealedKey(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['open sealed key', passcode], signal, async (look) =>
-      (await openSealedKey(look, passcode))
+    return this.#runner.act(['open sealed key', passcode], signal, async (context) =>
+      (await openSealedKey(context, passcode))
         ? { kind: 'done', message: 'The saved key is open.' }
         : { kind: 'wrong', message: 'This passcode opens no key that is saved on this device.' },
     );

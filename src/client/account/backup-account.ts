@@ -11,15 +11,17 @@ import type { Vault } from '../vault/vault.ts';
 import { cancelPendingChanges } from './actions/cancel.ts';
 import { checkPasscode, explainUnchecked } from './actions/check-passcode.ts';
 import { dismiss } from './actions/dismiss.ts';
-import { signOut, turnOff } from './actions/leave.ts';
-import { addMethod, kindOf, removeMethod, setMethod } from './actions/methods.ts';
+import { finishReset } from './actions/finish-reset.ts';
+import { noteReport } from './actions/loss-report.ts';
+import { addMethod, methodKindOf, removeMethod, setMethod } from './actions/methods.ts';
 import { keysForRestore, type PreparedBackup, prepareBackup } from './actions/prepare-backup.ts';
 import { requestReset } from './actions/reset.ts';
-import { finishRotation, noteReport, reportLostDevice } from './actions/rotate.ts';
-import { finishReset, turnOn } from './actions/turn-on.ts';
+import { finishRotation, reportLostDevice } from './actions/rotate.ts';
+import { signOut } from './actions/sign-out.ts';
+import { turnOff } from './actions/turn-off.ts';
+import { turnOn } from './actions/turn-on.ts';
 import { keepTypedKey, requireUnlockMethod, unlock } from './actions/unlock.ts';
 import { AdvancedActions } from './advanced-actions.ts';
-import { AccountContext, type AccountPlatform } from './context.ts';
 import type {
   BackupAccountOptions,
   ConfirmOptions,
@@ -34,7 +36,8 @@ import type {
 } from './options.ts';
 import { PersonCheck } from './person-check.ts';
 import type { ActionResult } from './results.ts';
-import { betweenReadings, Runner } from './runner.ts';
+import { AccountRunner, betweenReadings } from './runner.ts';
+import { type AccountPlatform, AccountSession } from './session.ts';
 import type { AccountState } from './state/types.ts';
 
 /**
@@ -66,7 +69,7 @@ export function openBackupAccount(options: BackupAccountOptions): BackupAccount 
  * account.subscribe(({ screen }) => console.log(screen));
  */
 export class BackupAccount extends AdvancedActions {
-  readonly #runner: Runner;
+  readonly #runner: AccountRunner;
 
   /** @internal Applications call `openBackupAccount`. */
   constructor(options: BackupAccountOptions, platform: () => Promise<AccountPlatform>) {
@@ -76,14 +79,14 @@ export class BackupAccount extends AdvancedActions {
       fail('configuration', 'keep: expected "backup-key" or "owner-key"');
     requireRequestGlobals();
     const { clock = systemClock, verifyPerson } = options;
-    const open = async (): Promise<AccountContext> => AccountContext.open(options, await platform());
-    const runner = new Runner(open, clock, new PersonCheck(verifyPerson, clock), options.userId);
+    const open = async (): Promise<AccountSession> => AccountSession.open(options, await platform());
+    const runner = new AccountRunner(open, clock, new PersonCheck(verifyPerson, clock), options.userId);
     super(runner);
     this.#runner = runner;
   }
 
   /** @internal Returns the runner for `Backups`, which watches the account without triggering refreshes. */
-  static runnerOf(account: BackupAccount): Runner {
+  static runnerOf(account: BackupAccount): AccountRunner {
     return account.#runner;
   }
 
@@ -172,8 +175,8 @@ export class BackupAccount extends AdvancedActions {
    * const { message } = await account.turnOn({ passcode: typed, recoveryCode: account.newRecoveryCode() });
    */
   turnOn(method: FirstMethod, options: TurnOnOptions = {}): Promise<ActionResult> {
-    return this.#runner.setUp(['turn on', method, options.key], options.signal, (look, holder) =>
-      turnOn(look, method, options, holder),
+    return this.#runner.setUp(['turn on', method, options.key], options.signal, (context, verifier) =>
+      turnOn(context, method, options, verifier),
     );
   }
 
@@ -189,7 +192,7 @@ export class BackupAccount extends AdvancedActions {
     requireUnlockMethod(method);
     const result = await this.#runner.run(['unlock', method], signal, async (device) => {
       await keepTypedKey(device, method);
-      return betweenReadings(device, signal, (look) => unlock(look, method));
+      return betweenReadings(device, signal, (context) => unlock(context, method));
     });
     if (result.kind === 'done') this.#runner.person.noteUnlock();
     return result;
@@ -204,7 +207,7 @@ export class BackupAccount extends AdvancedActions {
    */
   checkPasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     return this.#runner
-      .act(['check passcode', passcode], signal, (look) => checkPasscode(look, passcode))
+      .act(['check passcode', passcode], signal, (context) => checkPasscode(context, passcode))
       .then(explainUnchecked);
   }
 
@@ -218,7 +221,7 @@ export class BackupAccount extends AdvancedActions {
   changePasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     return this.#runner.runGuarded(['changePasscode', passcode], signal, async (device, requirePerson) => {
       requirePerson();
-      return betweenReadings(device, signal, (look) => setMethod(look, { passcode }));
+      return betweenReadings(device, signal, (context) => setMethod(context, { passcode }));
     });
   }
 
@@ -234,7 +237,9 @@ export class BackupAccount extends AdvancedActions {
       ['addMethod', method, options.accept],
       options.signal,
       (device, requirePerson) =>
-        betweenReadings(device, options.signal, (look) => addMethod(look, method, options, requirePerson)),
+        betweenReadings(device, options.signal, (context) =>
+          addMethod(context, method, options, requirePerson),
+        ),
     );
   }
 
@@ -249,7 +254,7 @@ export class BackupAccount extends AdvancedActions {
   removeMethod(id: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     return this.#runner.runGuarded(['removeMethod', id], signal, async (device, requirePerson) => {
       requirePerson();
-      return betweenReadings(device, signal, (look) => removeMethod(look, id));
+      return betweenReadings(device, signal, (context) => removeMethod(context, id));
     });
   }
 
@@ -272,7 +277,7 @@ export class BackupAccount extends AdvancedActions {
    * await account.requestReset();
    */
   requestReset({ handle, signal }: ResetHandleOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['request reset', handle], signal, (look) => requestReset(look, handle));
+    return this.#runner.act(['request reset', handle], signal, (context) => requestReset(context, handle));
   }
 
   /**
@@ -283,9 +288,9 @@ export class BackupAccount extends AdvancedActions {
    * await account.finishReset({ passcode: typed }, { accept: ['backups'] });
    */
   finishReset(method: FirstMethod, options: FinishResetOptions = {}): Promise<ActionResult> {
-    const { signal, ...call } = options;
-    return this.#runner.setUp(['finish reset', method, call], signal, (look, holder) =>
-      finishReset(look, method, options, holder),
+    const { signal, ...callIdentity } = options;
+    return this.#runner.setUp(['finish reset', method, callIdentity], signal, (context, verifier) =>
+      finishReset(context, method, options, verifier),
     );
   }
 
@@ -305,10 +310,12 @@ export class BackupAccount extends AdvancedActions {
       ['reportLostDevice', newPasscode, accept, recoveryCode],
       signal,
       async (device, requirePerson) => {
-        if (recoveryCode !== undefined) kindOf({ recoveryCode });
+        if (recoveryCode !== undefined) methodKindOf({ recoveryCode });
         requirePerson();
         const noted = await noteReport(device);
-        return betweenReadings(device, signal, (look) => reportLostDevice(look, newPasscode, options, noted));
+        return betweenReadings(device, signal, (context) =>
+          reportLostDevice(context, newPasscode, options, noted),
+        );
       },
     );
   }
@@ -321,8 +328,8 @@ export class BackupAccount extends AdvancedActions {
    * await account.finishRotation(typed);
    */
   finishRotation(passcode: string, options: RotationOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['finish rotation', passcode, options.accept], options.signal, (look) =>
-      finishRotation(look, passcode, options),
+    return this.#runner.act(['finish rotation', passcode, options.accept], options.signal, (context) =>
+      finishRotation(context, passcode, options),
     );
   }
 
@@ -335,7 +342,7 @@ export class BackupAccount extends AdvancedActions {
   turnOff(options: ConfirmOptions = {}): Promise<ActionResult> {
     return this.#runner
       .runGuarded(['turnOff', options.accept], options.signal, (device, requirePerson) =>
-        betweenReadings(device, options.signal, (look) => turnOff(look, options, requirePerson)),
+        betweenReadings(device, options.signal, (context) => turnOff(context, options, requirePerson)),
       )
       .then((result) => this.#runner.backups.afterTurnOff(result));
   }
@@ -379,6 +386,6 @@ export class BackupAccount extends AdvancedActions {
    * const { safetyNumber } = await account.vault();
    */
   async vault({ signal }: CallOptions = {}): Promise<Vault> {
-    return (await this.#runner.peek()).context.vault(signal);
+    return (await this.#runner.peek()).session.vault(signal);
   }
 }

@@ -5,7 +5,7 @@
 import { fail } from '#protocol/base';
 import { abortable } from '../vault/transport/abort.ts';
 import type { BackupAccountOptions, GuardedAction } from './options.ts';
-import { type ActionResult, Outcome } from './results.ts';
+import { type ActionResult, EarlyResult } from './results.ts';
 
 /** How long an unlock or a setup counts as proof that the owner holds the device. */
 const UNLOCK_LIFETIME_MS = 300_000;
@@ -20,14 +20,14 @@ const UNVERIFIED: ActionResult = {
 export type RequirePerson = () => void;
 
 /** Lets a setup require verification of whoever holds the device, and record that the setup has verified them. */
-export interface Holder {
+export interface PersonVerifier {
   readonly requirePerson: RequirePerson;
   /** Call it once the person has chosen the account's first recovery method, or has proved that they know it. */
   readonly noteSetup: (mayDelete: boolean) => void;
 }
 
 export const refuseUnverified: RequirePerson = () => {
-  throw new Outcome(UNVERIFIED);
+  throw new EarlyResult(UNVERIFIED);
 };
 
 export class PersonCheck {
@@ -88,9 +88,12 @@ export class PersonCheck {
     signal: AbortSignal | undefined,
     attempt: (requirePerson: RequirePerson) => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    const result = await attempt(() => void (this.#isJustUnlocked(action) || refuseUnverified()));
-    const isVerified = result === UNVERIFIED && this.#verifyPerson && (await this.verify(action, signal));
-    return isVerified ? attempt(() => undefined) : result;
+    const result = await attempt(() => {
+      if (!this.#isJustUnlocked(action)) refuseUnverified();
+    });
+    if (result !== UNVERIFIED || !this.#verifyPerson) return result;
+    if (!(await this.verify(action, signal))) return result;
+    return attempt(() => undefined);
   }
 
   #isJustUnlocked(action: GuardedAction): boolean {

@@ -7,19 +7,19 @@ import type { Vault } from '../vault/vault.ts';
 import type { Device } from './device/device.ts';
 import {
   backupKeysIn,
-  currentIn,
+  currentKeyIn,
   isCandidate,
   publicKeyIn,
   reconcile,
-  underReport,
   withEarlierKeys,
+  withReportedExposure,
 } from './device/key-list.ts';
 import { observe } from './device/observe.ts';
 import type { Notes } from './device/records.ts';
 import { isForDeveloper, problemOf } from './results.ts';
 
-/** A fresh read of the account, with the device and connection that made it. It is the context of an action. */
-export interface Look {
+/** What an action works with: a fresh reading of the account, and the device and connection that made it. */
+export interface ActionContext {
   readonly device: Device;
   readonly vault: Vault;
   readonly reading: AccountReading;
@@ -40,55 +40,60 @@ interface RefreshOptions {
  * Reads the account, and moves it out of retiring fleets if that is safe.
  * @throws the error of the read, which also becomes the state's `problem` unless the app aborted the call
  */
-export async function refresh(device: Device, options: RefreshOptions): Promise<Look> {
+export async function refresh(device: Device, options: RefreshOptions): Promise<ActionContext> {
   // Mark the refresh as due first, so that it is repeated after a crash. A push message arrives only once.
   if (!device.notes.isDue) await device.note({ isDue: true });
   try {
-    const look = await read(device, options);
-    return (await moveIfSafe(look)) ? await read(device, options) : look;
+    const context = await read(device, options);
+    return (await moveIfSafe(context)) ? await read(device, options) : context;
   } catch (error) {
     if (!options.signal?.aborted) noteFailure(device, error);
     throw error;
   }
 }
 
-export function noteFailure({ context }: Device, error: unknown): void {
-  context.problem = problemOf(error);
-  context.disconnect();
+export function noteFailure({ session }: Device, error: unknown): void {
+  session.problem = problemOf(error);
+  session.disconnect();
 }
 
-async function read(device: Device, options: RefreshOptions): Promise<Look> {
-  const { context } = device;
-  const look = await readWithOwnRecords(device, options);
-  const { vault, reading } = look;
+async function read(device: Device, options: RefreshOptions): Promise<ActionContext> {
+  const { session } = device;
+  const context = await readWithOwnRecords(device, options);
+  const { vault, reading } = context;
   const isVerified = !vault.learned?.stale.length;
-  if (!isVerified || vault.fleet.state !== 'active') context.disconnect();
-  const hasKey = device.keys !== undefined && currentIn(device.keys, reading) !== undefined;
+  if (!isVerified || vault.fleet.state !== 'active') session.disconnect();
+  const hasKey = device.keys !== undefined && currentKeyIn(device.keys, reading) !== undefined;
   await device.note({
     ...observe(device.notes, reading, hasKey),
-    ...{ reading, profile: context.profile, entry: vault.entry.digest },
-    ...{ seenMs: reading.readAtMs, isInDoubt: false },
+    reading,
+    profile: session.profile,
+    entry: vault.entry.digest,
+    seenMs: reading.readAtMs,
+    isInDoubt: false,
   });
-  context.problem = undefined;
-  if (device.keys === undefined) return look;
+  session.problem = undefined;
+  if (device.keys === undefined) return context;
 
   try {
     // Mark the keys as exposed again if a device was reported lost. The report also covers keys that this device
     // could not read at that time, or has unlocked since.
-    await device.updateKeys((keys) => reconcile(underReport(keys, device.notes.report), reading, isVerified));
-    const hasAllKeys = await copyEarlierKeys(look);
+    await device.updateKeys((keys) =>
+      reconcile(withReportedExposure(keys, device.notes.report), reading, isVerified),
+    );
+    const hasAllKeys = await copyEarlierKeys(context);
     const isPaused = !isVerified && device.currentKey?.status === 'pending';
-    await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(look) });
+    await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(context) });
   } catch (error) {
     // A key store that cannot be written must not keep the owner from cancelling a reset.
     if (isForDeveloper(error)) throw error;
-    context.problem = problemOf(error);
+    session.problem = problemOf(error);
   }
-  return look;
+  return context;
 }
 
 /** Clears the notes that the new reading has made obsolete. */
-function settledNotes({ device, reading, shown }: Look): Notes {
+function settledNotes({ device, reading, shown }: ActionContext): Notes {
   const isReplaced =
     device.currentKey?.status === 'active' && device.notes.report?.safeOwner === reading.owner;
   const hasLaterPasscode = shown?.owner === reading.owner && shown?.version !== reading.version;
@@ -96,11 +101,13 @@ function settledNotes({ device, reading, shown }: Look): Notes {
 }
 
 /** Reads the account, and reads again if the answer shows that a shared key store has more of this service's keys. */
-async function readWithOwnRecords(device: Device, options: RefreshOptions): Promise<Look> {
-  const look = await readWithCurrentFleets(device, options);
+async function readWithOwnRecords(device: Device, options: RefreshOptions): Promise<ActionContext> {
+  const context = await readWithCurrentFleets(device, options);
   // A key store that fails must not keep the owner from cancelling a reset. The next reading tries again.
-  const hasChanged = await device.context.shared?.link(look.vault.entry, look.reading).catch(() => true);
-  if (!hasChanged) return look;
+  const hasChanged = await device.session.shared
+    ?.link(context.vault.entry, context.reading)
+    .catch(() => true);
+  if (!hasChanged) return context;
   await device.reload();
   return readWithCurrentFleets(device, options);
 }
@@ -109,23 +116,23 @@ async function readWithOwnRecords(device: Device, options: RefreshOptions): Prom
  * Reads the account, and reads again if the answer brought newer fleet keys. The account may be in a fleet
  * that only those list.
  */
-async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<Look> {
-  const vault = await device.context.vault(options.signal, options.mayKeepKeys);
+async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<ActionContext> {
+  const vault = await device.session.vault(options.signal, options.mayKeepKeys);
   try {
-    const look = await readThrough(vault, device, options);
-    if (!vault.learned?.isOutdated) return look;
+    const context = await readThrough(vault, device, options);
+    if (!vault.learned?.isOutdated) return context;
   } catch (error) {
     if (!vault.learned?.isOutdated) throw error;
   }
-  device.context.disconnect();
-  return readThrough(await device.context.vault(options.signal), device, options);
+  device.session.disconnect();
+  return readThrough(await device.session.vault(options.signal), device, options);
 }
 
 async function readThrough(
   vault: Vault,
   device: Device,
   { signal, isThorough, onOverview }: RefreshOptions,
-): Promise<Look> {
+): Promise<ActionContext> {
   const { reading: last, ownChanges, resetHandle, interrupted = [] } = device.notes;
   // First finish a change that only some nodes have activated, so that the reading shows the final state.
   if (interrupted.length > 0) await vault.status({ signal }).catch(unlessLost);
@@ -147,14 +154,14 @@ async function readThrough(
  * fleet.
  * @returns false if the copy must be retried
  */
-async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promise<boolean> {
+async function copyEarlierKeys({ device, vault, reading, signal }: ActionContext): Promise<boolean> {
   const { key, hasEarlierKeys } = device.currentKey ?? {};
   if (key === undefined || hasEarlierKeys || reading.rotation === 'none') return true;
   const earlier = await vault.earlierKeys(key, { signal }).catch(ignoreFleetFailure);
   if (earlier === undefined) return false;
   await device.updateKeys((keys) => withEarlierKeys(keys, key, earlier));
   // Remove the keys from release 0.8's shared list only if this device saves them. Otherwise they must stay there.
-  if (device.context.memory === undefined) await device.context.shared?.release(earlier);
+  if (device.session.memory === undefined) await device.session.shared?.release(earlier);
   return true;
 }
 
@@ -164,14 +171,14 @@ async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promis
  * owner key moves only when the person asks.
  * @returns whether a move was attempted
  */
-async function moveIfSafe({ device, vault, reading, signal }: Look): Promise<boolean> {
+async function moveIfSafe({ device, vault, reading, signal }: ActionContext): Promise<boolean> {
   const { key, status } = device.currentKey ?? {};
-  if (device.context.memory !== undefined || key === undefined) return false;
+  if (device.session.memory !== undefined || key === undefined) return false;
   if (status !== 'active' || reading.unmoved === 'nothing' || reading.requests.length > 0) return false;
   await device.note({ isDue: true });
   await vault.move(key, { signal }).catch((error: unknown) => {
     if (isForDeveloper(error)) throw error;
   });
-  device.context.disconnect();
+  device.session.disconnect();
   return true;
 }

@@ -114,7 +114,7 @@ export type ActionResult = { readonly message: string } & ResultDetails &
   );
 
 /** Ends an action early with this result. */
-export class Outcome extends Error {
+export class EarlyResult extends Error {
   readonly result: ActionResult;
 
   constructor(result: ActionResult) {
@@ -160,7 +160,7 @@ export const askFor = (
  * @throws the result `confirm` unless the person has accepted this loss
  */
 export function requireAccepted(loss: KeyLoss, accepted: readonly Loss[] | undefined): void {
-  if (!accepted?.includes(loss)) throw new Outcome(askFor(loss, accepted));
+  if (!accepted?.includes(loss)) throw new EarlyResult(askFor(loss, accepted));
 }
 
 const PROBLEM_MESSAGES: Readonly<Partial<Record<Code, string>>> = {
@@ -214,7 +214,7 @@ const CONFLICT_CODES: readonly Code[] = [
  * @throws the error if it is for the developer
  */
 export function resultOf(error: unknown, nowMs: number): ActionResult {
-  if (error instanceof Outcome) return error.result;
+  if (error instanceof EarlyResult) return error.result;
   if (isForDeveloper(error)) throw error;
   return withCause(describeFailure(error as HoldfastError, nowMs), error);
 }

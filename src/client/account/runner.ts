@@ -2,13 +2,13 @@
 import { fail, Secret } from '#protocol/base';
 import { once } from '../vault/call-queue.ts';
 import { isRemoteFault } from '../vault/transport/retryable.ts';
-import type { AccountContext } from './context.ts';
 import { Device } from './device/device.ts';
 import { OpenBackups } from './open-backups.ts';
 import type { GuardedAction } from './options.ts';
-import type { Holder, PersonCheck, RequirePerson } from './person-check.ts';
-import { type Look, noteFailure, refresh } from './refresh.ts';
-import { type ActionResult, isForDeveloper, Outcome, problemOf, resultOf } from './results.ts';
+import type { PersonCheck, PersonVerifier, RequirePerson } from './person-check.ts';
+import { type ActionContext, noteFailure, refresh } from './refresh.ts';
+import { type ActionResult, EarlyResult, isForDeveloper, problemOf, resultOf } from './results.ts';
+import type { AccountSession } from './session.ts';
 import { accountState } from './state/account-state.ts';
 import type { AccountState } from './state/types.ts';
 import { StatePublisher } from './state-publisher.ts';
@@ -41,17 +41,17 @@ function unlessForDeveloper(error: unknown): void {
   if (isForDeveloper(error)) throw error;
 }
 
-export class Runner {
+export class AccountRunner {
   readonly publisher: StatePublisher;
   readonly clock: () => number;
   readonly person: PersonCheck;
   readonly userId: string;
   readonly backups = new OpenBackups();
-  readonly #open: () => Promise<AccountContext>;
+  readonly #open: () => Promise<AccountSession>;
   #lastCall: { readonly text: string; readonly name: string } | undefined;
-  #context: Promise<AccountContext> | undefined;
+  #session: Promise<AccountSession> | undefined;
 
-  constructor(open: () => Promise<AccountContext>, clock: () => number, person: PersonCheck, userId: string) {
+  constructor(open: () => Promise<AccountSession>, clock: () => number, person: PersonCheck, userId: string) {
     this.userId = userId;
     this.person = person;
     this.#open = open;
@@ -67,11 +67,11 @@ export class Runner {
     if (this.publisher.state.screen === 'signed-out')
       fail('configuration', 'this account object is signed out: open a new one for the next person');
     this.person.expireUnlock();
-    this.#context ??= this.#open();
+    this.#session ??= this.#open();
     try {
-      return await Device.load(await this.#context);
+      return await Device.load(await this.#session);
     } catch (error) {
-      this.#context = undefined;
+      this.#session = undefined;
       this.publisher.publish(accountState(undefined, { keys: [], problem: problemOf(error) }, 0));
       throw error;
     }
@@ -94,7 +94,7 @@ export class Runner {
     then?: (device: Device) => Promise<void>,
   ): Promise<Device> {
     const work = async (device: Device): Promise<Device> => {
-      const { clock, problem } = device.context;
+      const { clock, problem } = device.session;
       const isDue = device.isRefreshDue && (when === 'if due' || (when === 'unless failed' && !problem));
       if (when === 'always' || isDue)
         await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
@@ -109,11 +109,11 @@ export class Runner {
 
   /** Runs an action, and reads the account before and after it. */
   act(
-    call: readonly unknown[],
+    callIdentity: readonly unknown[],
     signal: AbortSignal | undefined,
-    action: (look: Look) => Promise<ActionResult>,
+    action: (context: ActionContext) => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    return this.run(call, signal, (device) => betweenReadings(device, signal, action));
+    return this.run(callIdentity, signal, (device) => betweenReadings(device, signal, action));
   }
 
   /**
@@ -121,21 +121,21 @@ export class Runner {
    * click costs one guess.
    */
   run(
-    call: readonly unknown[],
+    callIdentity: readonly unknown[],
     signal: AbortSignal | undefined,
     work: (device: Device) => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    return this.#merged(call, signal, () => this.#attempt(work, signal));
+    return this.#merged(callIdentity, signal, () => this.#attempt(work, signal));
   }
 
   /** Runs a call like `run`, and has the person verified if it calls `requirePerson`. */
   runGuarded(
-    call: readonly [GuardedAction, ...unknown[]],
+    callIdentity: readonly [GuardedAction, ...unknown[]],
     signal: AbortSignal | undefined,
     work: (device: Device, requirePerson: RequirePerson) => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    return this.#merged(call, signal, () =>
-      this.person.guard(call[0], signal, (requirePerson) =>
+    return this.#merged(callIdentity, signal, () =>
+      this.person.guard(callIdentity[0], signal, (requirePerson) =>
         this.#attempt((device) => work(device, requirePerson), signal),
       ),
     );
@@ -143,15 +143,16 @@ export class Runner {
 
   /** Runs a setup like `act`, and verifies the person if the setup would change a working account. */
   setUp(
-    call: readonly unknown[],
+    callIdentity: readonly unknown[],
     signal: AbortSignal | undefined,
-    action: (look: Look, holder: Holder) => Promise<ActionResult>,
+    action: (context: ActionContext, verifier: PersonVerifier) => Promise<ActionResult>,
   ): Promise<ActionResult> {
     const noteSetup = (mayDelete: boolean): void => this.person.noteUnlock(mayDelete);
-    return this.#merged(call, signal, () =>
+    return this.#merged(callIdentity, signal, () =>
       this.person.guardIfAble('changePasscode', signal, (requirePerson) =>
         this.#attempt(
-          (device) => betweenReadings(device, signal, (look) => action(look, { requirePerson, noteSetup })),
+          (device) =>
+            betweenReadings(device, signal, (context) => action(context, { requirePerson, noteSetup })),
           signal,
         ),
       ),
@@ -169,11 +170,11 @@ export class Runner {
   }
 
   #merged(
-    call: readonly unknown[],
+    callIdentity: readonly unknown[],
     signal: AbortSignal | undefined,
     work: () => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    const text = JSON.stringify(call, revealSecrets);
+    const text = JSON.stringify(callIdentity, revealSecrets);
     // Merge only with the latest call. Once a different call has followed, an earlier call's result must not be
     // reused.
     if (this.#lastCall?.text !== text) this.#lastCall = { text, name: `backup account call ${++lastId}` };
@@ -206,7 +207,7 @@ export class Runner {
         this.publisher.publish(signal?.aborted ? savedStateOf(device) : device.state);
       }
     };
-    return first.context.keys.inTurn(turn, signal);
+    return first.session.keys.inTurn(turn, signal);
   }
 }
 
@@ -214,21 +215,21 @@ export class Runner {
 export async function betweenReadings(
   device: Device,
   signal: AbortSignal | undefined,
-  action: (look: Look) => Promise<ActionResult>,
+  action: (context: ActionContext) => Promise<ActionResult>,
 ): Promise<ActionResult> {
-  const look = await refresh(device, { signal });
+  const context = await refresh(device, { signal });
   // Mark a refresh as due, so that the next start asks the fleet regardless of the action's outcome.
   await device.note({ isDue: true });
   const readAgain = (isThorough: boolean): Promise<unknown> =>
     refresh(device, { signal, isThorough }).catch(() => undefined);
   try {
-    const result = await action(look);
+    const result = await action(context);
     await readAgain(false);
     return result;
   } catch (error) {
     // Do not read again if the fleet is down: a second timeout would tell nothing new.
     if (isRemoteFault(error)) noteFailure(device, error);
-    else await readAgain(!(error instanceof Outcome));
+    else await readAgain(!(error instanceof EarlyResult));
     throw error;
   }
 }

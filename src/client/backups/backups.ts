@@ -11,13 +11,12 @@ import type { SnapshotInfo } from '../history/types.ts';
 import { once } from '../vault/call-queue.ts';
 import type { CallOptions } from '../vault/results.ts';
 import { answer, DELETING_ANSWERS } from './actions/answer.ts';
-import { backUp, FOREIGN_RESULT, type RunResult, resultOf } from './actions/back-up.ts';
+import { type BackupOutcome, backUp, FOREIGN_RESULT, resultOf } from './actions/back-up.ts';
 import { deleteBackup, deleteEverything } from './actions/delete.ts';
 import { erase } from './actions/erase.ts';
 import { cancelRestore, restore } from './actions/restore.ts';
-import { type BackupsPlatform, Call, type Setup } from './call.ts';
-import { CallRunner } from './call-runner.ts';
 import { checkCallOptions, checkOptions } from './check-options.ts';
+import { BackupsContext, type BackupsPlatform, type BackupsSetup } from './context.ts';
 import { Layout } from './local/layout.ts';
 import { RecordStore } from './local/record-store.ts';
 import type {
@@ -28,12 +27,13 @@ import type {
 } from './options.ts';
 import { usageOf } from './remote/holders.ts';
 import { findSource, listBackups, listSnapshots } from './remote/sources.ts';
+import { BackupsRunner } from './runner.ts';
 import { dataAlertsOf } from './state/alerts.ts';
-import { nameOf } from './state/messages.ts';
+import { describeBackup } from './state/messages.ts';
 import { actionResultOf, type Permission } from './state/problems.ts';
 import type { AnswerId, BackupResult, BackupsState, BackupsUsage } from './state/types.ts';
 
-type Action = (call: Call, permission: Permission) => Promise<ActionResult>;
+type GuardedWork = (context: BackupsContext, permission: Permission) => Promise<ActionResult>;
 
 /**
  * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is safe to
@@ -44,8 +44,8 @@ type Action = (call: Call, permission: Permission) => Promise<ActionResult>;
  * const { urgentAlerts } = await backups.backUp();
  */
 export class Backups {
-  readonly #setup: Setup;
-  readonly #calls: CallRunner;
+  readonly #setup: BackupsSetup;
+  readonly #runner: BackupsRunner;
 
   /** @internal Applications call `openBackups`. */
   constructor(options: BackupsOptions, platform: BackupsPlatform) {
@@ -55,17 +55,17 @@ export class Backups {
     const layout = new Layout(folder, database, options, platform.isConfined);
     const owner = digestOfIds([JSON.stringify(BackupAccount.runnerOf(options.account).userId)]);
     this.#setup = { options, platform, layout, owner, store: RecordStore.at(`${layout.own}/record`) };
-    this.#calls = new CallRunner(this.#setup);
+    this.#runner = new BackupsRunner(this.#setup);
   }
 
   /** @internal Detaches an object that the app has closed, so that a sign-out no longer borrows its database. */
   static release(backups: Backups): void {
-    backups.#calls.release();
+    backups.#runner.release();
   }
 
   /** The latest state. It is empty until the first call or subscription has read the disk. */
   get state(): BackupsState {
-    return this.#calls.publisher.state;
+    return this.#runner.publisher.state;
   }
 
   /**
@@ -73,7 +73,7 @@ export class Backups {
    * the subscription, and needs no `this`, as `useSyncExternalStore` expects.
    */
   readonly subscribe = (listener: (state: BackupsState) => void): (() => void) =>
-    this.#calls.publisher.subscribe(listener, () => this.status());
+    this.#runner.publisher.subscribe(listener, () => this.status());
 
   /**
    * Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts.
@@ -84,10 +84,10 @@ export class Backups {
    */
   async status(options: CallOptions = {}): Promise<BackupsState> {
     checkCallOptions(options);
-    await this.#calls.account.load();
+    await this.#runner.account.load();
     const nothing = async (): Promise<void> => undefined;
     // Read the record directly while a call runs, because that call may not have read it yet.
-    await (this.#setup.store.isBusy ? this.#calls.load() : this.#calls.run(options, nothing, nothing));
+    await (this.#setup.store.isBusy ? this.#runner.load() : this.#runner.run(options, nothing, nothing));
     return this.state;
   }
 
@@ -103,12 +103,12 @@ export class Backups {
   async backUp(options: BackupsCallOptions = {}): Promise<BackupResult> {
     checkCallOptions(options, 'onProgress');
     // A backup that cannot even start must still return the account's alerts, and those in the record.
-    const withAlerts = async (result: RunResult): Promise<RunResult> => {
+    const withAlerts = async (result: BackupOutcome): Promise<BackupOutcome> => {
       await this.#setup.options.account.refreshIfDue({ signal: options.signal }).catch(() => undefined);
-      await this.#calls.load().catch(() => undefined);
+      await this.#runner.load().catch(() => undefined);
       return result;
     };
-    const result = await this.#calls
+    const result = await this.#runner
       .run(options, backUp, () => withAlerts(FOREIGN_RESULT))
       .catch((error) => withAlerts(resultOf(undefined, [error])));
     return { ...result, urgentAlerts: this.state.alerts.filter(({ isUrgent }) => isUrgent) };
@@ -131,12 +131,12 @@ export class Backups {
     // Merge identical calls. After a double tap, a second restore would replace the messages that have
     // arrived since the first.
     const name = JSON.stringify(['restore', layout.own, owner, options.id, options.accept]);
-    const run = () => this.#calls.run(options, (call) => restore(call, options, wasUnfinished));
+    const run = () => this.#runner.run(options, (context) => restore(context, options, wasUnfinished));
     const result = await once(name, run, options.signal).catch(actionResultOf);
     if (result.kind !== 'unavailable' || this.state.restoring === undefined) return result;
     return {
       ...result,
-      message: `Restoring ${nameOf(store.record.source)} is not finished. ${result.message}`,
+      message: `Restoring ${describeBackup(store.record.source)} is not finished. ${result.message}`,
     };
   }
 
@@ -149,7 +149,7 @@ export class Backups {
    */
   async cancelRestore(options: CallOptions = {}): Promise<ActionResult> {
     checkCallOptions(options);
-    return this.#calls.run(options, cancelRestore).catch(actionResultOf);
+    return this.#runner.run(options, cancelRestore).catch(actionResultOf);
   }
 
   /**
@@ -161,7 +161,7 @@ export class Backups {
    * for (const { device, changedAtMs, bytes } of await backups.devices()) console.log(device, changedAtMs, bytes);
    */
   async devices(options: CallOptions = {}): Promise<readonly SnapshotInfo[]> {
-    return (await listBackups(this.#readingCall(options))).map(({ info }) => info);
+    return (await listBackups(this.#readingContext(options))).map(({ info }) => info);
   }
 
   /**
@@ -172,7 +172,7 @@ export class Backups {
    * const days = (await backups.list()).filter(({ status }) => status === 'ok');
    */
   async list(options: CallOptions = {}): Promise<readonly SnapshotInfo[]> {
-    return (await listSnapshots(this.#readingCall(options))).map(({ info }) => info);
+    return (await listSnapshots(this.#readingContext(options))).map(({ info }) => info);
   }
 
   /**
@@ -185,11 +185,11 @@ export class Backups {
    * if (latest) console.log((await backups.open(latest.id)).items);
    */
   async open(id: string, options: CallOptions = {}): Promise<Snapshot> {
-    const call = this.#readingCall(options);
+    const context = this.#readingContext(options);
     const source =
-      (await findSource(call, id)) ??
+      (await findSource(context, id)) ??
       fail('missing', `there is no snapshot ${id} that this device’s keys open`);
-    return source.remote.history.open({ id, ...call.control });
+    return source.remote.history.open({ id, ...context.control });
   }
 
   /**
@@ -200,9 +200,9 @@ export class Backups {
    * const { bytes, holders } = await backups.usage();
    */
   async usage(options: CallOptions = {}): Promise<BackupsUsage> {
-    const call = this.#readingCall(options);
-    await this.#calls.load();
-    return usageOf(call, this.#calls.publisher.situation.record);
+    const context = this.#readingContext(options);
+    await this.#runner.load();
+    return usageOf(context, this.#runner.publisher.alertInput.record);
   }
 
   /**
@@ -221,8 +221,9 @@ export class Backups {
   ): Promise<ActionResult> {
     checkCallOptions(options, 'accept', 'onProgress');
     const alertOf = () =>
-      dataAlertsOf({ ...this.#calls.publisher.situation, isBusy: false }).find(({ id }) => id === alertId);
-    const work = (call: Call, permission: Permission) => answer(call, alertOf(), answerId, permission);
+      dataAlertsOf({ ...this.#runner.publisher.alertInput, isBusy: false }).find(({ id }) => id === alertId);
+    const work = (context: BackupsContext, permission: Permission) =>
+      answer(context, alertOf(), answerId, permission);
     return DELETING_ANSWERS.includes(answerId)
       ? this.#guarded(options, work)
       : this.#attempt(options, refuseUnverified, work, answerId === 'adopt');
@@ -241,7 +242,7 @@ export class Backups {
   async deleteBackup(id: string, options: ConfirmOptions = {}): Promise<ActionResult> {
     checkCallOptions(options, 'accept');
     if (typeof id !== 'string') fail('configuration', 'pass the id of a backup from "devices"');
-    return this.#guarded(options, (call, permission) => deleteBackup(call, { id }, permission));
+    return this.#guarded(options, (context, permission) => deleteBackup(context, { id }, permission));
   }
 
   /**
@@ -284,18 +285,22 @@ export class Backups {
     const { platform, layout } = this.#setup;
     if (!Array.isArray(paths)) fail('configuration', 'pass a list of paths');
     const names = paths.map((path) => layout.nameOf(platform.locate(path, layout.folder)));
-    await new Call(this.#setup, {}).noteDeleted(names).catch(explainFileError);
+    await new BackupsContext(this.#setup, {}).noteDeleted(names).catch(explainFileError);
   }
 
-  /** Creates a `Call` that only reads the storage, and so does not wait for other calls. */
-  #readingCall(options: CallOptions): Call {
+  /** Creates a `BackupsContext` that only reads the storage, and so does not wait for other calls. */
+  #readingContext(options: CallOptions): BackupsContext {
     checkCallOptions(options);
-    return new Call(this.#setup, options);
+    return new BackupsContext(this.#setup, options);
   }
 
   /** Runs an action that needs a verified person. */
-  #guarded(options: BackupsActionOptions, action: Action, takesAnyFolder = false): Promise<ActionResult> {
-    return this.#calls.account.person.guard('deleteBackups', options.signal, (requirePerson) =>
+  #guarded(
+    options: BackupsActionOptions,
+    action: GuardedWork,
+    takesAnyFolder = false,
+  ): Promise<ActionResult> {
+    return this.#runner.account.person.guard('deleteBackups', options.signal, (requirePerson) =>
       this.#attempt(options, requirePerson, action, takesAnyFolder),
     );
   }
@@ -304,10 +309,10 @@ export class Backups {
   #attempt(
     options: BackupsActionOptions,
     requirePerson: RequirePerson,
-    action: Action,
+    action: GuardedWork,
     takesAnyFolder: boolean,
   ): Promise<ActionResult> {
-    const work = (call: Call) => action(call, { accept: options.accept, requirePerson });
-    return this.#calls.run(options, work, takesAnyFolder ? work : undefined).catch(actionResultOf);
+    const work = (context: BackupsContext) => action(context, { accept: options.accept, requirePerson });
+    return this.#runner.run(options, work, takesAnyFolder ? work : undefined).catch(actionResultOf);
   }
 }

@@ -21,8 +21,9 @@ const NAMES: readonly (keyof BackupsOptions)[] = [
   'retryDelaysMs',
 ];
 
-const demand = (isGiven: boolean, what: string): void =>
-  void (isGiven || fail('configuration', `pass ${what}`));
+function demand(isGiven: boolean, what: string): void {
+  if (!isGiven) fail('configuration', `pass ${what}`);
+}
 
 function refuseUnknown(options: object, known: readonly string[]): void {
   demand(typeof options === 'object' && options !== null, 'the options as an object');

@@ -1,6 +1,6 @@
 /** Computes the state of `Backups` from the record and the account, and tells subscribers of each change. */
-import type { Setup } from './call.ts';
-import { agesIn, alertsOf, type Situation } from './state/alerts.ts';
+import type { BackupsSetup } from './context.ts';
+import { type AlertInput, agesIn, alertsOf } from './state/alerts.ts';
 import { type BackupRecord, EMPTY_RECORD, isForeign } from './state/record.ts';
 import type { BackupsProgress, BackupsState } from './state/types.ts';
 
@@ -16,13 +16,13 @@ function restoringIn({ chosen, awaited }: BackupRecord): Restoring {
 }
 
 function stateOf(
-  situation: Situation,
+  alertInput: AlertInput,
   restoring: Restoring,
   progress: BackupsProgress | undefined,
 ): BackupsState {
-  const { record, isBusy } = situation;
+  const { record, isBusy } = alertInput;
   return {
-    alerts: alertsOf(situation),
+    alerts: alertsOf(alertInput),
     ...(record.last && { lastBackupAtMs: record.last.timeMs }),
     // Hide the problem while busy: a running backup saves the problem "interrupted" in advance, in case it is
     // killed.
@@ -36,16 +36,16 @@ function stateOf(
 export class BackupsPublisher {
   /** The state of a restore that a sample app of release 0.7 began, until a call has migrated it. */
   oldRestore: Restoring;
-  readonly #setup: Setup;
+  readonly #setup: BackupsSetup;
   readonly #clock: () => number;
   #last: { readonly inputs: readonly unknown[]; readonly state: BackupsState } | undefined;
 
-  constructor(setup: Setup, clock: () => number) {
+  constructor(setup: BackupsSetup, clock: () => number) {
     this.#setup = setup;
     this.#clock = clock;
   }
 
-  get situation(): Situation {
+  get alertInput(): AlertInput {
     const { options, store, owner } = this.#setup;
     const { isBusy } = store;
     const isOthers = isForeign(store.record, owner);
@@ -63,12 +63,12 @@ export class BackupsPublisher {
 
   /** The current state. It is the same object until something changes, as React requires. */
   get state(): BackupsState {
-    const { situation, oldRestore } = this;
+    const { alertInput, oldRestore } = this;
     const { progress } = this.#setup.store;
-    const inputs = [...Object.values(situation), oldRestore, progress];
+    const inputs = [...Object.values(alertInput), oldRestore, progress];
     const last = this.#last;
     if (last?.inputs.every((input, at) => input === inputs[at])) return last.state;
-    const next = stateOf(situation, restoringIn(situation.record) ?? oldRestore, progress);
+    const next = stateOf(alertInput, restoringIn(alertInput.record) ?? oldRestore, progress);
     const state = last && JSON.stringify(last.state) === JSON.stringify(next) ? last.state : next;
     this.#last = { inputs, state };
     return state;

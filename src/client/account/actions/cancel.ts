@@ -1,7 +1,7 @@
 /** Cancels changes that were requested without the backup key. `BackupAccount` documents this action. */
 import type { CancelResult } from '../../vault/changes/announcements.ts';
 import { type KeyName, ownerIn } from '../device/key-list.ts';
-import type { Look } from '../refresh.ts';
+import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { counted } from '../state/messages.ts';
 import { requireCurrent } from './guards.ts';
@@ -23,18 +23,18 @@ export function describeCancelled(count: number): string {
   return `${counted(count, 'pending request was', 'pending requests were')} cancelled. If you did not make ${count === 1 ? 'it' : 'them'}, change your account’s password.`;
 }
 
-export const cancelPendingChanges = (look: Look): Promise<ActionResult> =>
-  cancelWith(look, requireCurrent(look));
+export const cancelPendingChanges = (context: ActionContext): Promise<ActionResult> =>
+  cancelWith(context, requireCurrent(context));
 
 /**
  * Cancels all pending requests with this key.
  * @returns `done` only if no request is still pending or has already taken effect
  */
-export async function cancelWith(look: Look, key: KeyName): Promise<ActionResult> {
-  const { requests } = look.reading;
+export async function cancelWith(context: ActionContext, key: KeyName): Promise<ActionResult> {
+  const { requests } = context.reading;
   // The person needs no alert about a reset that they cancel here.
-  if (look.device.notes.ownReset) await look.device.note({ ownReset: undefined });
-  const cancellations = requests.length === 0 ? [] : await cancelInAllFleets(look, key);
+  if (context.device.notes.ownReset) await context.device.note({ ownReset: undefined });
+  const cancellations = requests.length === 0 ? [] : await cancelInAllFleets(context, key);
   const late = cancellations.filter(({ outcome }) => outcome === 'late');
   const isGivenOut = late.some(({ method }) => method.kind === 'contacts');
   if (isGivenOut && requests.some(({ isOwn, methods }) => !isOwn && methods.includes('contacts')))
@@ -47,7 +47,7 @@ export async function cancelWith(look: Look, key: KeyName): Promise<ActionResult
 
 /** Cancels with the current key, and with earlier keys in any fleet that a rotation has not reached. */
 async function cancelInAllFleets(
-  { device, vault, signal }: Look,
+  { device, vault, signal }: ActionContext,
   current: KeyName,
 ): Promise<readonly CancelResult[]> {
   const owner = ownerIn(current);

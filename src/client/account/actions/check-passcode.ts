@@ -5,8 +5,8 @@ import { nextReminder } from '../../vault/passcode/reminders.ts';
 import type { MethodKind } from '../../vault/reading/reading.ts';
 import type { Device } from '../device/device.ts';
 import { ownerKeyOf, withKey } from '../device/key-list.ts';
-import type { Look } from '../refresh.ts';
-import { type ActionResult, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
+import type { ActionContext } from '../refresh.ts';
+import { type ActionResult, EarlyResult, STATE_CHANGED, waitUntil } from '../results.ts';
 import { isReminderDue } from '../state/facts.ts';
 import { requireCurrentKey } from './guards.ts';
 
@@ -24,7 +24,7 @@ const WRONG: ActionResult = {
 
 /** Records that the person has just proved they have a recovery method. A passcode also answers the reminder. */
 export async function noteProof(device: Device, method: MethodKind, key: string): Promise<void> {
-  const nowMs = device.context.clock();
+  const nowMs = device.session.clock();
   const { reminder } = device.notes;
   await device.note({ proof: { method, owner: ownerKeyOf(key), atMs: nowMs } });
   if (method !== 'passcode' || reminder === undefined) return;
@@ -40,12 +40,12 @@ export async function noteProof(device: Device, method: MethodKind, key: string)
  * Tests a passcode without the nodes, and counts a wrong answer. Every test that needs no `verifyPerson` uses this.
  * @throws the result `wait` after too many wrong answers
  */
-async function countingWrong<T>(device: Device, test: () => Promise<T>): Promise<T> {
+async function testPasscodeLocally<T>(device: Device, test: () => Promise<T>): Promise<T> {
   const { reminder, proof } = device.notes;
-  const nowMs = device.context.clock();
+  const nowMs = device.session.clock();
   const { wrongAnswers = 0, wrongAtMs = 0 } = reminder ?? {};
   if (wrongAnswers >= WRONG_ANSWERS_MAX && nowMs < wrongAtMs + DAY_MS)
-    throw new Outcome(waitUntil(wrongAtMs + DAY_MS));
+    throw new EarlyResult(waitUntil(wrongAtMs + DAY_MS));
 
   const answer = await test();
   if (answer) return answer;
@@ -57,17 +57,21 @@ async function countingWrong<T>(device: Device, test: () => Promise<T>): Promise
 }
 
 export const isCurrentPasscode = (
-  { device, vault, signal }: Look,
+  { device, vault, signal }: ActionContext,
   passcode: string,
   key: string,
-): Promise<boolean> => countingWrong(device, () => vault.checkPasscode(textOf(passcode), key, { signal }));
+): Promise<boolean> =>
+  testPasscodeLocally(device, () => vault.checkPasscode(textOf(passcode), key, { signal }));
 
 /**
  * Recovers the key of an interrupted rotation from this device's encrypted copy. This uses no guess, so it also
  * works when the passcode is locked.
  * @returns undefined if the device has no copy that this passcode decrypts
  */
-export async function openSealedKey({ device, vault }: Look, passcode: string): Promise<string | undefined> {
+export async function openSealedKey(
+  { device, vault }: ActionContext,
+  passcode: string,
+): Promise<string | undefined> {
   // If several attempts used the same passcode, try the key of the successful attempt first.
   const sealed = [
     device.currentKey ?? [],
@@ -75,20 +79,22 @@ export async function openSealedKey({ device, vault }: Look, passcode: string): 
   ].flat();
   const texts = new Set(sealed.flatMap(({ sealedKey }) => sealedKey ?? []));
   if (texts.size === 0) return undefined;
-  return countingWrong(device, async () => {
+  return testPasscodeLocally(device, async () => {
     for (const text of texts) {
       const key = await vault.account.unsealKey(text, textOf(passcode));
-      if (key !== undefined) return device.updateKeys((keys) => withKey(keys, key)).then(() => key);
+      if (key === undefined) continue;
+      await device.updateKeys((keys) => withKey(keys, key));
+      return key;
     }
     return undefined;
   });
 }
 
-export async function checkPasscode(look: Look, passcode: string): Promise<ActionResult> {
-  const { device, reading } = look;
-  const key = requireCurrentKey(look);
+export async function checkPasscode(context: ActionContext, passcode: string): Promise<ActionResult> {
+  const { device, reading } = context;
+  const key = requireCurrentKey(context);
   if (reading.passcode?.state !== 'usable' || device.notes.reminder === undefined) return STATE_CHANGED;
-  if (!(await isCurrentPasscode(look, passcode, key))) return WRONG;
+  if (!(await isCurrentPasscode(context, passcode, key))) return WRONG;
   await noteProof(device, 'passcode', key);
   return { kind: 'done', message: 'That is your passcode.' };
 }

@@ -10,7 +10,7 @@ import type { AccountAlert } from '../state/types.ts';
 const DISMISSED_MAX = 32;
 
 /** Returns the changes to the device's notes that hide this alert. */
-function without(alert: AccountAlert, notes: Notes, nowMs: number): Notes {
+function notesHiding(alert: AccountAlert, notes: Notes, nowMs: number): Notes {
   const { interrupted, baseline, reminder, dismissed = [] } = notes;
   switch (alert.kind) {
     case 'interrupted-change':
@@ -41,8 +41,8 @@ export async function dismiss(
   const alert = device.state.alerts.find((candidate) => candidate.id === id);
   if (alert !== undefined && !alert.actions.includes('dismiss')) return STATE_CHANGED;
   if (alert?.kind === 'fleet-restored' && alert.conflicts.length > 0) {
-    await (await device.context.vault(signal)).account.dismissConflicts({ signal });
+    await (await device.session.vault(signal)).account.dismissConflicts({ signal });
     await refresh(device, { signal });
-  } else if (alert !== undefined) await device.note(without(alert, device.notes, device.context.clock()));
+  } else if (alert !== undefined) await device.note(notesHiding(alert, device.notes, device.session.clock()));
   return { kind: 'done', message: 'Dismissed.' };
 }

@@ -6,8 +6,8 @@ import { ConsentNeeded } from '../../vault/rotation/consent.ts';
 import { generateKey } from '../../vault/vault.ts';
 import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
 import type { Notes } from '../device/records.ts';
-import type { Look } from '../refresh.ts';
-import { type ActionResult, Outcome, STATE_CHANGED } from '../results.ts';
+import type { ActionContext } from '../refresh.ts';
+import { type ActionResult, EarlyResult, STATE_CHANGED } from '../results.ts';
 
 const NEEDS_UNLOCK: ActionResult = {
   kind: 'refused',
@@ -25,10 +25,10 @@ const MUST_MOVE: ActionResult = {
  * Returns this device's entry for the account's current key.
  * @throws the result `state-changed` unless this device has at least its owner key
  */
-export function requireCurrent({ device }: Look): StoredKey {
+export function requireCurrent({ device }: ActionContext): StoredKey {
   device.requireKeys();
   const current = device.currentKey;
-  if (current === undefined) throw new Outcome(STATE_CHANGED);
+  if (current === undefined) throw new EarlyResult(STATE_CHANGED);
   return current;
 }
 
@@ -36,9 +36,9 @@ export function requireCurrent({ device }: Look): StoredKey {
  * Returns the account's current backup key.
  * @throws the result `refused` if the device has only its owner key; otherwise as `requireCurrent`
  */
-export function requireCurrentKey(look: Look): string {
-  const { key } = requireCurrent(look);
-  if (key === undefined) throw new Outcome(NEEDS_UNLOCK);
+export function requireCurrentKey(context: ActionContext): string {
+  const { key } = requireCurrent(context);
+  if (key === undefined) throw new EarlyResult(NEEDS_UNLOCK);
   return key;
 }
 
@@ -47,11 +47,11 @@ export function requireCurrentKey(look: Look): string {
  * refuse the change. It throws if the move fails, or if the device saves only owner keys and so never moves
  * automatically.
  */
-export async function requireMoved(look: Look): Promise<string> {
-  const { device, vault, reading, signal } = look;
-  const key = requireCurrentKey(look);
+export async function requireMoved(context: ActionContext): Promise<string> {
+  const { device, vault, reading, signal } = context;
+  const key = requireCurrentKey(context);
   if (reading.unmoved !== 'passcode') return key;
-  if (device.context.memory !== undefined) throw new Outcome(MUST_MOVE);
+  if (device.session.memory !== undefined) throw new EarlyResult(MUST_MOVE);
   await vault.move(key, { signal });
   return key;
 }
@@ -60,13 +60,13 @@ export async function requireMoved(look: Look): Promise<string> {
  * Returns a key for the account's next passcode. It reuses the key of an interrupted try, because the nodes
  * may hold votes for it. It never reuses a key that may have been in use, and so may have been stolen.
  */
-export function nextKey({ device, reading }: Look): string {
+export function nextKey({ device, reading }: ActionContext): string {
   const unused = device.requireKeys().filter((stored) => isUnused(stored, reading));
   return backupKeysIn(unused)[0] ?? generateKey();
 }
 
 /** If a device was reported lost, returns a note that marks this new key as safe: that device cannot have it. */
-export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'report'> => ({
+export const safeFromReport = ({ device }: ActionContext, key: string): Pick<Notes, 'report'> => ({
   report: device.notes.report && { safeOwner: ownerKeyOf(key) },
 });
 
@@ -77,12 +77,12 @@ export const isRefusedInput = (error: unknown): boolean =>
 /**
  * Runs a change of one recovery method. If its outcome is uncertain, the alert `interrupted-change` remains.
  */
-export async function changing(
-  look: Look,
+export async function changeMethod(
+  context: ActionContext,
   method: MethodKind,
   change: () => Promise<unknown>,
 ): Promise<void> {
-  const { device } = look;
+  const { device } = context;
   const before = device.notes.interrupted ?? [];
   const others = before.filter((kind) => kind !== method);
   const { proof } = device.notes;

@@ -7,10 +7,10 @@ import type { MethodKind } from '../../vault/reading/reading.ts';
 import { ownerIn } from '../device/key-list.ts';
 import type { ConfirmOptions, ExtraMethod, NewMethod } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import { type Look, refresh } from '../refresh.ts';
+import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted, STATE_CHANGED } from '../results.ts';
 import { noteProof } from './check-passcode.ts';
-import { changing, requireCurrent, requireCurrentKey, requireMoved } from './guards.ts';
+import { changeMethod, requireCurrent, requireCurrentKey, requireMoved } from './guards.ts';
 
 const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
   passcode: 'Your passcode is saved.',
@@ -22,7 +22,7 @@ const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
  * Validates a recovery method that the app has passed, and returns its kind.
  * @throws `configuration` for an invalid method; `malformed` for a mistyped recovery code
  */
-export function kindOf(method: NewMethod): MethodKind {
+export function methodKindOf(method: NewMethod): MethodKind {
   const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
   const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
   // Reject extra properties even if they are undefined, because the actions branch on property names.
@@ -31,29 +31,31 @@ export function kindOf(method: NewMethod): MethodKind {
       'configuration',
       'expected one of { passcode }, { recoveryCode } and { passkeyName }, with a string',
     );
-  if (typeof recoveryCode === 'string') readRecoveryCode(recoveryCode);
-  return passcode !== undefined ? 'passcode' : recoveryCode !== undefined ? 'recovery-code' : 'passkey';
+  if (passcode !== undefined) return 'passcode';
+  if (typeof recoveryCode !== 'string') return 'passkey';
+  readRecoveryCode(recoveryCode);
+  return 'recovery-code';
 }
 
 /**
  * Returns the options for a new passkey. It may be the only method: the device has the key, so a passkey is
  * never worse than none.
  */
-export function passkeyOptions({ device }: Look, name: string): NewPasskey {
+export function passkeyOptions({ device }: ActionContext, name: string): NewPasskey {
   const given =
-    device.context.options.passkeys ??
+    device.session.options.passkeys ??
     fail('configuration', 'to add a passkey, pass "passkeys" with your domain to openBackupAccount');
   return { ...given, name, evenAsOnlyMethod: true };
 }
 
 /** Stores the key under a recovery method, which is either added or replaces the existing one of its kind. */
 export async function storeMethod(
-  look: Look,
+  context: ActionContext,
   key: string,
   method: NewMethod,
   created?: NewPasskey['created'],
 ): Promise<void> {
-  const { device, vault, reading, signal } = look;
+  const { device, vault, reading, signal } = context;
   if ('recoveryCode' in method)
     await vault.addRecoveryCode(key, {
       code: method.recoveryCode,
@@ -62,7 +64,7 @@ export async function storeMethod(
     });
   else if ('passkeyName' in method)
     await vault.addPasskey(key, {
-      ...passkeyOptions(look, method.passkeyName),
+      ...passkeyOptions(context, method.passkeyName),
       ...(created && { created }),
       signal,
     });
@@ -71,7 +73,7 @@ export async function storeMethod(
     // wait.
     const overLost = reading.passcode?.isRecordLost && { replace: true };
     await vault.store(textOf(method.passcode), key, {
-      about: device.context.options.about ?? [],
+      about: device.session.options.about ?? [],
       ...overLost,
       signal,
     });
@@ -82,21 +84,21 @@ export async function storeMethod(
  * Records that the person knows the method they just chose. A recovery code does not count: the app displayed it,
  * and the person has not typed it.
  */
-export async function noteChosen({ device }: Look, kind: MethodKind, key: string): Promise<void> {
+export async function noteChosen({ device }: ActionContext, kind: MethodKind, key: string): Promise<void> {
   if (kind !== 'recovery-code') await noteProof(device, kind, key);
 }
 
-export async function setMethod(look: Look, method: NewMethod): Promise<ActionResult> {
-  const kind = kindOf(method);
-  const key = await requireMoved(look);
-  await changing(look, kind, () => storeMethod(look, key, method));
-  await look.device.note({ settingUp: undefined });
-  await noteChosen(look, kind, key);
+export async function setMethod(context: ActionContext, method: NewMethod): Promise<ActionResult> {
+  const kind = methodKindOf(method);
+  const key = await requireMoved(context);
+  await changeMethod(context, kind, () => storeMethod(context, key, method));
+  await context.device.note({ settingUp: undefined });
+  await noteChosen(context, kind, key);
   return { kind: 'done', message: SAVED[kind] ?? '' };
 }
 
 /** Tells whether another device has stored a new recovery code since the person agreed to replace the old one. */
-function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: Look): boolean {
+function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: ActionContext): boolean {
   const isOwn = slots.some(({ method, isWrittenHere }) => isWrittenHere && method?.id === recoveryCodeId);
   // The app may have asked for consent itself, based on the state that it displays.
   const agreed = device.notes.questionedCode ?? (shown?.slots ? shown.recoveryCodeId : recoveryCodeId);
@@ -104,29 +106,32 @@ function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: Lo
 }
 
 export async function addMethod(
-  look: Look,
+  context: ActionContext,
   method: ExtraMethod,
   { accept }: ConfirmOptions,
   requirePerson: RequirePerson,
 ): Promise<ActionResult> {
-  const { device, reading } = look;
-  const replacesCode = kindOf(method) === 'recovery-code' && reading.hasRecoveryCode;
-  requireCurrentKey(look);
+  const { device, reading } = context;
+  const replacesCode = methodKindOf(method) === 'recovery-code' && reading.hasRecoveryCode;
+  requireCurrentKey(context);
   if (replacesCode) {
     if (!accept?.includes('recovery-code')) await device.note({ questionedCode: reading.recoveryCodeId });
     requireAccepted('recovery-code', accept);
   }
-  const isUnseen = replacesCode && hasUnseenCode(look);
-  if (!isUnseen) requirePerson();
+  if (replacesCode && hasUnseenCode(context)) {
+    await device.note({ questionedCode: undefined });
+    return STATE_CHANGED;
+  }
+  requirePerson();
   await device.note({ questionedCode: undefined });
-  return isUnseen ? STATE_CHANGED : setMethod(look, method);
+  return setMethod(context, method);
 }
 
-export async function removeMethod(look: Look, id: string): Promise<ActionResult> {
-  const { device, vault, reading, signal } = look;
-  const current = requireCurrent(look);
+export async function removeMethod(context: ActionContext, id: string): Promise<ActionResult> {
+  const { device, vault, reading, signal } = context;
+  const current = requireCurrent(context);
   // Removing works in a retiring fleet too, so a device that never moves by itself need not move first.
-  const key = device.context.memory ? (current.key ?? ownerIn(current)) : await requireMoved(look);
+  const key = device.session.memory ? (current.key ?? ownerIn(current)) : await requireMoved(context);
   const { kind } = reading.methods.find((method) => method.id === id) ?? {};
   if (kind === 'passcode')
     refuseInput('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });

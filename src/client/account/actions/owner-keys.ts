@@ -12,9 +12,9 @@ import {
   withKey,
 } from '../device/key-list.ts';
 import type { ConfirmOptions } from '../options.ts';
-import { refresh } from '../refresh.ts';
+import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
-import { noteTurnedOff } from './leave.ts';
+import { noteTurnedOff } from './turn-off.ts';
 
 /** A key's owner key and status on this device. It never includes the backup key. */
 export interface OwnerKey {
@@ -37,7 +37,10 @@ export interface OwnerKey {
 export function describeKey(stored: StoredKey): OwnerKey {
   const { key, status, recipient, isInMemory, isExposed = false, sealedKey } = stored;
   return {
-    ...{ owner: publicKeyIn(stored), ownerScalar: scalarOf(stored), status, isExposed },
+    owner: publicKeyIn(stored),
+    ownerScalar: scalarOf(stored),
+    status,
+    isExposed,
     ...(recipient && { recipient }),
     isSaved: key !== undefined && !isInMemory,
     hasSealedKey: sealedKey !== undefined,
@@ -47,7 +50,7 @@ export function describeKey(stored: StoredKey): OwnerKey {
 /** Drops the backup keys from memory. Keeps the current key if no recovery method could recover it. */
 export async function lock(device: Device): Promise<void> {
   const isOnlyCopy = device.state.methods.length === 0;
-  device.context.memory?.clear(isOnlyCopy ? device.currentKey : undefined);
+  device.session.memory?.clear(isOnlyCopy ? device.currentKey : undefined);
   await device.reload();
 }
 
@@ -55,10 +58,10 @@ export async function lock(device: Device): Promise<void> {
 export async function forgetKeys(device: Device, { accept }: ConfirmOptions): Promise<ActionResult> {
   // Derive any missing recipient while the keys are still there.
   await device.updateKeys((keys) => keys);
-  const saved = await device.context.keys.load();
+  const saved = await device.session.keys.load();
   if (saved.some(({ key }) => key !== undefined)) {
     requireAccepted('keys-on-device', accept);
-    await device.context.keys.save(
+    await device.session.keys.save(
       saved.map(({ key, hasEarlierKeys, ...rest }) => ({ ...rest, ownerScalar: scalarOf({ key, ...rest }) })),
     );
     await device.reload();
@@ -69,7 +72,7 @@ export async function forgetKeys(device: Device, { accept }: ConfirmOptions): Pr
 /** Adds the imported keys that the device lacks. Known keys keep their status, so a repeated import is a no-op. */
 export async function importKeys(device: Device, imported: KeyList): Promise<void> {
   device.requireKeys();
-  const saved = await device.context.keys.load();
+  const saved = await device.session.keys.load();
   const isFirstActive = !saved.some(({ status }) => status === 'active');
   const completed = saved.map((stored) => ({
     ...stored,
@@ -81,7 +84,7 @@ export async function importKeys(device: Device, imported: KeyList): Promise<voi
       (found): StoredKey =>
         found.status === 'active' && !isFirstActive ? { ...found, status: 'pending' } : found,
     );
-  await device.context.keys.save([...completed, ...added]);
+  await device.session.keys.save([...completed, ...added]);
   await device.note({ isDue: true });
   await device.reload();
 }
@@ -95,7 +98,7 @@ export async function resumeChanges(
   // Do not finish a stand-in passcode (a random one, stored when the person chose none): without the backup key, no
   // real recovery method can be added after it.
   if (settingUp !== undefined && interrupted.length > 0 && !interrupted.includes('passcode')) return [];
-  const vault = await device.context.vault(signal);
+  const vault = await device.session.vault(signal);
   // A passcode or a deletion that takes effect may change which key is current.
   const beforeChange = (method: RecoveryMethodId): Promise<void> =>
     method === PASSCODE ? device.noteBeforeChange({ isInDoubt: true }) : device.note({ isDue: true });
@@ -105,15 +108,19 @@ export async function resumeChanges(
   await device.note({
     interrupted: interrupted.filter((kind) => !finished.some((method) => method.kind === kind)),
   });
-  const { reading } = (await refresh(device, { signal }).catch(ignoreFleetFailure)) ?? {};
-  if (!finished.includes(PASSCODE) || reading === undefined) return resumed;
+  const after = await refresh(device, { signal }).catch(ignoreFleetFailure);
+  if (after !== undefined && finished.includes(PASSCODE)) await followResumedPasscode(after);
+  return resumed;
+}
+
+/** Updates the device's keys after a resumed change has replaced or deleted the passcode. */
+async function followResumedPasscode({ device, reading, signal }: ActionContext): Promise<void> {
   if (reading.isEmpty) await noteTurnedOff(device);
   // Find a key that this device generated for an announced passcode, but retired during the waiting time.
-  const made = device.keys?.find(
+  const generated = device.keys?.find(
     (stored) => stored.unusedAt && stored.status === 'earlier' && publicKeyIn(stored) === reading.owner,
   );
-  if (made === undefined) return resumed;
-  await device.updateKeys((keys) => withKey(keys, made, { status: 'pending' }));
+  if (generated === undefined) return;
+  await device.updateKeys((keys) => withKey(keys, generated, { status: 'pending' }));
   await refresh(device, { signal }).catch(ignoreFleetFailure);
-  return resumed;
 }

@@ -3,7 +3,7 @@ import type { Id } from '#protocol/base';
 import type { Device } from '../device/device.ts';
 import { backupKeysIn, isUnused } from '../device/key-list.ts';
 import type { PrepareOptions } from '../options.ts';
-import type { Runner } from '../runner.ts';
+import type { AccountRunner } from '../runner.ts';
 import type { AccountAlert } from '../state/types.ts';
 import { describeKey, type OwnerKey } from './owner-keys.ts';
 
@@ -20,13 +20,13 @@ export interface PreparedBackup {
 }
 
 export async function prepareBackup(
-  runner: Runner,
+  runner: AccountRunner,
   { signal, skipRefresh }: PrepareOptions,
 ): Promise<PreparedBackup> {
   const device = await runner.refresh(signal, skipRefresh ? 'never' : 'if due', async (refreshed) => {
     // A backup ends the setup. Otherwise a later `turnOn` could change the passcode without `verifyPerson`.
     if (refreshed.state.canBackUp)
-      await refreshed.note({ backedUpAtMs: refreshed.context.clock(), settingUp: undefined });
+      await refreshed.note({ backedUpAtMs: refreshed.session.clock(), settingUp: undefined });
   });
   const { canBackUp, alerts } = device.state;
   const { reading, entry } = device.notes;
@@ -40,6 +40,6 @@ export async function prepareBackup(
 export async function keysForRestore(device: Device): Promise<readonly string[]> {
   const { reading, isDue } = device.notes;
   const used = device.requireKeys().filter((stored) => isDue || !reading || !isUnused(stored, reading));
-  const unassigned = (await device.context.shared?.unassignedKeys()) ?? [];
+  const unassigned = (await device.session.shared?.unassignedKeys()) ?? [];
   return [...new Set(backupKeysIn([device.currentKey ?? [], used, unassigned].flat()))];
 }

@@ -7,7 +7,7 @@ import { decodeMessage } from '#protocol/statements';
 import { generateKey } from '../../vault/vault.ts';
 import type { Device } from '../device/device.ts';
 import { ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
-import type { Look } from '../refresh.ts';
+import type { ActionContext } from '../refresh.ts';
 
 /**
  * Returns this device's claim: the owner key for a reset order to name. The claim uses a separate key, because a
@@ -26,7 +26,7 @@ export async function resetClaim(device: Device): Promise<string> {
  * @param given a backup key that the person has
  * @throws `not-allowed` if the order is for another device, or lacks a signature
  */
-export function claimantOf({ device, vault }: Look, order: ResetOrder, given?: string): Owner {
+export function claimantOf({ device, vault }: ActionContext, order: ResetOrder, given?: string): Owner {
   const named = order
     .statementsFor(vault.fleet.fleet.id)
     .map(({ bytes }) => toHex(decodeMessage('tenant/free', bytes).owner));

@@ -1,5 +1,5 @@
 /** Requests a reset, or takes over that of another device. `BackupAccount` documents this action. */
-import type { Look } from '../refresh.ts';
+import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { formatTime } from '../state/messages.ts';
 
@@ -10,7 +10,7 @@ const ENDED: ActionResult = {
 };
 
 export async function requestReset(
-  { device, vault, reading, signal }: Look,
+  { device, vault, reading, signal }: ActionContext,
   given: string | undefined,
 ): Promise<ActionResult> {
   device.requireKeys();

@@ -1,23 +1,23 @@
 /** Reads and writes the app's own secrets. `BackupAccount` documents these actions. */
 import { equalBytes, isBytes } from '#protocol/base';
 import type { ConfirmOptions } from '../options.ts';
-import type { Look } from '../refresh.ts';
+import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { requireCurrentKey, requireMoved } from './guards.ts';
 
-export async function readSecrets(look: Look): Promise<ActionResult> {
-  const secrets = await look.vault.secrets(requireCurrentKey(look), { signal: look.signal });
+export async function readSecrets(context: ActionContext): Promise<ActionResult> {
+  const secrets = await context.vault.secrets(requireCurrentKey(context), { signal: context.signal });
   return { kind: 'done', secrets, message: 'These are the secrets.' };
 }
 
 export async function setSecret(
-  look: Look,
+  context: ActionContext,
   name: string,
   value: Uint8Array | null,
   { accept }: ConfirmOptions,
 ): Promise<ActionResult> {
-  const { vault, signal } = look;
-  const key = await requireMoved(look);
+  const { vault, signal } = context;
+  const key = await requireMoved(context);
   const kept = (await vault.secrets(key, { signal })).get(name);
   const replace = kept !== undefined && !(isBytes(value) && equalBytes(kept, value));
   if (replace) requireAccepted('secret', accept);

@@ -1,50 +1,21 @@
 /** Gets the key onto this device. `BackupAccount` documents this action. */
-import {
-  fail,
-  fromUtf8,
-  type Id,
-  isId,
-  propertiesOf,
-  Secret,
-  withLatinDigits,
-  withoutInvisible,
-} from '#protocol/base';
-import { failWithCause } from '#protocol/client';
-import { PASSCODE } from '#protocol/registration';
-import { contactRecoveriesIn, recoveryIdOf } from '../../vault/reading/method-reading.ts';
+import { fail, propertiesOf, Secret } from '#protocol/base';
 import type { MethodKind } from '../../vault/reading/reading.ts';
-import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
-import { clientOf } from '../../vault/vault.ts';
+import { allEnded } from '../../vault/transport/all-settled.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isSameKey, ownerKeyOf, withKey } from '../device/key-list.ts';
-import { withRecoveries } from '../device/observe.ts';
 import type { UnlockInput } from '../options.ts';
-import { type Look, refresh } from '../refresh.ts';
-import { type ActionResult, isForDeveloper, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
-import { counted } from '../state/messages.ts';
+import { type ActionContext, refresh } from '../refresh.ts';
+import { type ActionResult, isForDeveloper } from '../results.ts';
 import { cancelWith, describeCancelled } from './cancel.ts';
-import { noteProof, openSealedKey } from './check-passcode.ts';
+import { noteProof } from './check-passcode.ts';
+import { recoverKey } from './recover.ts';
+import { parseKey } from './typed-key.ts';
 
-const LOCKED: ActionResult & { kind: 'locked' } = {
-  kind: 'locked',
-  message: 'Your passcode is locked. Use another recovery method, or request a reset.',
-};
-const RECORD_LOST: ActionResult = {
-  kind: 'locked',
-  message:
-    'The service has lost the record of your passcode. Use another recovery method, or request a reset.',
-};
 const EARLIER_KEY: ActionResult & { kind: 'earlier-key' } = {
   kind: 'earlier-key',
   message: 'This is not the current key of your account. It can open only backups that were made with it.',
 };
-
-const RESTORED: ActionResult = {
-  kind: 'state-changed',
-  message: 'The service was restored, so an earlier passcode may apply. Nothing was tried yet.',
-};
-
-const wrong = (what: string): ActionResult => ({ kind: 'wrong', message: `${what} not open your backups.` });
 
 /** Saves a typed or scanned key before the fleet is asked, because it opens backups without the fleet. */
 export async function keepTypedKey(device: Device, method: UnlockInput): Promise<void> {
@@ -53,15 +24,6 @@ export async function keepTypedKey(device: Device, method: UnlockInput): Promise
   // Ignore a failure here: `unlock` saves the key again, and reports a failure after it has cancelled pending
   // requests.
   await device.updateKeys((keys) => withKey(keys, key)).catch(() => undefined);
-}
-
-export function parseKey(typed: string): string {
-  const digits = withLatinDigits(withoutInvisible(typed.normalize('NFKC')))
-    .replace(/[\s\u2010-\u2015-]/g, '')
-    .toLowerCase();
-  return isId(digits)
-    ? digits
-    : fail('malformed', 'a key has 64 characters: the digits, and the letters a to f');
 }
 
 export function requireUnlockMethod(method: UnlockInput): void {
@@ -89,52 +51,69 @@ function provedBy(method: UnlockInput): MethodKind | undefined {
   return 'passkey' in method ? 'passkey' : undefined;
 }
 
-/** A key, and the number of nodes that gave false answers while it was recovered. */
-interface Recovery {
-  readonly key: string;
-  readonly liars?: readonly unknown[];
-}
-
-export async function unlock(first: Look, method: UnlockInput): Promise<ActionResult> {
-  const { key, liars = [] } = await recover(first, method);
-  const result = await useKey(first, method, key);
+export async function unlock(context: ActionContext, method: UnlockInput): Promise<ActionResult> {
+  const { key, liars = [] } = await recoverKey(context, method);
+  const result = await useRecoveredKey(context, method, key);
   return liars.length === 0 ? result : { ...result, liars: liars.length };
 }
 
-async function useKey(first: Look, method: UnlockInput, key: string): Promise<ActionResult> {
+/**
+ * Saves the key, makes it the active one if it is the account's, and cancels all pending changes. A failure of the
+ * key store is thrown only afterwards, because it must not keep the owner from cancelling.
+ */
+async function useRecoveredKey(
+  first: ActionContext,
+  method: UnlockInput,
+  key: string,
+): Promise<ActionResult> {
   const { device, signal } = first;
-  const current = device.currentKey;
-  const wasCurrent = current !== undefined && isSameKey(current, { key });
-  // Save the recovered key before any further request. Report a failure only later: it must not keep the
-  // owner from cancelling.
+  const owner = ownerKeyOf(key);
+  const wasCurrent = device.currentKey !== undefined && isSameKey(device.currentKey, { key });
+  // Save the recovered key before any further request.
   const saving = device.updateKeys((keys) => withKey(keys, key, { recipient: undefined }));
-  await saving.catch(() => undefined);
-  // Another device may have replaced the key since the reading.
-  const look = ownerKeyOf(key) === first.reading.owner ? first : await refresh(device, { signal });
-  if (ownerKeyOf(key) !== look.reading.owner || (!wasCurrent && mayHaveLaterKey(look)))
-    return saving.then(() => ({ ...EARLIER_KEY, owner: ownerKeyOf(key) }));
+  await allEnded([saving]);
 
-  const adopting = saving.then(() =>
-    wasCurrent && !('key' in method) ? undefined : adopt(look, key, 'key' in method),
-  );
-  await adopting.catch(() => undefined);
-  // Tolerate a failed cancellation. The device has the key anyway, and the alert stays as long as the request
-  // does.
-  const cancelling = await cancelWith(keepsOwnRecovery(look, method), { key }).catch((error: unknown) => {
+  // Another device may have replaced the key since the reading.
+  const context = owner === first.reading.owner ? first : await refresh(device, { signal });
+  if (owner !== context.reading.owner || (!wasCurrent && mayHaveLaterKey(context))) {
+    await saving;
+    return { ...EARLIER_KEY, owner };
+  }
+
+  const isTyped = 'key' in method;
+  const adopting = saving.then(async () => {
+    if (isTyped || !wasCurrent) await adopt(context, key, isTyped);
+  });
+  await allEnded([adopting]);
+  const cancelled = await tryToCancel(withoutOwnRecovery(context, method), key);
+  await adopting;
+
+  const proved = provedBy(method);
+  if (proved !== undefined) {
+    await noteProof(device, proved, key);
+    await noteKnownMethod(context, proved);
+  }
+  return describeUnlock(cancelled);
+}
+
+/** Tolerates a failed cancellation. The device has the key anyway, and the alert stays as long as the request does. */
+async function tryToCancel(context: ActionContext, key: string): Promise<ActionResult | undefined> {
+  try {
+    return await cancelWith(context, { key });
+  } catch (error) {
     if (isForDeveloper(error)) throw error;
     return undefined;
-  });
-  await adopting;
-  const proved = provedBy(method);
-  if (proved) await noteProof(device, proved, key);
-  if (proved) await noteKnownMethod(look, proved);
-  if (cancelling?.kind === 'done')
-    return { ...cancelling, message: `Unlocked. ${describeCancelled(cancelling.cancelled ?? 0)}`.trim() };
+  }
+}
+
+function describeUnlock(cancelled: ActionResult | undefined): ActionResult {
+  if (cancelled?.kind === 'done')
+    return { ...cancelled, message: `Unlocked. ${describeCancelled(cancelled.cancelled ?? 0)}`.trim() };
   return {
     kind: 'done',
     cancelled: 0,
     message: 'Unlocked, but a pending request could not be cancelled. See the alert.',
-    ...(cancelling?.cancellations && { cancellations: cancelling.cancellations }),
+    ...(cancelled?.cancellations && { cancellations: cancelled.cancellations }),
   };
 }
 
@@ -142,7 +121,7 @@ async function useKey(first: Look, method: UnlockInput, key: string): Promise<Ac
  * Tells whether a fleet that was restored from a snapshot may lack this device's newer key. The key in the fleet
  * may then be an older one that a thief has.
  */
-const mayHaveLaterKey = ({ device, reading }: Look): boolean =>
+const mayHaveLaterKey = ({ device, reading }: ActionContext): boolean =>
   reading.conflicts.some(({ kind }) => kind === 'passcode' || kind === 'key-history') &&
   (device.keys ?? []).some(({ status }) => status === 'active');
 
@@ -151,16 +130,16 @@ const mayHaveLaterKey = ({ device, reading }: Look): boolean =>
  * does not save the key. After an interruption, the same codes must recover the key without another wait. Setting a
  * new passcode ends that recovery.
  */
-function keepsOwnRecovery(look: Look, method: UnlockInput): Look {
-  const { device, reading } = look;
+function withoutOwnRecovery(context: ActionContext, method: UnlockInput): ActionContext {
+  const { device, reading } = context;
   const isOnlyOwn = reading.requests.every(({ isOwn, methods }) => isOwn && !methods.includes('passcode'));
-  return device.context.memory && 'contactCodes' in method && isOnlyOwn
-    ? { ...look, reading: { ...reading, requests: [] } }
-    : look;
+  return device.session.memory && 'contactCodes' in method && isOnlyOwn
+    ? { ...context, reading: { ...reading, requests: [] } }
+    : context;
 }
 
 /** Ends the alert that another device has set this passcode or code: the person knows it, so it is theirs. */
-async function noteKnownMethod({ device, reading }: Look, kind: MethodKind): Promise<void> {
+async function noteKnownMethod({ device, reading }: ActionContext, kind: MethodKind): Promise<void> {
   const { baseline } = device.notes;
   const method = reading.methods.find((candidate) => candidate.kind === kind);
   if (baseline === undefined || method === undefined || kind === 'passkey') return;
@@ -172,135 +151,10 @@ async function noteKnownMethod({ device, reading }: Look, kind: MethodKind): Pro
  * Makes a recovered key the active one. If the fleet's own keys may be outdated, it stays pending until a
  * refresh. A typed key does not depend on them.
  */
-async function adopt({ device, vault }: Look, key: string, isTyped: boolean): Promise<void> {
+async function adopt({ device, vault }: ActionContext, key: string, isTyped: boolean): Promise<void> {
   const isVerified = isTyped || !vault.learned?.stale.length;
   if (device.currentKey?.key !== key) await device.note({ interrupted: [], resetHandle: undefined });
   await device.updateKeys((keys) =>
     isVerified ? activate(keys, key) : withKey(keys, key, { status: 'pending' }),
   );
-}
-
-/**
- * Recovers the key with one method. If that fails, it throws the action's result as an `Outcome`.
- */
-async function recover(look: Look, method: UnlockInput): Promise<Recovery> {
-  const { device, vault, signal } = look;
-  if ('key' in method) return { key: parseKey(method.key) };
-  if ('passcode' in method) {
-    const typed = typeof method.passcode === 'string' ? method.passcode : fromUtf8(method.passcode.reveal());
-    const key = look.reading.passcode?.state === 'usable' ? undefined : await openSealedKey(look, typed);
-    return key === undefined ? guess(look, method.passcode) : { key };
-  }
-  if ('contactCodes' in method) return askContacts(look, method.contactCodes);
-  const { authenticators, relyingParty } = device.context.options.passkeys ?? {};
-  const got = await ('recoveryCode' in method
-    ? vault.recoverWithCode(method.recoveryCode, { signal })
-    : vault.recoverWithPasskey({
-        ...(authenticators && { authenticators }),
-        ...(relyingParty && { relyingParty: relyingParty.id }),
-        signal,
-      }));
-  if (got.kind === 'opened') return got;
-  if (got.kind === 'unfinished') return failWithCause(got, 'too few nodes answered');
-  if (got.kind === 'wrong' && !got.sure) fail('no-quorum', 'too few nodes answered correctly');
-  throw new Outcome(wrong('recoveryCode' in method ? 'This recovery code does' : 'This passkey does'));
-}
-
-async function guess(
-  { device, vault, reading, shown, signal }: Look,
-  passcode: string | Secret<Uint8Array>,
-): Promise<Recovery> {
-  const { state, guessRun: run } = reading.passcode ?? {};
-  if (state === undefined || state === 'stand-in' || run === undefined)
-    throw new Outcome(
-      reading.isEmpty
-        ? STATE_CHANGED
-        : {
-            kind: 'refused',
-            reason: 'no-passcode',
-            message: 'Your account has no passcode. Use another recovery method.',
-          },
-    );
-  if (state === 'lost') throw new Outcome(RECORD_LOST);
-  // Warn before the first guess after a fleet restore, which leaves few guesses and may have brought an
-  // earlier passcode back.
-  if (reading.passcode?.fromSnapshot && !shown?.passcode?.fromSnapshot) throw new Outcome(RESTORED);
-  const got = await vault.recover(passcode, { signal });
-  switch (got.kind) {
-    case 'opened':
-      return got;
-    case 'wrong': {
-      const { guessesLeft } = got;
-      const before = device.notes.ownGuesses?.run === run ? device.notes.ownGuesses.left : [];
-      await device.note({ ownGuesses: { run, left: [...new Set([...before, guessesLeft])] } });
-      if (!got.sure)
-        fail(
-          'no-quorum',
-          'too few nodes answered correctly, so it is not known whether the passcode is right. The same passcode is not counted twice',
-        );
-      const message = `Wrong passcode. ${counted(guessesLeft, 'guess is', 'guesses are')} left.`;
-      throw new Outcome(
-        guessesLeft === 0 ? { ...LOCKED, wasLastGuess: true } : { kind: 'wrong', guessesLeft, message },
-      );
-    }
-    case 'waiting':
-      throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
-    case 'unfinished':
-      return failWithCause(got, 'too few nodes answered. The same passcode is not counted twice');
-    case 'nothing':
-      throw new Outcome(STATE_CHANGED);
-    case 'last-guess':
-      throw new Outcome({
-        ...LOCKED,
-        unsettled: { waitMs: got.waitMs, ...(got.awaits && { awaits: got.awaits }) },
-      });
-    default:
-      throw new Outcome(LOCKED);
-  }
-}
-
-/** Notes the recovery that this device has just made, so that it raises no alert here. */
-async function noteOwnRecovery({ device, vault, reading }: Look): Promise<void> {
-  const client = clientOf(vault);
-  const { events = [] } = (await client.events(PASSCODE).catch(ignoreFleetFailure)) ?? {};
-  const added = contactRecoveriesIn({ client }, events)
-    .map(recoveryIdOf)
-    .filter((id) => !reading.contactRecoveries.some((earlier) => earlier.id === id));
-  await device.note(withRecoveries(device.notes, added));
-}
-
-async function askContacts(look: Look, codes: readonly string[]): Promise<Recovery> {
-  const { device, vault, reading, signal } = look;
-  const got = await vault.recoverWithContacts(codes, { signal });
-  switch (got.kind) {
-    case 'opened':
-      await noteOwnRecovery(look);
-      return got;
-    case 'waiting': {
-      const known = reading.requests.flatMap(({ digests }) => digests);
-      const added: Id[] = (await vault.announced({ signal }))
-        .filter(({ method, digest }) => method.kind === 'contacts' && !known.includes(digest))
-        .map(({ digest }) => digest);
-      // Treat the new request as this device's only if there is exactly one. If somebody else made one at the same
-      // time, both count as a stranger's.
-      if (added.length === 1) await device.note({ ownChanges: added });
-      throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
-    }
-    case 'too-few':
-      throw new Outcome({
-        kind: 'refused',
-        reason: 'too-few-contacts',
-        message: `You need the codes of ${counted(got.needed, 'contact', 'contacts')}, and have ${got.accepted}.`,
-      });
-    case 'cancelled':
-      throw new Outcome({
-        kind: 'refused',
-        reason: 'cancelled',
-        message: 'Your request was cancelled on a device that has your key.',
-      });
-    case 'unfinished':
-      return failWithCause(got, 'too few nodes answered');
-    case 'nothing':
-      throw new Outcome(wrong('These codes do'));
-  }
 }

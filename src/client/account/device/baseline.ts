@@ -44,6 +44,45 @@ const isRestored = ({ conflicts, passcode }: AccountReading, kind: MethodKind): 
   conflicts.some((conflict) => conflict.kind === kind) ||
   (kind === 'passcode' && passcode?.fromSnapshot !== undefined);
 
+/** An account has several passkeys, and one method of each other kind. */
+const replaces = (method: KnownMethod, old: KnownMethod): boolean =>
+  method.kind === old.kind && method.kind !== 'passkey';
+
+/** Tells whether an absent method may not be removed: its record is lost, or its fleet is unreachable. */
+const mayStillExist = (method: KnownMethod, { isComplete, slots }: AccountReading): boolean =>
+  !isComplete || slots.some(({ slot, isLost }) => isLost && slot === method.slot);
+
+function describeChange(
+  { id, kind, name }: KnownMethod,
+  change: MethodChange['change'],
+  isOwn: boolean,
+  noticedAtMs: number,
+): FoundChange {
+  return {
+    id: `${change} ${id}`,
+    change,
+    method: kind,
+    noticedAtMs,
+    isOwn,
+    ...(name !== undefined && { name }),
+  };
+}
+
+function describeStored(
+  method: KnownMethod,
+  absent: readonly KnownMethod[],
+  reading: AccountReading,
+): FoundChange {
+  const change = absent.some((old) => replaces(method, old)) ? 'changed' : 'added';
+  const isOwn = reading.slots.some((slot) => slot.isWrittenHere && slot.method?.id === method.id);
+  return describeChange(method, change, isOwn, reading.readAtMs);
+}
+
+function describeRemoved(method: KnownMethod, reading: AccountReading): FoundChange {
+  const isOwn = reading.slots.some(({ slot, isWrittenHere }) => isWrittenHere && slot === method.slot);
+  return describeChange(method, 'removed', isOwn, reading.readAtMs);
+}
+
 /**
  * Finds what has changed since the baseline.
  * @param reading a read of the account while it has the baseline's key
@@ -53,45 +92,18 @@ export function compare(
   before: Baseline,
   reading: AccountReading,
 ): { readonly baseline: Baseline; readonly found: readonly FoundChange[] } {
-  const { slots, isComplete, home, readAtMs } = reading;
+  const { home } = reading;
   const present = methodsIn(reading);
   const added = present.filter(({ id }) => !before.methods.some((known) => known.id === id));
   const absent = before.methods.filter(({ id }) => !present.some((method) => method.id === id));
-  // An account has several passkeys, and one method of each other kind.
-  const replaces = (method: KnownMethod, old: KnownMethod): boolean =>
-    method.kind === old.kind && method.kind !== 'passkey';
   const unreplaced = absent.filter((old) => !added.some((method) => replaces(method, old)));
-  // Do not count a method as removed if its record is lost, or its fleet is unreachable.
-  const unknown = unreplaced.filter(
-    (old) => !isComplete || slots.some(({ slot, isLost }) => isLost && slot === old.slot),
-  );
+  const unknown = unreplaced.filter((old) => mayStillExist(old, reading));
+  const removed = unreplaced.filter((old) => !unknown.includes(old));
 
-  const describe = (
-    { id, kind, name }: KnownMethod,
-    change: MethodChange['change'],
-    isOwn: boolean,
-  ): FoundChange => ({
-    ...{ id: `${change} ${id}`, change, method: kind, noticedAtMs: readAtMs, isOwn },
-    ...(name !== undefined && { name }),
-  });
-  const writtenHere = slots.filter(({ isWrittenHere }) => isWrittenHere);
-  const stored = added.map((method) =>
-    describe(
-      method,
-      absent.some((old) => replaces(method, old)) ? 'changed' : 'added',
-      writtenHere.some((written) => written.method?.id === method.id),
-    ),
-  );
-  const removed = unreplaced
-    .filter((old) => !unknown.includes(old))
-    .map((old) =>
-      describe(
-        old,
-        'removed',
-        writtenHere.some(({ slot }) => slot === old.slot),
-      ),
-    );
-  const found = [...stored, ...removed];
+  const found = [
+    ...added.map((method) => describeStored(method, absent, reading)),
+    ...removed.map((method) => describeRemoved(method, reading)),
+  ];
   const toReport = found
     .filter(({ isOwn, method }) => !isOwn && !isRestored(reading, method))
     .map(({ isOwn: _, ...change }) => change);

@@ -4,18 +4,18 @@
  */
 import { fail } from '#protocol/base';
 import type { AccountReading } from '../../vault/reading/reading.ts';
-import type { AccountContext } from '../context.ts';
 import { isForDeveloper, problemOf } from '../results.ts';
+import type { AccountSession } from '../session.ts';
 import { accountState } from '../state/account-state.ts';
 import { isReadingOld } from '../state/refresh-due.ts';
-import type { AccountState, DeviceFacts } from '../state/types.ts';
+import type { AccountProblem, AccountState, DeviceFacts } from '../state/types.ts';
 import {
-  currentIn,
+  currentKeyIn,
   isCandidate,
   type KeyList,
   publicPartsOf,
   type StoredKey,
-  underReport,
+  withReportedExposure,
 } from './key-list.ts';
 import type { Notes } from './records.ts';
 
@@ -23,29 +23,29 @@ const isSameList = (first: KeyList, second: KeyList): boolean =>
   JSON.stringify(first) === JSON.stringify(second);
 
 export class Device {
-  readonly context: AccountContext;
+  readonly session: AccountSession;
   #notes: Notes = {};
   #areNotesProvisional = false;
   #keys: KeyList | undefined;
   #keyStoreError: unknown;
 
-  private constructor(context: AccountContext) {
-    this.context = context;
+  private constructor(session: AccountSession) {
+    this.session = session;
   }
 
-  static async load(context: AccountContext): Promise<Device> {
-    const device = new Device(context);
+  static async load(session: AccountSession): Promise<Device> {
+    const device = new Device(session);
     await device.reload();
     return device;
   }
 
   async reload(): Promise<void> {
-    const notes = await this.context.notes.load();
-    this.#notes = notes ?? this.context.provisionalNotes;
+    const notes = await this.session.notes.load();
+    this.#notes = notes ?? this.session.provisionalNotes;
     this.#areNotesProvisional = notes === undefined;
     try {
-      const saved = await this.context.keys.load();
-      this.#keys = this.context.memory?.attach(saved) ?? saved;
+      const saved = await this.session.keys.load();
+      this.#keys = this.session.memory?.attach(saved) ?? saved;
     } catch (error) {
       if (isForDeveloper(error)) throw error;
       this.#keys = undefined;
@@ -74,26 +74,38 @@ export class Device {
   /** The account's current key according to the last read, if this device may use it. */
   get currentKey(): StoredKey | undefined {
     const { reading, report } = this.#notes;
-    return this.#keys && reading && currentIn(underReport(this.#keys, report), reading);
+    return this.#keys && reading && currentKeyIn(withReportedExposure(this.#keys, report), reading);
   }
 
   get facts(): DeviceFacts {
-    const { reading, isDue, isInDoubt, ownGuesses, givenOut, backedUpAtMs, interrupted, dismissed } =
-      this.#notes;
-    const { baseline, reminder, report, secondMethodPutOffAtMs } = this.#notes;
+    const notes = this.#notes;
+    const { reading, baseline, report, ownGuesses } = notes;
     // Omit facts about a key that the account no longer has. A read without an owner does not count as a key
     // change, because the passcode's record may be lost.
     const isFollowed = reading?.isEmpty === false && (reading.owner ?? baseline?.owner) === baseline?.owner;
+    const followed = isFollowed ? baseline : undefined;
     return {
-      ...(isFollowed && { methodChanges: baseline?.changes, hasLeftSoftware: baseline?.hasLeftSoftware }),
-      keys: this.#keys && publicPartsOf(underReport(this.#keys, report)),
+      keys: this.#keys && publicPartsOf(withReportedExposure(this.#keys, report)),
+      methodChanges: followed?.changes,
+      hasLeftSoftware: followed?.hasLeftSoftware,
       isLossReported: report && reading?.owner !== undefined && report.safeOwner !== reading.owner,
       ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
-      ownResetAtMs: this.#notes.ownReset?.atMs,
-      // Show the last problem only while a refresh is due: another tab may have read the account since.
-      problem: this.#keys ? (isDue ? this.context.problem : undefined) : problemOf(this.#keyStoreError),
-      ...{ isInDoubt, givenOut, backedUpAtMs, interrupted, dismissed, reminder, secondMethodPutOffAtMs },
+      ownResetAtMs: notes.ownReset?.atMs,
+      problem: this.#problem,
+      isInDoubt: notes.isInDoubt,
+      givenOut: notes.givenOut,
+      backedUpAtMs: notes.backedUpAtMs,
+      interrupted: notes.interrupted,
+      dismissed: notes.dismissed,
+      reminder: notes.reminder,
+      secondMethodPutOffAtMs: notes.secondMethodPutOffAtMs,
     };
+  }
+
+  get #problem(): AccountProblem | undefined {
+    if (this.#keys === undefined) return problemOf(this.#keyStoreError);
+    // Show the last problem only while a refresh is due: another tab may have read the account since.
+    return this.#notes.isDue ? this.session.problem : undefined;
   }
 
   get state(): AccountState {
@@ -101,13 +113,13 @@ export class Device {
   }
 
   stateBy(reading: AccountReading | undefined): AccountState {
-    return accountState(reading, this.facts, this.context.clock());
+    return accountState(reading, this.facts, this.session.clock());
   }
 
   get isRefreshDue(): boolean {
     const { reading, profile, isDue, seenMs = 0 } = this.#notes;
-    if (reading === undefined || isDue || profile !== this.context.profile) return true;
-    return isReadingOld(reading, seenMs, this.context.clock());
+    if (reading === undefined || isDue || profile !== this.session.profile) return true;
+    return isReadingOld(reading, seenMs, this.session.clock());
   }
 
   /**
@@ -117,7 +129,7 @@ export class Device {
   async updateKeys(change: (keys: KeyList) => KeyList): Promise<void> {
     const known = this.requireKeys();
     if (isSameList(change(known), known) && !known.some((stored) => this.#lacksRecipient(stored))) return;
-    const { keys: record, memory } = this.context;
+    const { keys: record, memory } = this.session;
     const saved = await record.load();
     const changed = await this.#withRecipients(change(memory?.attach(saved) ?? saved));
     const toSave = memory?.detach(changed, saved) ?? changed;
@@ -129,32 +141,32 @@ export class Device {
   #withRecipients(keys: KeyList): Promise<KeyList> {
     const complete = async (stored: StoredKey): Promise<StoredKey> =>
       this.#lacksRecipient(stored)
-        ? { ...stored, recipient: await this.context.options.recipientOf?.(stored.key as string) }
+        ? { ...stored, recipient: await this.session.options.recipientOf?.(stored.key as string) }
         : stored;
     return Promise.all(keys.map(complete));
   }
 
   #lacksRecipient(stored: StoredKey): boolean {
     return Boolean(
-      this.context.options.recipientOf && stored.key && isCandidate(stored) && !stored.recipient,
+      this.session.options.recipientOf && stored.key && isCandidate(stored) && !stored.recipient,
     );
   }
 
   /** Saves notes, or keeps them in memory while the storage fails. */
   async note(change: Notes): Promise<void> {
     this.#notes = { ...this.#notes, ...change };
-    if (this.#areNotesProvisional) this.context.provisionalNotes = this.#notes;
-    else await this.context.notes.save(this.#notes);
+    if (this.#areNotesProvisional) this.session.provisionalNotes = this.#notes;
+    else await this.session.notes.save(this.#notes);
   }
 
   /** Saves notes that must survive a crash during the change that follows. @throws `device-storage` */
   async noteBeforeChange(change: Notes): Promise<void> {
     if (this.#areNotesProvisional) fail('device-storage', 'the storage of this device cannot be read');
     const notes = { ...this.#notes, ...change, isDue: true };
-    const error = await this.context.notes.save(notes);
+    const error = await this.session.notes.save(notes);
     if (error !== undefined) {
       // Undo the notes in memory too, because the change will not be made.
-      await this.context.notes.save(this.#notes);
+      await this.session.notes.save(this.#notes);
       throw error;
     }
     this.#notes = notes;

@@ -72,7 +72,7 @@ export const backupKeysIn = (keys: readonly KeyName[]): readonly string[] =>
 /** Tells whether this key can become the active one without an unlock. */
 export const isCandidate = ({ status }: StoredKey): boolean => status === 'pending' || status === 'active';
 
-export const currentIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
+export const currentKeyIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
   keys.find((stored) => isCandidate(stored) && publicKeyIn(stored) === owner);
 
 /** Tells whether this device generated the key, and it has never been stored under an active passcode. */
@@ -95,7 +95,7 @@ export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
   });
 
 /** Marks as exposed all keys that a lost device may have. This device may not even have seen the latest key yet. */
-export function underReport(keys: KeyList, report: LossReport | undefined): KeyList {
+export function withReportedExposure(keys: KeyList, report: LossReport | undefined): KeyList {
   if (report === undefined) return keys;
   return keys.map((stored) =>
     isCandidate(stored) && publicKeyIn(stored) !== report.safeOwner ? { ...stored, isExposed: true } : stored,
@@ -115,7 +115,7 @@ export function withKey(keys: KeyList, which: string | KeyName, change: Partial<
 }
 
 /** Reverts these keys to their previous state. A key that was not in `before` was never sent, and is dropped. */
-export const restored = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
+export const revertKeys = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
   keys.flatMap((stored) =>
     changed.some((key) => isSameKey(stored, { key }))
       ? before.filter((known) => isSameKey(known, stored))
@@ -142,32 +142,44 @@ export function withEarlierKeys(keys: KeyList, key: string, earlier: readonly st
   return withKey(marked, key, { hasEarlierKeys: true });
 }
 
+const isRecoverable = (current: StoredKey, reading: AccountReading): boolean =>
+  reading.methods.length > 0 || current.sealedKey !== undefined;
+
+/** @param current the device's entry for the account's key, if it has one */
+function nextStatusOf(
+  stored: StoredKey,
+  current: StoredKey | undefined,
+  reading: AccountReading,
+): StoredKey['status'] {
+  if (stored.status === 'active' && stored !== current) return 'replaced';
+  if (stored.status !== 'pending') return stored.status;
+  if (stored === current) {
+    // The setup cannot be finished without the backup key, and a locked passcode can no longer recover it.
+    const isLost = !stored.key && !isRecoverable(stored, reading) && isPasscodeLocked(reading);
+    return isLost ? 'earlier' : 'pending';
+  }
+  // Retire a pending key that may have been in use unnoticed, and so stolen. Keep it if the device has the
+  // current key, because a rotation may still activate it.
+  const mayBeStolen = current === undefined && !isUnused(stored, reading);
+  return mayBeStolen ? 'earlier' : 'pending';
+}
+
 /**
  * Updates the status of each key from a fresh reading.
  * @param isVerified whether the fleet's keys are known to be up to date. Otherwise an attacker may know the key.
  */
 export function reconcile(keys: KeyList, reading: AccountReading, isVerified: boolean): KeyList {
-  const current = currentIn(keys, reading);
-  const isRecoverable = reading.methods.length > 0 || current?.sealedKey !== undefined;
-  if (current?.status === 'pending' && isRecoverable && isVerified) return activate(keys, current);
+  const current = currentKeyIn(keys, reading);
+  if (current?.status === 'pending' && isRecoverable(current, reading) && isVerified)
+    return activate(keys, current);
   // Change nothing yet: a restored fleet may get this device's key back, and a lost record may return.
   if (reading.conflicts.length > 0 || (!reading.isEmpty && reading.owner === undefined)) return keys;
-  const statusOf = (stored: StoredKey): StoredKey['status'] => {
-    if (stored.status === 'active' && stored !== current) return 'replaced';
-    if (stored.status !== 'pending') return stored.status;
-    // The setup cannot be finished without the backup key, and a locked passcode can no longer recover it.
-    if (stored === current)
-      return !stored.key && !isRecoverable && isPasscodeLocked(reading) ? 'earlier' : 'pending';
-    // Retire a pending key that may have been in use unnoticed, and so stolen. Keep it if the device has the
-    // current key, because a rotation may still activate it.
-    return current === undefined && !isUnused(stored, reading) ? 'earlier' : 'pending';
-  };
   // Whoever copies a sealed (passcode-encrypted) key can test passcodes without limit. So keep it only while it may
   // be the only copy of a key that has been in use.
   const isSecured = (stored: StoredKey): boolean =>
     stored === current && reading.rotation === 'rotated' && reading.methods.length > 1;
   return keys.map((stored) => {
-    const status = statusOf(stored);
+    const status = nextStatusOf(stored, current, reading);
     const isNeedless = isSecured(stored) || (stored.status === 'pending' && status === 'earlier');
     return { ...stored, status, ...(isNeedless && stored.sealedKey && { sealedKey: undefined }) };
   });

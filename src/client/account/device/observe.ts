@@ -42,7 +42,7 @@ function followKey(notes: Notes, reading: AccountReading, hasKey: boolean): Note
     baseline,
     ...noteRecoveries(notes, reading, reading.contactRecoveries),
     ...planReminder(notes, reading),
-    ...(found.some((change) => voids(change, notes.proof)) && { proof: undefined }),
+    ...(found.some((change) => invalidatesProof(change, notes.proof)) && { proof: undefined }),
   };
 }
 
@@ -50,7 +50,7 @@ function followKey(notes: Notes, reading: AccountReading, hasKey: boolean): Note
  * Tells whether a change may have invalidated the method that the person proved they have. A passcode set on this
  * device does not count, because the person chose it.
  */
-const voids = ({ change, method, isOwn }: FoundChange, proof: Notes['proof']): boolean =>
+const invalidatesProof = ({ change, method, isOwn }: FoundChange, proof: Notes['proof']): boolean =>
   method === proof?.method && change !== 'added' && !(isOwn && method === 'passcode');
 
 export const withRecoveries = ({ knownRecoveries = [] }: Notes, ids: readonly string[]): Notes => ({

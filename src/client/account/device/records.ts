@@ -27,7 +27,7 @@ const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
   ),
 });
 
-export interface Records {
+export interface DeviceRecords {
   readonly keys: Pick<KeyRecord, 'load' | 'save' | 'inTurn'>;
   readonly notes: Pick<NotesRecord, 'load' | 'save'>;
 }

@@ -24,7 +24,7 @@ import {
   publicKeyIn,
   type StoredKey,
 } from './key-list.ts';
-import { KeyRecord, type Notes, NotesRecord, type Records, useKeyStore } from './records.ts';
+import { type DeviceRecords, KeyRecord, type Notes, NotesRecord, useKeyStore } from './records.ts';
 
 /** A service's identifiers. They are unique only within its namespace. */
 interface Identifiers {
@@ -80,16 +80,16 @@ interface Service {
   readonly notes: NotesRecord;
 }
 
-const requireNotes = async ({ notes }: Records): Promise<Notes> =>
+const requireNotes = async ({ notes }: DeviceRecords): Promise<Notes> =>
   (await notes.load()) ?? fail('device-storage', 'the storage of this device cannot be read');
 
-export class SharedStore implements Records {
-  readonly keys: Records['keys'] = {
+export class SharedStore implements DeviceRecords {
+  readonly keys: DeviceRecords['keys'] = {
     load: () => this.#loadKeys(),
     save: async (keys) => (await this.#own()).keys.save(keys),
     inTurn: (work, signal) => this.#unassigned.keys.inTurn(work, signal),
   };
-  readonly notes: Records['notes'];
+  readonly notes: DeviceRecords['notes'];
   /** The records of release 0.8, which all services shared. Their lock guards the records of every service. */
   readonly #unassigned: Service;
   readonly #options: SharedStoreOptions;
@@ -106,7 +106,7 @@ export class SharedStore implements Records {
     const notes = new NotesRecord(storage, person);
     this.#unassigned = { id: person, keys: new KeyRecord(keyStore, person), notes };
     this.#profileItems = this.#itemsOf(identifiersIn(profile));
-    const ownNotes: Records['notes'] = {
+    const ownNotes: DeviceRecords['notes'] = {
       load: async () => (await this.#own().catch(() => undefined))?.notes.load(),
       save: (changed) =>
         this.#own().then(

@@ -62,16 +62,28 @@ function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowM
   const { keys, problem } = device;
   if (keys === undefined) return 'unavailable';
   if (reading === undefined || device.isInDoubt) return problem ? 'unavailable' : 'loading';
-  const { methods, resetAtMs } = reading;
-  const key = currentKeyOf(reading, device);
-  const reset = resetAtMs === undefined ? undefined : resetAtMs > nowMs ? 'reset-pending' : 'reset-ready';
-  if (key !== undefined && (key.status === 'active' || methods.length > 0))
-    return (key.needsUnlock && reset) || 'on';
-  // Show "off" for an empty account, or for a key without a method, which an interrupted `turnOn` leaves. But
-  // not during an outage: another device may have turned backups on.
-  if (key !== undefined || reading.isEmpty) return problem ? 'unavailable' : 'off';
-  if (reset !== undefined) return reset;
-  return isPasscodeLocked(reading) || methods.length === 0 ? 'locked' : 'needs-unlock';
+  const screen = screenByReading(reading, currentKeyOf(reading, device), nowMs);
+  // Do not show "off" during an outage: another device may have turned backups on.
+  return screen === 'off' && problem ? 'unavailable' : screen;
+}
+
+/** @param key the account's key, if this device has it */
+function screenByReading(reading: AccountReading, key: DeviceKey | undefined, nowMs: number): AccountScreen {
+  const hasMethod = reading.methods.length > 0;
+  const resetScreen = resetScreenOf(reading, nowMs);
+  if (key !== undefined) {
+    // An interrupted `turnOn` leaves a key without a method.
+    if (key.status !== 'active' && !hasMethod) return 'off';
+    return key.needsUnlock && resetScreen ? resetScreen : 'on';
+  }
+  if (reading.isEmpty) return 'off';
+  if (resetScreen !== undefined) return resetScreen;
+  return isPasscodeLocked(reading) || !hasMethod ? 'locked' : 'needs-unlock';
+}
+
+function resetScreenOf({ resetAtMs }: AccountReading, nowMs: number): AccountScreen | undefined {
+  if (resetAtMs === undefined) return undefined;
+  return resetAtMs > nowMs ? 'reset-pending' : 'reset-ready';
 }
 
 /**
@@ -94,16 +106,12 @@ function actionsOn(
   methods: AccountState['methods'],
   key: DeviceKey | undefined,
 ): readonly AccountAction[] {
-  const all: readonly AccountAction[] = [
-    ...ACTIONS[screen],
-    ...(screen === 'on' && key?.needsUnlock ? ACTIONS['needs-unlock'] : []),
-    ...(screen === 'on' && !key?.needsUnlock && methods.some(({ kind }) => kind === 'passcode')
-      ? (['checkPasscode'] as const)
-      : []),
-    ...(screen === 'on' && methods.length > 1 ? (['removeMethod'] as const) : []),
-    ...alerts.flatMap(({ actions }) => actions),
-    'refresh',
-    'signOut',
-  ];
+  const all = [...ACTIONS[screen]];
+  if (screen === 'on') {
+    if (key?.needsUnlock) all.push(...ACTIONS['needs-unlock']);
+    else if (methods.some(({ kind }) => kind === 'passcode')) all.push('checkPasscode');
+    if (methods.length > 1) all.push('removeMethod');
+  }
+  all.push(...alerts.flatMap(({ actions }) => actions), 'refresh', 'signOut');
   return [...new Set(all)];
 }

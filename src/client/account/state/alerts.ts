@@ -12,7 +12,7 @@ import type {
   DeviceKey,
 } from './types.ts';
 
-interface Situation {
+interface AlertInput {
   readonly reading: AccountReading;
   readonly device: DeviceFacts;
   readonly screen: AccountScreen;
@@ -22,7 +22,7 @@ interface Situation {
 }
 
 /** An alert without its text. `cause` distinguishes one occurrence from the next. */
-interface Finding {
+interface AlertCondition {
   readonly details: AlertDetails;
   readonly cause?: string | undefined;
   readonly isUrgent: boolean;
@@ -30,7 +30,7 @@ interface Finding {
 }
 
 /** The rules that find alerts, in the order in which they are shown. Urgent alerts come before all others. */
-const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
+const RULES: readonly ((input: AlertInput) => readonly AlertCondition[])[] = [
   pendingChanges,
   cancelledReset,
   resetOrder,
@@ -69,8 +69,8 @@ export function alertsOf(
 }
 
 /** Returns these actions if the device has the key, and otherwise the action with which it can get the key. */
-function withKey(
-  { screen, device, key }: Situation,
+function actionsNeedingKey(
+  { screen, device, key }: AlertInput,
   ...actions: readonly AccountAction[]
 ): readonly AccountAction[] {
   if (key !== undefined) return actions;
@@ -78,33 +78,31 @@ function withKey(
   return device.isInDoubt ? ['refresh'] : ['unlock'];
 }
 
-function pendingChanges(situation: Situation): readonly Finding[] {
-  const isReady = (request: RequestReading): boolean =>
-    situation.screen === 'reset-ready' && request.isOwn && request.change !== 'recovery';
-  const { requests } = situation.reading;
+function pendingChanges(input: AlertInput): readonly AlertCondition[] {
+  const { requests } = input.reading;
   // List other people's requests first, because finishing this device's reset would hide them.
-  return [...requests.filter(({ isOwn }) => !isOwn), ...requests.filter(({ isOwn }) => isOwn)].map(
-    (request) => {
-      const { digests, ...details } = request;
-      return {
-        details: { kind: 'pending-change', ...details },
-        cause: [...digests].sort()[0],
-        // Anybody who holds this device can request a reset, so its own reset is urgent too if it would delete the
-        // device's key.
-        isUrgent:
-          !request.isOwn ||
-          isReady(request) ||
-          (situation.key !== undefined && situation.screen === 'reset-pending'),
-        actions: [
-          ...(isReady(request) ? (['finishReset'] as const) : []),
-          ...withKey(situation, 'cancelPendingChanges'),
-        ],
-      };
-    },
-  );
+  const ordered = [...requests.filter(({ isOwn }) => !isOwn), ...requests.filter(({ isOwn }) => isOwn)];
+  return ordered.map((request) => pendingChange(input, request));
 }
 
-function cancelledReset({ reading, device: { ownResetAtMs, isInDoubt } }: Situation): readonly Finding[] {
+function pendingChange(input: AlertInput, { digests, ...request }: RequestReading): AlertCondition {
+  const isReady = input.screen === 'reset-ready' && request.isOwn && request.change !== 'recovery';
+  // Anybody who holds this device can request a reset, so its own reset is urgent too if it would delete the
+  // device's key.
+  const threatensKey = input.key !== undefined && input.screen === 'reset-pending';
+  const cancelling = actionsNeedingKey(input, 'cancelPendingChanges');
+  return {
+    details: { kind: 'pending-change', ...request },
+    cause: [...digests].sort()[0],
+    isUrgent: !request.isOwn || isReady || threatensKey,
+    actions: isReady ? ['finishReset', ...cancelling] : cancelling,
+  };
+}
+
+function cancelledReset({
+  reading,
+  device: { ownResetAtMs, isInDoubt },
+}: AlertInput): readonly AlertCondition[] {
   if (ownResetAtMs === undefined || reading.resetAtMs !== undefined || !reading.isComplete || isInDoubt)
     return [];
   return [
@@ -117,7 +115,7 @@ function cancelledReset({ reading, device: { ownResetAtMs, isInDoubt } }: Situat
   ];
 }
 
-function resetOrder({ reading: { resetOrderedAtMs: requestedAtMs } }: Situation): readonly Finding[] {
+function resetOrder({ reading: { resetOrderedAtMs: requestedAtMs } }: AlertInput): readonly AlertCondition[] {
   if (requestedAtMs === undefined) return [];
   return [
     {
@@ -129,7 +127,7 @@ function resetOrder({ reading: { resetOrderedAtMs: requestedAtMs } }: Situation)
   ];
 }
 
-function restoredFleet({ reading: { conflicts, passcode, version } }: Situation): readonly Finding[] {
+function restoredFleet({ reading: { conflicts, passcode, version } }: AlertInput): readonly AlertCondition[] {
   const snapshot = passcode?.fromSnapshot;
   if (conflicts.length === 0 && snapshot === undefined) return [];
   return [
@@ -146,7 +144,7 @@ function restoredFleet({ reading: { conflicts, passcode, version } }: Situation)
  * Reports that the key was replaced or deleted. After a fleet restore the fleet's key may be the older one,
  * so this waits until the conflicts are dismissed.
  */
-function otherKey({ reading, device, screen, key }: Situation): readonly Finding[] {
+function otherKey({ reading, device, screen, key }: AlertInput): readonly AlertCondition[] {
   const used = device.keys?.find(({ status }) => status !== 'pending');
   if (
     used === undefined ||
@@ -166,30 +164,31 @@ function otherKey({ reading, device, screen, key }: Situation): readonly Finding
  * Reports that the device has lost its key. A key store also fails while a phone is locked, so a failure
  * counts only after days without a backup.
  */
-function missingKey(situation: Situation): readonly Finding[] {
-  const { device, key, nowMs } = situation;
+function missingKey(input: AlertInput): readonly AlertCondition[] {
+  const { device, key, nowMs } = input;
   const { keys, problem, backedUpAtMs } = device;
   if (backedUpAtMs === undefined || device.isInDoubt) return [];
   const details = { kind: 'key-missing' } as const;
   // A device with only the owner key and no recipient cannot encrypt backups.
   if (key)
     return key.needsUnlock && !key.hasRecipient ? [{ details, isUrgent: true, actions: ['unlock'] }] : [];
-  const isBroken = problem?.code === 'device-storage-damaged' || nowMs - backedUpAtMs > 3 * DAY_MS;
-  if (!(keys?.every(({ status }) => status === 'pending') ?? isBroken)) return [];
+  const isStoreBroken = problem?.code === 'device-storage-damaged' || nowMs - backedUpAtMs > 3 * DAY_MS;
+  const isMissing = keys === undefined ? isStoreBroken : keys.every(({ status }) => status === 'pending');
+  if (!isMissing) return [];
   return [
     {
       details,
       isUrgent: true,
-      actions: keys ? withKey(situation) : ['refresh', 'signOut'],
+      actions: keys ? actionsNeedingKey(input) : ['refresh', 'signOut'],
     },
   ];
 }
 
-function unfinishedRotation(situation: Situation): readonly Finding[] {
-  const { owner, rotation, otherOwners } = situation.reading;
+function unfinishedRotation(input: AlertInput): readonly AlertCondition[] {
+  const { owner, rotation, otherOwners } = input.reading;
   // People often report a loss on a new device, which has no key yet.
-  const { isExposed, isUnfinished } = currentKeyOf(situation.reading, situation.device) ?? {
-    isExposed: situation.device.isLossReported,
+  const { isExposed, isUnfinished } = currentKeyOf(input.reading, input.device) ?? {
+    isExposed: input.device.isLossReported,
   };
   if (!isExposed && !isUnfinished && rotation !== 'interrupted' && otherOwners.length === 0) return [];
   const needsNewKey = isExposed === true || rotation === 'none';
@@ -199,24 +198,26 @@ function unfinishedRotation(situation: Situation): readonly Finding[] {
     : ['finishRotation', 'reportLostDevice'];
   // Offer `unlock` too: the leftover method may be the only way to recover its key, which a rotation then
   // preserves.
-  const actions = isLeftover ? withKey(situation, ...next, 'unlock') : withKey(situation, ...next);
+  const actions = isLeftover
+    ? actionsNeedingKey(input, ...next, 'unlock')
+    : actionsNeedingKey(input, ...next);
   const details = { kind: 'unfinished-rotation', needsNewKey, ...(isLeftover && { isLeftover }) } as const;
   return [{ details, cause: owner, isUrgent: true, actions }];
 }
 
-function keyGivenOut(situation: Situation): readonly Finding[] {
-  const { givenOut } = situation.device;
-  if (givenOut === undefined || givenOut !== situation.reading.owner) return [];
-  const actions = [...withKey(situation, 'reportLostDevice'), 'dismiss'] as const;
+function keyGivenOut(input: AlertInput): readonly AlertCondition[] {
+  const { givenOut } = input.device;
+  if (givenOut === undefined || givenOut !== input.reading.owner) return [];
+  const actions = [...actionsNeedingKey(input, 'reportLostDevice'), 'dismiss'] as const;
   return [{ details: { kind: 'key-given-out' }, cause: givenOut, isUrgent: true, actions }];
 }
 
-function methodChanges(situation: Situation): readonly Finding[] {
-  return (situation.device.methodChanges ?? []).map(({ id, change, ...details }) => ({
+function methodChanges(input: AlertInput): readonly AlertCondition[] {
+  return (input.device.methodChanges ?? []).map(({ id, change, ...details }) => ({
     details: { kind: `method-${change}`, ...details },
     cause: id,
     isUrgent: true,
-    actions: [...withKey(situation, 'reportLostDevice'), 'dismiss'],
+    actions: [...actionsNeedingKey(input, 'reportLostDevice'), 'dismiss'],
   }));
 }
 
@@ -224,20 +225,18 @@ function methodChanges(situation: Situation): readonly Finding[] {
  * Reports a locked passcode or a lack of methods to a device that has the key. Without the key, the screen
  * `locked` says it.
  */
-function lockedOut({ reading, screen, key }: Situation): readonly Finding[] {
+function lockedOut({ reading, screen, key }: AlertInput): readonly AlertCondition[] {
   if (key === undefined) return [];
   // Without the backup key or a recovery method, the only options are a printed key or a reset.
-  const waysOut: readonly AccountAction[] | undefined =
-    key.needsUnlock && reading.methods.length === 0
-      ? ['unlock', ...(screen === 'on' ? (['requestReset'] as const) : [])]
-      : undefined;
+  const isStranded = key.needsUnlock && reading.methods.length === 0;
+  const lastResorts: readonly AccountAction[] = screen === 'on' ? ['unlock', 'requestReset'] : ['unlock'];
   if (isPasscodeLocked(reading))
     return [
       {
         details: { kind: 'passcode-locked' },
         cause: reading.version,
         isUrgent: true,
-        actions: waysOut ?? ['changePasscode'],
+        actions: isStranded ? lastResorts : ['changePasscode'],
       },
     ];
   if (reading.methods.length > 0) return [];
@@ -245,7 +244,7 @@ function lockedOut({ reading, screen, key }: Situation): readonly Finding[] {
     {
       details: { kind: 'no-recovery-method' },
       isUrgent: true,
-      actions: waysOut ?? ['addMethod', 'changePasscode', 'turnOff'],
+      actions: isStranded ? lastResorts : ['addMethod', 'changePasscode', 'turnOff'],
     },
   ];
 }
@@ -254,7 +253,7 @@ function lockedOut({ reading, screen, key }: Situation): readonly Finding[] {
  * Reports wrong guesses on other devices. People mistype there too, so it is urgent only once half of the
  * guesses are used.
  */
-function wrongGuesses({ reading: { passcode }, device, screen }: Situation): readonly Finding[] {
+function wrongGuesses({ reading: { passcode }, device, screen }: AlertInput): readonly AlertCondition[] {
   if (passcode?.state !== 'usable' || device.isInDoubt) return [];
   const { guessesUsed, guessesLeft, guessRun, lastGuessAtMs } = passcode;
   const ownGuesses = device.ownGuesses ?? 0;
@@ -271,7 +270,7 @@ function wrongGuesses({ reading: { passcode }, device, screen }: Situation): rea
   ];
 }
 
-function interruptedChanges({ device: { interrupted = [] }, screen }: Situation): readonly Finding[] {
+function interruptedChanges({ device: { interrupted = [] }, screen }: AlertInput): readonly AlertCondition[] {
   if (screen !== 'on') return [];
   return interrupted.map((method) => ({
     details: { kind: 'interrupted-change', method },
@@ -281,8 +280,8 @@ function interruptedChanges({ device: { interrupted = [] }, screen }: Situation)
   }));
 }
 
-function fleetKeys(situation: Situation): readonly Finding[] {
-  const { reading, key } = situation;
+function fleetKeys(input: AlertInput): readonly AlertCondition[] {
+  const { reading, key } = input;
   if (key?.status === 'pending')
     return [{ details: { kind: 'outdated-fleet-keys' }, isUrgent: false, actions: ['refresh'] }];
   if (reading.unmoved === 'passcode' || (reading.unmoved === 'rest' && (!key || key.needsUnlock)))
@@ -290,25 +289,28 @@ function fleetKeys(situation: Situation): readonly Finding[] {
       {
         details: { kind: 'fleet-retiring' },
         isUrgent: false,
-        actions: withKey(situation, key?.needsUnlock ? 'unlock' : 'refresh'),
+        actions: actionsNeedingKey(input, key?.needsUnlock ? 'unlock' : 'refresh'),
       },
     ];
   return [];
 }
 
-function leftSoftwareFleet(situation: Situation): readonly Finding[] {
-  if (!situation.device.hasLeftSoftware) return [];
-  const actions = [...withKey(situation, 'reportLostDevice'), 'dismiss'] as const;
-  return [
-    { details: { kind: 'left-software-fleet' }, cause: situation.reading.owner, isUrgent: false, actions },
-  ];
+function leftSoftwareFleet(input: AlertInput): readonly AlertCondition[] {
+  if (!input.device.hasLeftSoftware) return [];
+  const actions = [...actionsNeedingKey(input, 'reportLostDevice'), 'dismiss'] as const;
+  return [{ details: { kind: 'left-software-fleet' }, cause: input.reading.owner, isUrgent: false, actions }];
 }
 
 /**
  * Asks for the passcode only on a device with the backup key. On other devices the answer would cost a guess, and a
  * forgotten passcode could not be changed.
  */
-function passcodeReminder({ reading, device: { reminder }, key, nowMs }: Situation): readonly Finding[] {
+function passcodeReminder({
+  reading,
+  device: { reminder },
+  key,
+  nowMs,
+}: AlertInput): readonly AlertCondition[] {
   if (key === undefined || key.needsUnlock || reading.passcode?.state !== 'usable') return [];
   if (reminder === undefined || !isReminderDue(reminder, nowMs)) return [];
   return [
@@ -320,7 +322,7 @@ function passcodeReminder({ reading, device: { reminder }, key, nowMs }: Situati
   ];
 }
 
-function noSecondMethod({ reading, device, screen, nowMs }: Situation): readonly Finding[] {
+function noSecondMethod({ reading, device, screen, nowMs }: AlertInput): readonly AlertCondition[] {
   if (screen !== 'on' || reading.methods.length !== 1 || isPasscodeLocked(reading)) return [];
   if (isRecent(device.secondMethodPutOffAtMs, nowMs)) return [];
   const actions = ['addMethod', 'dismiss'] as const;

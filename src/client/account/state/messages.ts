@@ -38,6 +38,28 @@ const namesOf = (kinds: readonly string[]): string =>
   [...new Set(kinds.map((kind) => METHOD_NAMES[kind as MethodKind] ?? 'app’s secrets'))].join(' and ') ||
   'app’s secrets';
 
+/** The messages that depend on nothing but the kind of the alert. */
+const FIXED_MESSAGES = {
+  'reset-cancelled':
+    'Your reset was cancelled on a device that has your key, or it has expired. If you still need it, request it again.',
+  'key-replaced':
+    'Your key was replaced on another device, so backups have stopped here. Unlock to continue.',
+  'key-deleted':
+    'Backups were turned off on another device. If that was not you, change your account’s password, and turn them on again.',
+  'key-given-out':
+    'Somebody has asked for your key with the help of your contacts, and may have it now. If that was not you, replace your key as after a lost device.',
+  'left-software-fleet':
+    'Your key has moved to new servers, but the disks of the old ones could still reveal it. Choose a new passcode to replace your key.',
+  'passcode-reminder':
+    'Do you still know your passcode? Enter it to check, or choose a new one while this device has your key.',
+  'passcode-locked': 'Your passcode no longer opens your backups. Choose a new one.',
+  'no-recovery-method':
+    'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.',
+  'outdated-fleet-keys':
+    'You can restore your backups. New ones are paused until the service’s keys can be verified.',
+  'no-second-method': 'You have only one way to open your backups. Add a recovery code or a passkey.',
+} as const;
+
 /** @param needsUnlock whether the device has only the owner key */
 export function describeAlert(
   alert: AlertDetails,
@@ -48,54 +70,45 @@ export function describeAlert(
   switch (alert.kind) {
     case 'pending-change':
       return alert.isOwn ? describeOwnChange(alert, screen, nowMs) : describeChange(alert, nowMs);
-    case 'reset-cancelled':
-      return 'Your reset was cancelled on a device that has your key, or it has expired. If you still need it, request it again.';
     case 'reset-order':
       return `Your organisation ordered a reset of your account on ${formatDay(alert.requestedAtMs)}. If you did not ask for it, contact them now.`;
     case 'fleet-restored':
       return describeRestore(alert);
-    case 'key-replaced':
-      return 'Your key was replaced on another device, so backups have stopped here. Unlock to continue.';
-    case 'key-deleted':
-      return 'Backups were turned off on another device. If that was not you, change your account’s password, and turn them on again.';
     case 'key-missing':
       return screen === 'unavailable'
         ? 'This device cannot read your key, so backups have stopped. If that lasts, sign out, and sign in again.'
         : 'This device no longer has your key, so backups have stopped. Open your backup settings to continue.';
     case 'unfinished-rotation':
-      if (alert.isLeftover)
-        return 'An earlier key still has a part of your account, and may control all of it. Replace your key to end that. If you have the recovery code, a passkey or a copy of the earlier key, use it first: it may be the only way to older backups.';
-      return `Replacing your key is not finished, so a lost device may still control your account. ${alert.needsNewKey ? 'Choose a new passcode to replace it.' : 'Finish it with the passcode that you chose.'}`;
-    case 'key-given-out':
-      return 'Somebody has asked for your key with the help of your contacts, and may have it now. If that was not you, replace your key as after a lost device.';
+      return describeUnfinishedRotation(alert);
     case 'method-added':
     case 'method-changed':
     case 'method-removed':
       return describeMethodChange(alert);
-    case 'left-software-fleet':
-      return 'Your key has moved to new servers, but the disks of the old ones could still reveal it. Choose a new passcode to replace your key.';
-    case 'passcode-reminder':
-      return 'Do you still know your passcode? Enter it to check, or choose a new one while this device has your key.';
-    case 'passcode-locked':
-      return 'Your passcode no longer opens your backups. Choose a new one.';
-    case 'no-recovery-method':
-      return 'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.';
-    case 'wrong-guesses': {
-      const when =
-        alert.lastGuessAtMs === undefined ? '' : `, most recently on ${formatTime(alert.lastGuessAtMs)}`;
-      return `${counted(alert.count, 'wrong passcode was', 'wrong passcodes were')} entered on another device${when}. If that was not you, change your account’s password.`;
-    }
+    case 'wrong-guesses':
+      return describeWrongGuesses(alert);
     case 'interrupted-change':
       return `Saving your new ${METHOD_NAMES[alert.method]} was interrupted, so it may or may not work. Repeat it to be sure.`;
-    case 'outdated-fleet-keys':
-      return 'You can restore your backups. New ones are paused until the service’s keys can be verified.';
     case 'fleet-retiring':
       return screen === 'on' && !needsUnlock
         ? 'Your key must move to newer servers. That has not worked yet, and will be tried again.'
         : 'Your key is on servers that will be shut down. Unlock to move it.';
-    case 'no-second-method':
-      return 'You have only one way to open your backups. Add a recovery code or a passkey.';
+    default:
+      return FIXED_MESSAGES[alert.kind];
   }
+}
+
+function describeUnfinishedRotation({ isLeftover, needsNewKey }: Details<'unfinished-rotation'>): string {
+  if (isLeftover)
+    return 'An earlier key still has a part of your account, and may control all of it. Replace your key to end that. If you have the recovery code, a passkey or a copy of the earlier key, use it first: it may be the only way to older backups.';
+  const nextStep = needsNewKey
+    ? 'Choose a new passcode to replace it.'
+    : 'Finish it with the passcode that you chose.';
+  return `Replacing your key is not finished, so a lost device may still control your account. ${nextStep}`;
+}
+
+function describeWrongGuesses({ count, lastGuessAtMs }: Details<'wrong-guesses'>): string {
+  const when = lastGuessAtMs === undefined ? '' : `, most recently on ${formatTime(lastGuessAtMs)}`;
+  return `${counted(count, 'wrong passcode was', 'wrong passcodes were')} entered on another device${when}. If that was not you, change your account’s password.`;
 }
 
 /** Describes another device's change. It omits a passkey's name, which a thief may have chosen to mislead. */

@@ -3,16 +3,16 @@
  * decision.
  */
 import { HoldfastError } from '#protocol/base';
-import { Outcome } from '../../account/results.ts';
+import { EarlyResult } from '../../account/results.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
 import { unlessFailed } from '../../history/session.ts';
 import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
 import { isRetryable } from '../../vault/transport/retryable.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
 import { claimData } from '../local/owner.ts';
 import { namesOfSkipped } from '../local/skipped.ts';
-import { filesOf } from '../state/messages.ts';
+import { describeFiles } from '../state/messages.ts';
 import { backupProblemOf, hasCode, OTHER_ACCOUNT, unlessUnavailable } from '../state/problems.ts';
 import { isForeign } from '../state/record.ts';
 import type { BackupResult } from '../state/types.ts';
@@ -21,15 +21,15 @@ import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { saveWithinQuota } from './quota.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
-import type { Saved } from './snapshot.ts';
+import type { SavedSnapshot } from './snapshot.ts';
 
-export type RunResult = Omit<BackupResult, 'urgentAlerts'>;
+export type BackupOutcome = Omit<BackupResult, 'urgentAlerts'>;
 
 const INTERRUPTED = backupProblemOf(new HoldfastError('aborted', 'the process ended during a backup'));
 
 const TOO_LARGE = backupProblemOf(new HoldfastError('too-large', BEYOND_LIMITS));
 
-export const FOREIGN_RESULT: RunResult = {
+export const FOREIGN_RESULT: BackupOutcome = {
   kind: 'skipped',
   message: OTHER_ACCOUNT,
   problem: {
@@ -40,54 +40,61 @@ export const FOREIGN_RESULT: RunResult = {
   isRetryable: false,
 };
 
-const mayPass = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'aborted');
+const isTemporary = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'aborted');
 
 /**
  * Saves a snapshot.
  * @param onSaved gets each snapshot as soon as it is complete
  * @param maintains whether to prune and check afterwards
  */
-async function save(call: Call, onSaved: (saved: Saved) => void, maintains: boolean): Promise<void> {
+async function save(
+  context: BackupsContext,
+  onSaved: (saved: SavedSnapshot) => void,
+  maintains: boolean,
+): Promise<void> {
   // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
-  const remote = await call.remoteForBackup('always').catch(async (error) => {
+  const remote = await context.remoteForBackup('always').catch(async (error) => {
     // Note the database's owner even without a key, because the next account on this device may have one. In a folder
     // of release 0.8, only a key can show who that is.
-    if (call.record.owner !== undefined) await claimData(call).catch(unlessUnavailable);
+    if (context.record.owner !== undefined) await claimData(context).catch(unlessUnavailable);
     throw error;
   });
-  await markKey(call, remote);
-  await adoptOldNote(call);
-  await claimData(call);
+  await markKey(context, remote);
+  await adoptOldNote(context);
+  await claimData(context);
   // Note the backup as interrupted until it ends.
-  if (await hasData(call)) await call.update(({ problem = INTERRUPTED }) => ({ problem }));
-  const snapshot = async (): Promise<Saved> => {
-    const saved = await withPreparedData(call, (data) => saveWithinQuota(call, remote, data));
+  if (await hasData(context)) await context.update(({ problem = INTERRUPTED }) => ({ problem }));
+  const snapshot = async (): Promise<SavedSnapshot> => {
+    const saved = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
     onSaved(saved);
     return saved;
   };
   const { id, hasMetDamage } = await snapshot();
   if (!maintains) return;
-  await prune(call, remote);
+  await prune(context, remote);
   // If the check finds the new snapshot damaged, back up again. That replaces the damage, so the person need
   // not wait a day for a usable backup.
-  if ((await checkIfDue(call, remote, hasMetDamage)).includes(id)) await snapshot();
+  if ((await checkIfDue(context, remote, hasMetDamage)).includes(id)) await snapshot();
 }
 
 /** Describes a backup that has ended with these errors. @throws `configuration` */
-export function resultOf(saved: Saved | undefined, errors: readonly unknown[], hasAside = false): RunResult {
+export function resultOf(
+  saved: SavedSnapshot | undefined,
+  errors: readonly unknown[],
+  hasAside = false,
+): BackupOutcome {
   for (const error of errors) if (hasCode(error, 'configuration')) throw error;
   const [error] = errors;
   const problem = errors.length > 0 ? backupProblemOf(error) : undefined;
-  const failure = { ...(problem && { problem }), isRetryable: errors.some(mayPass) };
+  const failure = { ...(problem && { problem }), isRetryable: errors.some(isTemporary) };
   if (saved === undefined) {
-    const isSkipped = hasCode(error, 'missing', 'not-found', 'superseded') && !mayPass(error);
+    const isSkipped = hasCode(error, 'missing', 'not-found', 'superseded') && !isTemporary(error);
     return { kind: isSkipped ? 'skipped' : 'failed', message: problem?.message ?? '', ...failure };
   }
   const names = namesOfSkipped(saved);
-  const lacking = [
-    ...(names.length > 0 ? [filesOf(names)] : []),
-    ...(hasAside ? ['what a restore has replaced'] : []),
-  ];
+  const lacking: string[] = [];
+  if (names.length > 0) lacking.push(describeFiles(names));
+  if (hasAside) lacking.push('what a restore has replaced');
   const rest = {
     ...(saved.isTooLarge && { problem: TOO_LARGE }),
     ...failure,
@@ -102,35 +109,40 @@ export function resultOf(saved: Saved | undefined, errors: readonly unknown[], h
 }
 
 /** Rewords a missing key for an account whose backups are off: no other device has a key either. */
-function asTurnedOff(result: RunResult): RunResult {
+function asTurnedOff(result: BackupOutcome): BackupOutcome {
   if (result.problem?.code !== 'not-found') return result;
   const message = 'Backups are off.';
   return { ...result, message, problem: { ...result.problem, message } };
 }
 
 /** @param isScheduled if not, it only saves what is on the device, so that the person need not wait for more */
-export async function backUp(call: Call, isScheduled = true): Promise<RunResult> {
-  let saved: Saved | undefined;
+export async function backUp(context: BackupsContext, isScheduled = true): Promise<BackupOutcome> {
+  let saved: SavedSnapshot | undefined;
   const errors: unknown[] = [];
-  const attempt = (work: Promise<unknown>): Promise<unknown> =>
-    work.catch(explainFileError).catch((error) => error instanceof Outcome || errors.push(error));
-  const onSaved = (latest: Saved): void => {
+  const attempt = async (work: Promise<unknown>): Promise<void> => {
+    try {
+      await work.catch(explainFileError);
+    } catch (error) {
+      if (!(error instanceof EarlyResult)) errors.push(error);
+    }
+  };
+  const onSaved = (latest: SavedSnapshot): void => {
     saved = latest;
   };
-  expectReplaced(call);
-  if (isScheduled) expectAwaited(call);
-  await attempt(save(call, onSaved, isScheduled));
-  const isRefused = call.record.hasForeignDatabase || isForeign(call.record, call.owner);
+  expectReplaced(context);
+  if (isScheduled) expectAwaited(context);
+  await attempt(save(context, onSaved, isScheduled));
+  const isRefused = context.record.hasForeignDatabase || isForeign(context.record, context.owner);
   if (isRefused && errors.length === 0) return FOREIGN_RESULT;
   // Replaced data and awaited files come after the backup, because they must not keep new messages out of the
   // storage.
-  if (!errors.some(mayPass)) await attempt(saveReplaced(call));
-  call.progress.finish('replaced-data');
-  if (isScheduled && !errors.some(mayPass)) await attempt(deliverAwaited(call));
-  const isOff = call.account.state.screen === 'off';
-  if (isOff) await markTurnedOff(call).catch(unlessFailed);
-  const described = resultOf(saved, errors, call.record.aside.length > 0);
+  if (!errors.some(isTemporary)) await attempt(saveReplaced(context));
+  context.progress.finish('replaced-data');
+  if (isScheduled && !errors.some(isTemporary)) await attempt(deliverAwaited(context));
+  const isOff = context.account.state.screen === 'off';
+  if (isOff) await markTurnedOff(context).catch(unlessFailed);
+  const described = resultOf(saved, errors, context.record.aside.length > 0);
   const result = isOff ? asTurnedOff(described) : described;
-  await call.update(() => ({ problem: result.problem }), true).catch(() => undefined);
+  await context.update(() => ({ problem: result.problem }), true).catch(() => undefined);
   return result;
 }

@@ -1,13 +1,13 @@
 /** Chooses the snapshot for a restore. It never guesses: among several backups, the person chooses. */
 import type { Loss } from '../../account/results.ts';
 import { markOf } from '../../history/entry.ts';
-import type { Call } from '../call.ts';
-import { findSource, listBackups, type Source } from '../remote/sources.ts';
-import { listOf, nameOf, skippedIn } from '../state/messages.ts';
+import type { BackupsContext } from '../context.ts';
+import { findSource, listBackups, type SnapshotSource } from '../remote/sources.ts';
+import { describeBackup, describeBackups, describeSkipped } from '../state/messages.ts';
 import { ask, refuse } from '../state/problems.ts';
 
 /** The person's request for a restore. */
-export interface Wish {
+export interface RestoreRequest {
   readonly id?: string | undefined;
   readonly accept?: readonly Loss[] | undefined;
   /** Set if the person answered the alert `other-backup`, and so does not want this device's own backup. */
@@ -16,22 +16,26 @@ export interface Wish {
   readonly wantsIntact?: boolean;
 }
 
-function questionAbout({ info }: Source, all: readonly Source[]): string {
-  const warning = info.earlierKey
-    ? ' It has an earlier key. If that key was stolen, the thief may have made it.'
-    : '';
-  const damage = info.isCorrupt ? ' Some of its data is damaged.' : '';
-  const hasNewer = all.some((other) => (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0));
-  const newer = hasNewer ? ' Another backup has newer data.' : '';
-  const list = all.length > 1 ? ` You have ${all.length} backups, and a restore takes only one:` : '';
-  return `Restore ${nameOf(info)}?${warning}${damage}${skippedIn(info)}${newer}${list}${listOf(all.map((source) => source.info))}`;
+function questionAbout({ info }: SnapshotSource, all: readonly SnapshotSource[]): string {
+  let question = `Restore ${describeBackup(info)}?`;
+  if (info.earlierKey)
+    question += ' It has an earlier key. If that key was stolen, the thief may have made it.';
+  if (info.isCorrupt) question += ' Some of its data is damaged.';
+  question += describeSkipped(info);
+  if (all.some((other) => (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0)))
+    question += ' Another backup has newer data.';
+  if (all.length > 1) question += ` You have ${all.length} backups, and a restore takes only one:`;
+  return question + describeBackups(all.map((source) => source.info));
 }
 
-async function chooseBackup(call: Call, { accept, wantsOther, wantsIntact }: Wish): Promise<Source> {
-  const all = await listBackups(call);
-  if (!['on', 'off'].includes(call.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
-  const { last, mark, otherBackup, proposed } = call.record;
-  const isOwn = ({ entry }: Source): boolean =>
+async function chooseBackup(
+  context: BackupsContext,
+  { accept, wantsOther, wantsIntact }: RestoreRequest,
+): Promise<SnapshotSource> {
+  const all = await listBackups(context);
+  if (!['on', 'off'].includes(context.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
+  const { last, mark, otherBackup, proposed } = context.record;
+  const isOwn = ({ entry }: SnapshotSource): boolean =>
     entry.id === last?.id || (mark !== undefined && markOf(entry) === mark);
   const others = all.filter((source) => !isOwn(source));
   const wanted = all.find(({ entry, info }) =>
@@ -45,17 +49,21 @@ async function chooseBackup(call: Call, { accept, wantsOther, wantsIntact }: Wis
   // The person's confirmation covers only the snapshot that the question named. Another device may have backed up
   // since.
   if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
-  await call.update(() => ({ proposed: first.entry.id }), true);
+  await context.update(() => ({ proposed: first.entry.id }), true);
   return ask('several-backups', questionAbout(first, all), accept);
 }
 
 /** Returns the requested snapshot, or that of an unfinished restore, or else one of the devices' backups. */
-export async function choose(call: Call, wish: Wish): Promise<Source> {
-  const id = wish.id ?? call.record.chosen;
-  const source = id === undefined ? undefined : await findSource(call, id);
-  if (source === undefined && wish.id !== undefined)
+export async function chooseSnapshot(
+  context: BackupsContext,
+  request: RestoreRequest,
+): Promise<SnapshotSource> {
+  const id = request.id ?? context.record.chosen;
+  const source = id === undefined ? undefined : await findSource(context, id);
+  if (source === undefined && request.id !== undefined)
     refuse('no-backup', 'That backup is gone, or your key does not open it.');
   // If the key was replaced after this restore began, warn the person that a thief may have made the snapshot.
-  const needsWarning = wish.id === undefined && source?.info.earlierKey && !call.record.source?.earlierKey;
-  return source && !needsWarning ? source : chooseBackup(call, wish);
+  const needsWarning =
+    request.id === undefined && source?.info.earlierKey && !context.record.source?.earlierKey;
+  return source && !needsWarning ? source : chooseBackup(context, request);
 }

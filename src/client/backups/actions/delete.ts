@@ -1,17 +1,17 @@
 /** Deletes one device's backup, or turns backups off and deletes everything. */
 import { fail, systemRandom, toHex } from '#protocol/base';
-import { turnOff } from '../../account/actions/leave.ts';
+import { turnOff } from '../../account/actions/turn-off.ts';
 import { BackupAccount } from '../../account/backup-account.ts';
-import { type ActionResult, Outcome, STATE_CHANGED } from '../../account/results.ts';
+import { type ActionResult, EarlyResult, STATE_CHANGED } from '../../account/results.ts';
 import { betweenReadings } from '../../account/runner.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { heldBy } from '../../history/entry.ts';
 import { deleteAll } from '../../history/prune/collector.ts';
 import { listAll } from '../../history/prune/prune.ts';
-import type { Call } from '../call.ts';
-import { exclusiveTo, knownBackupOf, lastBackupsIn } from '../remote/devices.ts';
+import type { BackupsContext } from '../context.ts';
+import { knownBackupOf, lastBackupsIn, snapshotsOnlyIn } from '../remote/devices.ts';
 import { findSource, listBackups } from '../remote/sources.ts';
-import { listOf, nameOf } from '../state/messages.ts';
+import { describeBackup, describeBackups } from '../state/messages.ts';
 import { ask, type Permission, refuse, refuseIfRestoring } from '../state/problems.ts';
 import { clearedFor, identityOf, isForeign, type KnownBackup } from '../state/record.ts';
 import { requireOtherKeysGivenUp } from './erase.ts';
@@ -20,10 +20,10 @@ import { markTurnedOff, noteRemoved } from './maintenance.ts';
 /** How often the storage is emptied before the call gives up. Another device may just be finishing an upload. */
 const ROUNDS_MAX = 3;
 
-type Target = Pick<KnownBackup, 'id' | 'changeMark' | 'device'>;
+type BackupToDelete = Pick<KnownBackup, 'id' | 'changeMark' | 'device'>;
 
 /** Finds a backup, or a later backup of the same data by the same device. */
-function findBackup(catalogue: Catalogue, target: Target, ownId: string | undefined) {
+function findBackup(catalogue: Catalogue, target: BackupToDelete, ownId: string | undefined) {
   const [same, ...more] = lastBackupsIn(catalogue).filter(
     (entry) => entry.id !== ownId && identityOf(knownBackupOf(catalogue, entry)) === identityOf(target),
   );
@@ -31,50 +31,50 @@ function findBackup(catalogue: Catalogue, target: Target, ownId: string | undefi
 }
 
 /** Lists the snapshots that are deleted together with a backup, and builds the confirmation question. */
-function planDeletion(call: Call, catalogue: Catalogue, target: Target) {
-  const entry = findBackup(catalogue, target, call.record.last?.id);
-  if (entry === undefined) throw new Outcome(STATE_CHANGED);
-  const ids = exclusiveTo(catalogue, entry.id, call.record);
-  refuseIfRestoring(call.record, (id) => ids.includes(id));
-  const name = nameOf(describeEntry(catalogue, entry));
+function planDeletion(context: BackupsContext, catalogue: Catalogue, target: BackupToDelete) {
+  const entry = findBackup(catalogue, target, context.record.last?.id);
+  if (entry === undefined) throw new EarlyResult(STATE_CHANGED);
+  const ids = snapshotsOnlyIn(catalogue, entry.id, context.record);
+  refuseIfRestoring(context.record, (id) => ids.includes(id));
+  const name = describeBackup(describeEntry(catalogue, entry));
   const vanished = heldBy(catalogue, [entry.id]).some((id) => ids.includes(id))
     ? ', and with what had vanished from that device'
     : '';
   const listed = catalogue.backups
     .filter(({ id }) => ids.includes(id))
     .map((other) => describeEntry(catalogue, other));
-  const question = `Delete ${name} for good, with its earlier days${vanished}? All that no other device has is lost. If that device is still on, it will back up again.${listOf(listed)}`;
+  const question = `Delete ${name} for good, with its earlier days${vanished}? All that no other device has is lost. If that device is still on, it will back up again.${describeBackups(listed)}`;
   return { ids, name, question };
 }
 
 export async function deleteBackup(
-  call: Call,
-  target: Target,
+  context: BackupsContext,
+  target: BackupToDelete,
   { accept, requirePerson }: Permission,
   isFromAlert = false,
 ): Promise<ActionResult> {
-  const remote = await call.remoteForBackup();
+  const remote = await context.remoteForBackup();
   const catalogue = await remote.catalogue();
-  if (!catalogue.keys.epochOf(target.id) && (await findSource(call, target.id))) {
+  if (!catalogue.keys.epochOf(target.id) && (await findSource(context, target.id))) {
     // A history from before a reset can only be deleted as a whole.
-    const keyId = await requireOtherKeysGivenUp(call, remote, accept);
+    const keyId = await requireOtherKeysGivenUp(context, remote, accept);
     requirePerson();
-    await remote.history.deleteHistory({ keyId, ...call.control });
+    await remote.history.deleteHistory({ keyId, ...context.control });
     return { kind: 'done', message: 'The backups of your old key are deleted.' };
   }
-  const { name, question, ids } = planDeletion(call, catalogue, target);
+  const { name, question, ids } = planDeletion(context, catalogue, target);
   // An alert may name another backup by the time it is answered, so record which backup the confirmation is for.
   const subject = `delete ${identityOf(target)}`;
-  if (!accept?.includes('backed-up-data') || (isFromAlert && call.record.proposed !== subject)) {
-    await call.update(() => ({ proposed: subject }), true);
+  if (!accept?.includes('backed-up-data') || (isFromAlert && context.record.proposed !== subject)) {
+    await context.update(() => ({ proposed: subject }), true);
     ask('backed-up-data', question, accept);
   }
   requirePerson();
   const pruned = await remote.delete(async (_, latest) =>
-    planDeletion(call, latest, target).ids.filter((id) => ids.includes(id)),
+    planDeletion(context, latest, target).ids.filter((id) => ids.includes(id)),
   );
-  await noteRemoved(call, pruned);
-  await call.update(({ last, losses, otherBackup }) => ({
+  await noteRemoved(context, pruned);
+  await context.update(({ last, losses, otherBackup }) => ({
     last: last && !ids.includes(last.id) ? last : undefined,
     losses: losses.filter(({ snapshot }) => !ids.includes(snapshot)),
     otherBackup: otherBackup && !ids.includes(otherBackup.backup.id) ? otherBackup : undefined,
@@ -83,15 +83,15 @@ export async function deleteBackup(
 }
 
 /** Refreshes the account from the fleet. @returns the account's screen */
-async function screenNow({ account, control }: Call): Promise<string> {
+async function screenNow({ account, control }: BackupsContext): Promise<string> {
   const { screen, problem } = await account.refresh(control);
   return problem ? fail('unreachable', problem.detail) : screen;
 }
 
 /** Deletes every object in the storage, whichever key it was made with. */
-async function emptyStorage(call: Call): Promise<void> {
+async function emptyStorage(context: BackupsContext): Promise<void> {
   // Listing and deleting need no key, and the device may have none.
-  const session = await (await call.remoteOf(toHex(systemRandom(32)), false)).session();
+  const session = await (await context.remoteOf(toHex(systemRandom(32)), false)).session();
   for (let rounds = 0; ; rounds += 1) {
     const listings = await listAll(session);
     if ([...listings.values()].every(({ size }) => size === 0)) return;
@@ -99,31 +99,32 @@ async function emptyStorage(call: Call): Promise<void> {
       refuse('other-device', 'Backups are off, but another device is still uploading. Try again.');
     // Check that backups are still off after the listing. Only then are the listed objects certain not to belong to
     // a new key.
-    if ((await screenNow(call)) !== 'off') throw new Outcome(STATE_CHANGED);
+    if ((await screenNow(context)) !== 'off') throw new EarlyResult(STATE_CHANGED);
     for (const [folder, listing] of listings) await deleteAll(session, folder, [...listing.keys()]);
   }
 }
 
 /** Turns backups off first, so that no device uploads anything again, and then empties the storage. */
 export async function deleteEverything(
-  call: Call,
+  context: BackupsContext,
   { accept, requirePerson }: Permission,
 ): Promise<ActionResult> {
-  const screen = await screenNow(call);
+  const screen = await screenNow(context);
   if (screen !== 'on' && screen !== 'off') refuse('no-key', 'Unlock your backups first.');
   if (!accept?.includes('backups') || !accept.includes('backed-up-data')) {
-    const listed = listOf((await listBackups(call)).map(({ info }) => info));
+    const listed = describeBackups((await listBackups(context)).map(({ info }) => info));
     const question = `Backups will be turned off on all your devices, and all backups will be deleted for good, also those of earlier keys.${listed}`;
     ask('backed-up-data', question, [...(accept ?? []), 'backups']);
   }
   requirePerson();
-  const { signal } = call.control;
-  const result = await BackupAccount.runnerOf(call.account).run(['delete all backups'], signal, (device) =>
-    betweenReadings(device, signal, (look) => turnOff(look, { accept }, requirePerson)),
+  const { signal } = context.control;
+  const result = await BackupAccount.runnerOf(context.account).run(['delete all backups'], signal, (device) =>
+    betweenReadings(device, signal, (account) => turnOff(account, { accept }, requirePerson)),
   );
   if (result.kind !== 'done') return result;
-  await emptyStorage(call);
-  if (!isForeign(call.record, call.owner)) await call.update((record) => clearedFor(record, call.owner));
-  await markTurnedOff(call);
+  await emptyStorage(context);
+  if (!isForeign(context.record, context.owner))
+    await context.update((record) => clearedFor(record, context.owner));
+  await markTurnedOff(context);
   return { kind: 'done', message: 'Backups are off, and all backups are deleted.' };
 }

@@ -2,61 +2,66 @@
 import { type Placement, restoreFiles } from '../../history/files/restore-files.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { stampOfFile } from '../local/app-data.ts';
 import { moveFileAside } from '../local/aside.ts';
 import { withDeliveryJournal } from '../local/delivered.ts';
 import { removePartialFiles } from '../local/settle.ts';
 import { snapshotsFor } from '../remote/sources.ts';
-import type { Awaited, AwaitedFile } from '../state/record.ts';
+import type { AwaitedFile, AwaitedFiles } from '../state/record.ts';
 
 const isOpen =
   (id: string) =>
-  (group: Awaited): boolean =>
+  (group: AwaitedFiles): boolean =>
     group.snapshot === id && !group.hasEnded;
 
-const awaitedFrom = ({ record }: Call, id: string): Awaited[] => record.awaited.filter(isOpen(id));
+const awaitedFrom = ({ record }: BackupsContext, id: string): AwaitedFiles[] =>
+  record.awaited.filter(isOpen(id));
 
-const asEnded = (call: Call, group: Awaited): Awaited => ({
+const asEnded = (context: BackupsContext, group: AwaitedFiles): AwaitedFiles => ({
   ...group,
   files: group.files.map((file) => {
-    const stamp = stampOfFile(call, file.name);
+    const stamp = stampOfFile(context, file.name);
     return { ...file, isBlocked: stamp !== undefined && stamp !== file.overwrites };
   }),
   hasEnded: true,
 });
 
 /** Adds the size of the awaited files to the call's progress total. */
-export function expectAwaited({ progress, record }: Call): void {
+export function expectAwaited({ progress, record }: BackupsContext): void {
   progress.expect('files', bytesOf(record.awaited.flatMap(({ files, hasEnded }) => (hasEnded ? [] : files))));
 }
 
 /** Lists a snapshot's ordinary files, which are restored into the folder as they are. */
-export function plainFilesOf({ layout }: Call, { items }: Snapshot): AwaitedFile[] {
+export function plainFilesOf({ layout }: BackupsContext, { items }: Snapshot): AwaitedFile[] {
   return items
     .filter(({ name }) => name !== layout.main.name && layout.isPlainFile(layout.pathOf(name)))
     .map(({ name, bytes }) => ({ name, bytes }));
 }
 
-async function deliverFrom(call: Call, snapshot: Snapshot, groups: readonly Awaited[]): Promise<void> {
+async function deliverFrom(
+  context: BackupsContext,
+  snapshot: Snapshot,
+  groups: readonly AwaitedFiles[],
+): Promise<void> {
   const byName = new Map<string, AwaitedFile>();
-  const groupOf = new Map<string, Awaited>();
+  const groupOf = new Map<string, AwaitedFiles>();
   for (const group of groups)
     for (const file of group.files) {
       byName.set(file.name, file);
       groupOf.set(file.name, group);
     }
-  const { files, layout } = call;
+  const { files, layout } = context;
   const placement: Omit<Placement, 'onPlaced'> = {
-    isWanted: (name) => !call.isDeleted(name),
+    isWanted: (name) => !context.isDeleted(name),
     mayOverwrite: (name, { bytes, stamp }) => bytes === 0 || stamp === byName.get(name)?.overwrites,
-    onOverwrite: (name) => moveFileAside(call, name, groupOf.get(name)?.asideId),
+    onOverwrite: (name) => moveFileAside(context, name, groupOf.get(name)?.asideId),
   };
   const needed = new Set([...byName.keys()].map((name) => layout.volumeOf(name)));
   for (const volume of layout.volumes.filter((name) => needed.has(name)))
-    await withDeliveryJournal(call, (onPlaced) =>
+    await withDeliveryJournal(context, (onPlaced) =>
       restoreFiles(files, snapshot, layout.folder, {
-        ...call.during('files'),
+        ...context.during('files'),
         // Compare the size too, because another snapshot may have another file under this name.
         only: ({ name, bytes }) => byName.get(name)?.bytes === bytes && layout.volumeOf(name) === volume,
         within: volume,
@@ -71,19 +76,19 @@ async function deliverFrom(call: Call, snapshot: Snapshot, groups: readonly Awai
  * Downloads the awaited files, until each has arrived or turns out to be damaged. After an outage or on a full
  * disk, the remaining files stay awaited.
  */
-export async function deliverAwaited(call: Call): Promise<void> {
+export async function deliverAwaited(context: BackupsContext): Promise<void> {
   const ids = new Set(
-    call.record.awaited.filter(({ hasEnded }) => !hasEnded).map(({ snapshot }) => snapshot),
+    context.record.awaited.filter(({ hasEnded }) => !hasEnded).map(({ snapshot }) => snapshot),
   );
   for (const id of ids) {
-    for await (const snapshot of snapshotsFor(call, id)) {
-      await deliverFrom(call, snapshot, awaitedFrom(call, id));
-      if (awaitedFrom(call, id).length === 0) break;
+    for await (const snapshot of snapshotsFor(context, id)) {
+      await deliverFrom(context, snapshot, awaitedFrom(context, id));
+      if (awaitedFrom(context, id).length === 0) break;
     }
-    await call.update(({ awaited }) => ({
-      awaited: awaited.map((group) => (isOpen(id)(group) ? asEnded(call, group) : group)),
+    await context.update(({ awaited }) => ({
+      awaited: awaited.map((group) => (isOpen(id)(group) ? asEnded(context, group) : group)),
     }));
-    removePartialFiles(call);
+    removePartialFiles(context);
   }
-  call.progress.finish('files');
+  context.progress.finish('files');
 }

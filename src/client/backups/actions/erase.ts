@@ -4,20 +4,20 @@ import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { heldBy } from '../../history/entry.ts';
 import { keyIdOf } from '../../history/format/epoch.ts';
 import type { HistoryCallOptions } from '../../history/types.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { hasData, withPreparedData } from '../local/app-data.ts';
 import { claimData } from '../local/owner.ts';
-import type { Remote } from '../remote/remote.ts';
+import type { RemoteHistory } from '../remote/remote-history.ts';
 import { listBackups } from '../remote/sources.ts';
-import { Space } from '../remote/space.ts';
+import { StorageSpace } from '../remote/space.ts';
 import { isUnreadableShown } from '../state/alerts.ts';
-import { formatBytes, listOf } from '../state/messages.ts';
+import { describeBackups, formatBytes } from '../state/messages.ts';
 import { ask, type Permission, refuse, refuseIfRestoring, requireConsent } from '../state/problems.ts';
 import { hasOpenQuestions } from '../state/record.ts';
 import { noteRemoved, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { roomIn, saveWithinQuota, trySnapshot } from './quota.ts';
-import type { Saved } from './snapshot.ts';
+import type { SavedSnapshot } from './snapshot.ts';
 
 const refuseFull = (): never =>
   refuse(
@@ -25,7 +25,7 @@ const refuseFull = (): never =>
     'Your backup storage has no room for a new copy of your data, so deleted data is still there.',
   );
 
-function requireNoQuestions({ record }: Call): void {
+function requireNoQuestions({ record }: BackupsContext): void {
   if (hasOpenQuestions(record) || isUnreadableShown(record))
     refuse('open-alerts', 'Some data may be only in earlier backups. Answer the alerts about it first.');
 }
@@ -35,17 +35,17 @@ function requireNoQuestions({ record }: Call): void {
  * @returns the ids of those keys
  */
 export async function requireOtherKeysGivenUp(
-  call: Call,
-  remote: Remote,
+  context: BackupsContext,
+  remote: RemoteHistory,
   accept: readonly Loss[] | undefined,
 ): Promise<readonly string[]> {
   const { keyIds, bytes } = await remote.otherKeys();
-  refuseIfRestoring(call.record, (id) => keyIds.includes(keyIdOf(id)));
+  refuseIfRestoring(context.record, (id) => keyIds.includes(keyIdOf(id)));
   if (keyIds.length === 0 || accept?.includes('other-key-backups')) return keyIds;
-  const readable = (await listBackups(call))
+  const readable = (await listBackups(context))
     .map(({ info }) => info)
     .filter(({ id }) => keyIds.includes(keyIdOf(id)));
-  const message = `The backups that were made with another key, ${formatBytes(bytes)}, will be deleted for good. They may have data that this device lacks, also the last backups of other devices.${listOf(readable)}`;
+  const message = `The backups that were made with another key, ${formatBytes(bytes)}, will be deleted for good. They may have data that this device lacks, also the last backups of other devices.${describeBackups(readable)}`;
   return ask('other-key-backups', message, accept);
 }
 
@@ -64,61 +64,68 @@ function erasableBefore(catalogue: Catalogue, kept: string): string[] {
 
 /** Deletes the earlier snapshots, after a check has verified all of the snapshot that stays. */
 async function deleteBefore(
-  call: Call,
-  remote: Remote,
-  kept: Saved,
+  context: BackupsContext,
+  remote: RemoteHistory,
+  kept: SavedSnapshot,
   control: HistoryCallOptions,
 ): Promise<void> {
   const { intact } = await remote.history.check({ id: kept.id, ...control });
   if (!intact.includes(kept.id))
     refuse('damaged', 'The storage has damaged the new backup, so deleted data is still there.');
-  await noteRemoved(call, await remote.delete(async (_, catalogue) => erasableBefore(catalogue, kept.id)));
+  await noteRemoved(context, await remote.delete(async (_, catalogue) => erasableBefore(catalogue, kept.id)));
 }
 
 /** Deletes the earlier snapshots to make room for the new copy. It refuses if that would not free enough. */
-async function makeRoom(call: Call, remote: Remote, latest: Saved): Promise<void> {
+async function makeRoom(
+  context: BackupsContext,
+  remote: RemoteHistory,
+  latest: SavedSnapshot,
+): Promise<void> {
   const catalogue = await remote.catalogue();
-  const space = new Space(await remote.session(), catalogue);
+  const space = new StorageSpace(await remote.session(), catalogue);
   const older = erasableBefore(catalogue, latest.id);
-  const neededBytes = (await space.bytesOf([latest.id])) + (call.record.full?.neededBytes ?? 0);
-  const lackingBytes = neededBytes - (await roomIn(call, remote));
+  const neededBytes = (await space.bytesOf([latest.id])) + (context.record.full?.neededBytes ?? 0);
+  const lackingBytes = neededBytes - (await roomIn(context, remote));
   if ((await space.bytesFreedBy(older)) < Math.max(1, lackingBytes)) refuseFull();
-  await deleteBefore(call, remote, latest, call.control);
+  await deleteBefore(context, remote, latest, context.control);
 }
 
-export async function erase(call: Call, { accept, requirePerson }: Permission): Promise<ActionResult> {
-  await adoptOldNote(call);
-  if (!(await hasData(call))) refuse('no-data', 'This device has no data. Restore it first.');
-  await claimData(call);
-  requireNoQuestions(call);
+export async function erase(
+  context: BackupsContext,
+  { accept, requirePerson }: Permission,
+): Promise<ActionResult> {
+  await adoptOldNote(context);
+  if (!(await hasData(context))) refuse('no-data', 'This device has no data. Restore it first.');
+  await claimData(context);
+  requireNoQuestions(context);
   const message =
     'All earlier backups of this device’s data will be deleted for good. Only what is on it now stays, and is uploaded again. The backups of other devices stay.';
   requireConsent('backed-up-data', message, accept);
-  const remote = await call.remoteForBackup();
+  const remote = await context.remoteForBackup();
   await remote.confirmKey();
-  const otherKeys = await requireOtherKeysGivenUp(call, remote, accept);
+  const otherKeys = await requireOtherKeysGivenUp(context, remote, accept);
   requirePerson();
 
   const totalBytes = await remote.usedBytes();
-  for (const phase of ['repack', 'check'] as const) call.progress.expect(phase, totalBytes);
+  for (const phase of ['repack', 'check'] as const) context.progress.expect(phase, totalBytes);
   // First make an ordinary backup. It is cheap, and shows what has vanished since the last one.
-  const latest = await withPreparedData(call, (data) => saveWithinQuota(call, remote, data));
-  requireNoQuestions(call);
-  if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...call.control });
+  const latest = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
+  requireNoQuestions(context);
+  if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...context.control });
 
   // Drop unfinished uploads: an interrupted erasure leaves a partial copy, which no later erasure can use.
-  await prune(call, remote, { dropUnfinished: true });
-  const fraction = (await call.database?.vacuum()) ?? 1;
-  await call.update(() => ({ vacuumed: { snapshot: latest.id, fraction } }));
-  const repacked = await withPreparedData(call, async (data) => {
-    const first = await trySnapshot(call, remote, data, { repack: true });
-    if (first === undefined) await makeRoom(call, remote, latest);
-    return first ?? (await trySnapshot(call, remote, data, { repack: true })) ?? refuseFull();
+  await prune(context, remote, { dropUnfinished: true });
+  const fraction = (await context.database?.vacuum()) ?? 1;
+  await context.update(() => ({ vacuumed: { snapshot: latest.id, fraction } }));
+  const repacked = await withPreparedData(context, async (data) => {
+    const first = await trySnapshot(context, remote, data, { repack: true });
+    if (first === undefined) await makeRoom(context, remote, latest);
+    return first ?? (await trySnapshot(context, remote, data, { repack: true })) ?? refuseFull();
   });
-  requireNoQuestions(call);
-  await deleteBefore(call, remote, repacked, call.during('check'));
-  call.progress.finish('check');
-  const { blockedBy } = await prune(call, remote, { dropUnfinished: true });
+  requireNoQuestions(context);
+  await deleteBefore(context, remote, repacked, context.during('check'));
+  context.progress.finish('check');
+  const { blockedBy } = await prune(context, remote, { dropUnfinished: true });
   if (blockedBy.length > 0)
     refuse('other-device', 'Another device is backing up, so deleted data may be left. Try again.');
   const catalogue = await remote.catalogue();
@@ -129,6 +136,6 @@ export async function erase(call: Call, { accept, requirePerson }: Permission): 
     .map((entry) => describeEntry(catalogue, entry));
   return {
     kind: 'done',
-    message: `This device’s backup no longer has anything that you deleted. Other backups stay, and may still have it.${listOf(others)}`,
+    message: `This device’s backup no longer has anything that you deleted. Other backups stay, and may still have it.${describeBackups(others)}`,
   };
 }

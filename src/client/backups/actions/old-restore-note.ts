@@ -2,7 +2,7 @@
 import { union } from '../../history/device-state.ts';
 import { ID_LENGTH, isObjectId } from '../../history/format/epoch.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { hasData, sizeOfFile } from '../local/app-data.ts';
 import { readAscii } from '../local/text-files.ts';
 import { findSource, openSource } from '../remote/sources.ts';
@@ -17,7 +17,7 @@ const HAS_DATABASE = ' database';
  * Reads the file in which a sample app of release 0.7 recorded its restore.
  * @returns undefined if there is none, or if the app has a file of its own with this name
  */
-export async function readOldNote({ files, layout }: Call) {
+export async function readOldNote({ files, layout }: BackupsContext) {
   const path = layout.pathOf(NOTE);
   if ((files.find(path)?.bytes ?? 0) > ID_LENGTH + HAS_DATABASE.length) return undefined;
   const text = await readAscii(files, path);
@@ -29,7 +29,10 @@ export async function readOldNote({ files, layout }: Call) {
  * Tells whether the device's database is that of this snapshot. The sample may have been killed between
  * placing the database and noting that.
  */
-async function isDatabaseOf({ files, layout, control }: Call, snapshot: Snapshot): Promise<boolean> {
+async function isDatabaseOf(
+  { files, layout, control }: BackupsContext,
+  snapshot: Snapshot,
+): Promise<boolean> {
   const { name, path } = layout.main;
   const { bytes } = files.stat(path);
   const hasSize = snapshot.items.some((item) => item.name === name && item.bytes === bytes);
@@ -40,25 +43,25 @@ async function isDatabaseOf({ files, layout, control }: Call, snapshot: Snapshot
  * Moves release 0.7's restore note into the `BackupRecord`, and deletes the file. If its snapshot is gone, the next
  * backup asks about the files that the device lacks.
  */
-export async function adoptOldNote(call: Call): Promise<void> {
-  const note = await readOldNote(call);
+export async function adoptOldNote(context: BackupsContext): Promise<void> {
+  const note = await readOldNote(context);
   if (note === undefined) return;
   const { id, hasDatabase } = note;
-  if (!(await hasData(call))) await call.update(() => ({ chosen: id }));
+  if (!(await hasData(context))) await context.update(() => ({ chosen: id }));
   else {
-    const source = await findSource(call, id);
-    if (!source && call.account.state.screen !== 'on') refuse('no-key', 'Unlock your backups first.');
-    const snapshot = source && (await openSource(call, source));
-    if (snapshot && (hasDatabase || (await isDatabaseOf(call, snapshot)))) {
-      const files = plainFilesOf(call, snapshot).filter(
-        ({ name }) => sizeOfFile(call, name) === undefined && !call.isDeleted(name),
+    const source = await findSource(context, id);
+    if (!source && context.account.state.screen !== 'on') refuse('no-key', 'Unlock your backups first.');
+    const snapshot = source && (await openSource(context, source));
+    if (snapshot && (hasDatabase || (await isDatabaseOf(context, snapshot)))) {
+      const files = plainFilesOf(context, snapshot).filter(
+        ({ name }) => sizeOfFile(context, name) === undefined && !context.isDeleted(name),
       );
-      await call.update((record) => ({
+      await context.update((record) => ({
         ...withAwaited(record, [{ snapshot: id, files }]),
         unpinned: union(record.unpinned, [id]),
         source: snapshot.info,
       }));
     }
   }
-  call.files.remove(call.layout.pathOf(NOTE));
+  context.files.remove(context.layout.pathOf(NOTE));
 }

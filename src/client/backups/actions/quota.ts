@@ -5,18 +5,18 @@ import type { SizedItem } from '../../history/format/record.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
 import { ancestorsOf } from '../../history/lineage/marks.ts';
 import { foreignManifests } from '../../history/prune/shared-packs.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { type PreparedData, sizesOfFiles } from '../local/app-data.ts';
 import { lossSinceReset } from '../remote/comparisons.ts';
-import { knownBackupOf, othersIn } from '../remote/devices.ts';
+import { knownBackupOf, otherDevicesBackups } from '../remote/devices.ts';
 import { holdersIn } from '../remote/holders.ts';
-import type { Remote } from '../remote/remote.ts';
-import { Space } from '../remote/space.ts';
+import type { RemoteHistory } from '../remote/remote-history.ts';
+import { StorageSpace } from '../remote/space.ts';
 import { hasCode } from '../state/problems.ts';
 import type { FullQuota } from '../state/record.ts';
 import { prune, WEEK_MS } from './maintenance.ts';
 import { noteOtherBackup } from './other-devices.ts';
-import { noteLoss, type Saved, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
+import { noteLoss, type SavedSnapshot, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
 
 /**
  * An attempt that exceeds the quota wastes everything it has uploaded. If more than this could be wasted, it is
@@ -33,29 +33,29 @@ const NOTHING_NEEDED = { leftOut: [], neededBytes: 0, otherKeyBytes: 0 };
 
 /** Makes a snapshot. If it exceeds the quota, records the failure, deletes its uploads, and returns undefined. */
 export async function trySnapshot(
-  call: Call,
-  remote: Remote,
+  context: BackupsContext,
+  remote: RemoteHistory,
   data: PreparedData,
   options: SnapshotOptions,
-): Promise<Saved | undefined> {
+): Promise<SavedSnapshot | undefined> {
   try {
-    return await saveSnapshot(call, remote, data, options);
+    return await saveSnapshot(context, remote, data, options);
   } catch (error) {
     if (!hasCode(error, 'disk-full')) throw error;
   }
   const limitBytes = await remote.usedBytes();
-  await call.update(({ full = NOTHING_NEEDED }) => ({
-    full: { ...full, limitBytes, refusedAtMs: call.clock() },
+  await context.update(({ full = NOTHING_NEEDED }) => ({
+    full: { ...full, limitBytes, refusedAtMs: context.clock() },
   }));
-  await prune(call, remote, { dropUnfinished: true });
+  await prune(context, remote, { dropUnfinished: true });
   return undefined;
 }
 
-export const roomIn = async (call: Call, remote: Remote): Promise<number> =>
-  Math.max(0, (call.record.full?.limitBytes ?? 0) - (await remote.usedBytes()));
+export const roomIn = async (context: BackupsContext, remote: RemoteHistory): Promise<number> =>
+  Math.max(0, (context.record.full?.limitBytes ?? 0) - (await remote.usedBytes()));
 
 /** Chooses the files that fit into the room, the smallest first. */
-function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
+function filesThatFit(files: readonly SizedItem[], roomBytes: number): Set<string> {
   const chosen = new Set<string>();
   let leftBytes = roomBytes;
   for (const { name, bytes } of [...files].sort((first, second) => first.bytes - second.bytes)) {
@@ -70,30 +70,31 @@ function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
  * @param mayProbe whether to try a complete backup, to find out if the quota has grown
  */
 async function addFiles(
-  call: Call,
-  remote: Remote,
+  context: BackupsContext,
+  remote: RemoteHistory,
   data: PreparedData,
-  partial: Saved,
+  partial: SavedSnapshot,
   mayProbe: boolean,
-): Promise<Saved> {
-  const files = sizesOfFiles(call, partial.leftOut);
-  const roomBytes = await roomIn(call, remote);
+): Promise<SavedSnapshot> {
+  const files = sizesOfFiles(context, partial.leftOut);
+  const roomBytes = await roomIn(context, remote);
   const isProbeDue =
-    roomBytes <= WASTED_BYTES_MAX || Math.abs(call.clock() - (call.record.full?.refusedAtMs ?? 0)) >= WEEK_MS;
+    roomBytes <= WASTED_BYTES_MAX ||
+    Math.abs(context.clock() - (context.record.full?.refusedAtMs ?? 0)) >= WEEK_MS;
   if (bytesOf(files) <= roomBytes || (mayProbe && isProbeDue)) {
-    const complete = await trySnapshot(call, remote, data, {});
+    const complete = await trySnapshot(context, remote, data, {});
     if (complete) return complete;
   }
   const reserveBytes = RESERVE.bytes + RESERVE.partOfDatabase * data.usedBytes;
-  const chosen = fitting(files, (await roomIn(call, remote)) - reserveBytes);
+  const chosen = filesThatFit(files, (await roomIn(context, remote)) - reserveBytes);
   if (chosen.size === 0) return partial;
-  return (await trySnapshot(call, remote, data, { mayUpload: (name) => chosen.has(name) })) ?? partial;
+  return (await trySnapshot(context, remote, data, { mayUpload: (name) => chosen.has(name) })) ?? partial;
 }
 
 /** Lists the earlier snapshots that no unanswered alert needs. */
 export async function earlierSnapshots(
-  { record }: Call,
-  space: Space,
+  { record }: BackupsContext,
+  space: StorageSpace,
   withPinned: boolean,
 ): Promise<string[]> {
   const needed = [record.chosen, ...[...record.losses, ...record.awaited].map(({ snapshot }) => snapshot)];
@@ -104,9 +105,13 @@ export async function earlierSnapshots(
  * Tells whether deleting the earlier snapshots frees enough room. Pinned ones are added only if the others
  * are not enough.
  */
-async function findEarlier(call: Call, space: Space, lackingBytes: number): Promise<FullQuota['earlier']> {
+async function findEarlier(
+  context: BackupsContext,
+  space: StorageSpace,
+  lackingBytes: number,
+): Promise<FullQuota['earlier']> {
   for (const withPinned of [false, true]) {
-    const freedBytes = await space.bytesFreedBy(await earlierSnapshots(call, space, withPinned));
+    const freedBytes = await space.bytesFreedBy(await earlierSnapshots(context, space, withPinned));
     if (freedBytes >= Math.max(1, lackingBytes)) return { withPinned };
   }
   return undefined;
@@ -117,26 +122,26 @@ async function findEarlier(call: Call, space: Space, lackingBytes: number): Prom
  * @param partial undefined if not even the database fits
  */
 async function noteShortage(
-  call: Call,
-  remote: Remote,
+  context: BackupsContext,
+  remote: RemoteHistory,
   data: PreparedData,
-  partial: Saved | undefined,
+  partial: SavedSnapshot | undefined,
 ): Promise<void> {
   const catalogue = await remote.catalogue();
-  const space = new Space(await remote.session(), catalogue);
+  const space = new StorageSpace(await remote.session(), catalogue);
   const leftOut = partial?.leftOut ?? [];
   const contentBytes = partial
-    ? bytesOf(sizesOfFiles(call, leftOut))
+    ? bytesOf(sizesOfFiles(context, leftOut))
     : await space.bytesToUpdate(
-        call.record.last?.id,
-        call.layout.main.name,
-        data.changes?.content() ?? call.files.read(data.file),
+        context.record.last?.id,
+        context.layout.main.name,
+        data.changes?.content() ?? context.files.read(data.file),
       );
   const neededBytes = contentBytes + OVERHEAD_BYTES;
-  const earlier = await findEarlier(call, space, neededBytes - (await roomIn(call, remote)));
+  const earlier = await findEarlier(context, space, neededBytes - (await roomIn(context, remote)));
   const { bytes: otherKeyBytes } = await remote.otherKeys();
-  const holders = await holdersIn(catalogue, space, call.record, otherKeyBytes);
-  const others = othersIn(
+  const holders = await holdersIn(catalogue, space, context.record, otherKeyBytes);
+  const others = otherDevicesBackups(
     catalogue,
     ancestorsOf(catalogue, data.marks).map(({ id }) => id),
   );
@@ -144,42 +149,52 @@ async function noteShortage(
     .sort((first, second) => second.ownBytes - first.ownBytes)
     .flatMap(({ snapshotId, ownBytes }) => others.filter(({ id }) => id === snapshotId && ownBytes > 0))
     .map((entry) => knownBackupOf(catalogue, entry));
-  await call.update(({ full }) => ({
+  await context.update(({ full }) => ({
     full: full && { ...full, leftOut, neededBytes, earlier, otherKeyBytes, holders, largest },
   }));
 }
 
 /** Prepares this device's first snapshot under a key. There is work to do only after a reset. */
-async function beginUnderKey(call: Call, remote: Remote, data: PreparedData): Promise<void> {
+async function beginUnderKey(
+  context: BackupsContext,
+  remote: RemoteHistory,
+  data: PreparedData,
+): Promise<void> {
   const catalogue = await remote.catalogue();
-  const previous = call.record.last?.id ?? call.record.restoredFrom;
+  const previous = context.record.last?.id ?? context.record.restoredFrom;
   const loss =
-    previous && !catalogue.keys.epochOf(previous) && (await lossSinceReset(call, previous, data.usedBytes));
-  if (loss) await noteLoss(call, loss);
+    previous &&
+    !catalogue.keys.epochOf(previous) &&
+    (await lossSinceReset(context, previous, data.usedBytes));
+  if (loss) await noteLoss(context, loss);
   // If all snapshots belong to another key, write a small first snapshot. Otherwise no prune could delete an upload
   // that exceeded the quota: prunes keep packs that are older than this key's first record.
   if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
-    await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
+    await trySnapshot(context, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
 }
 
 /**
  * Saves a snapshot. If the quota is full, it falls back to the database and the files that fit.
  * @throws `disk-full` if not even the database fits
  */
-export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
-  await noteOtherBackup(call, remote, data.marks);
-  if (keyIdOf(call.record.last?.id ?? '') !== remote.keyId) await beginUnderKey(call, remote, data);
-  const wasFull = call.record.full !== undefined;
-  let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
+export async function saveWithinQuota(
+  context: BackupsContext,
+  remote: RemoteHistory,
+  data: PreparedData,
+): Promise<SavedSnapshot> {
+  await noteOtherBackup(context, remote, data.marks);
+  if (keyIdOf(context.record.last?.id ?? '') !== remote.keyId) await beginUnderKey(context, remote, data);
+  const wasFull = context.record.full !== undefined;
+  let saved = wasFull ? undefined : await trySnapshot(context, remote, data, {});
   // Try twice, because the leftovers of an interrupted backup may block the first try.
   for (let tries = 0; tries < 2; tries += 1)
-    saved ??= await trySnapshot(call, remote, data, WITHOUT_NEW_FILES);
+    saved ??= await trySnapshot(context, remote, data, WITHOUT_NEW_FILES);
   if (saved?.leftOut.length) {
     const { hasMetDamage } = saved;
-    saved = await addFiles(call, remote, data, saved, wasFull);
+    saved = await addFiles(context, remote, data, saved, wasFull);
     saved = { ...saved, hasMetDamage: hasMetDamage || saved.hasMetDamage };
   }
-  if (saved?.leftOut.length === 0) await call.update(() => ({ full: undefined }));
-  else await noteShortage(call, remote, data, saved);
+  if (saved?.leftOut.length === 0) await context.update(() => ({ full: undefined }));
+  else await noteShortage(context, remote, data, saved);
   return saved ?? fail('disk-full', 'the quota has no room for the changes in the database');
 }

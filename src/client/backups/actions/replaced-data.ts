@@ -5,26 +5,27 @@ import { itemOfFile } from '../../history/files/file-item.ts';
 import { FileList } from '../../history/files/list-files.ts';
 import { LOG_SUFFIXES } from '../../history/files/restore-files.ts';
 import type { Item } from '../../history/types.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { asideFoldersOf, asideMainOf, hasBrokenLink, removeAside } from '../local/aside.ts';
 import { unsealKey } from '../local/database-key.ts';
-import type { Remote } from '../remote/remote.ts';
+import type { RemoteHistory } from '../remote/remote-history.ts';
 import { hasCode } from '../state/problems.ts';
-import { type Aside, filesToReplace, matcherOf } from '../state/record.ts';
+import { filesToReplace, matcherOf, type ReplacedData } from '../state/record.ts';
 import { prune, writePins } from './maintenance.ts';
 import { itemsOfFolder, policyOf } from './snapshot.ts';
 
-async function movedItemsOf(call: Call, { id }: Aside): Promise<Item[]> {
-  const { files, layout, database, control, options } = call;
-  const main = asideMainOf(call, id);
+async function movedItemsOf(context: BackupsContext, { id }: ReplacedData): Promise<Item[]> {
+  const { files, layout, database, control, options } = context;
+  const main = asideMainOf(context, id);
   const items: Item[] = ['', ...LOG_SUFFIXES]
     .filter((suffix) => files.find(main + suffix))
     .map((suffix) => ({
       ...itemOfFile(files, layout.main.name + suffix, main + suffix),
       inPlace: database !== undefined,
     }));
-  if (hasBrokenLink(call)) fail('device-storage', 'a linked folder is missing, and may have replaced files');
-  for (const folder of asideFoldersOf(call, id))
+  if (hasBrokenLink(context))
+    fail('device-storage', 'a linked folder is missing, and may have replaced files');
+  for (const folder of asideFoldersOf(context, id))
     for await (const item of new FileList(files, control).itemsIn(folder, {
       compress: options.compressFiles ?? true,
     }))
@@ -33,18 +34,20 @@ async function movedItemsOf(call: Call, { id }: Aside): Promise<Item[]> {
 }
 
 /** @returns whether the device's earlier backup stays listed until the restored data is backed up */
-async function upload(call: Call, remote: Remote, aside: Aside): Promise<boolean> {
-  const moved = await movedItemsOf(call, aside);
-  const waiting = filesToReplace(call.record, aside.id);
+async function upload(context: BackupsContext, remote: RemoteHistory, aside: ReplacedData): Promise<boolean> {
+  const moved = await movedItemsOf(context, aside);
+  const waiting = filesToReplace(context.record, aside.id);
   // The other files stay on the device, and the next backup uploads them.
-  const { items: present } = await itemsOfFolder(call, (name) => waiting.has(name));
+  const { items: present } = await itemsOfFolder(context, (name) => waiting.has(name));
   const isDeleted = matcherOf(aside.deleted);
   let endsBackup = false;
-  const policy = policyOf(call, remote, { ...aside, key: await unsealKey(call, aside) });
+  const policy = policyOf(context, remote, { ...aside, key: await unsealKey(context, aside) });
   const { id, skipped } = await remote.backUp(
     [...new Map([...present, ...moved].map((item) => [item.name, item])).values()],
     {
-      ...{ ...call.during('replaced-data'), marks: aside.marks, skipUnreadable: true },
+      ...context.during('replaced-data'),
+      marks: aside.marks,
+      skipUnreadable: true,
       policy: {
         ...policy,
         replacedBy: { mark: aside.restoredMark },
@@ -57,7 +60,7 @@ async function upload(call: Call, remote: Remote, aside: Aside): Promise<boolean
     },
   );
   const unsaved = new Set(skipped.map(({ name }) => name));
-  await call.update(({ unpinned, awaited }) => ({
+  await context.update(({ unpinned, awaited }) => ({
     unpinned: union(unpinned, [id]),
     // A file that could not be uploaded must not be overwritten.
     awaited: awaited.map((group) => ({
@@ -67,15 +70,17 @@ async function upload(call: Call, remote: Remote, aside: Aside): Promise<boolean
   }));
   const unreadable = moved.find(({ name }) => unsaved.has(name));
   if (unreadable) fail('device-storage', `the replaced ${unreadable.name} cannot be read`);
-  await writePins(call, remote);
-  await removeAside(call, aside.id);
+  await writePins(context, remote);
+  await removeAside(context, aside.id);
   return endsBackup;
 }
 
 /** Adds the size of the replaced data to the call's progress total. */
-export function expectReplaced(call: Call): void {
-  const sizes = call.record.aside.map(({ id }) => call.files.find(asideMainOf(call, id))?.bytes ?? 1);
-  call.progress.expect(
+export function expectReplaced(context: BackupsContext): void {
+  const sizes = context.record.aside.map(
+    ({ id }) => context.files.find(asideMainOf(context, id))?.bytes ?? 1,
+  );
+  context.progress.expect(
     'replaced-data',
     sizes.reduce((sum, bytes) => sum + bytes, 0),
   );
@@ -85,15 +90,16 @@ export function expectReplaced(call: Call): void {
  * Uploads all replaced data, and deletes it from the device. If the quota is full, the data stays on the device.
  * @returns whether the device's earlier backup stays listed until the restored data is backed up
  */
-export async function saveReplaced(call: Call): Promise<boolean> {
-  if (call.record.aside.length === 0) return false;
-  const remote = await call.remoteForBackup();
+export async function saveReplaced(context: BackupsContext): Promise<boolean> {
+  if (context.record.aside.length === 0) return false;
+  const remote = await context.remoteForBackup();
   let endsBackup = false;
   try {
-    for (const aside of call.record.aside) endsBackup = (await upload(call, remote, aside)) || endsBackup;
+    for (const aside of context.record.aside)
+      endsBackup = (await upload(context, remote, aside)) || endsBackup;
   } catch (error) {
     // Delete the partial upload, so that it does not take the space needed for new messages.
-    if (hasCode(error, 'disk-full')) await prune(call, remote, { dropUnfinished: true });
+    if (hasCode(error, 'disk-full')) await prune(context, remote, { dropUnfinished: true });
     throw error;
   }
   return endsBackup;

@@ -10,14 +10,14 @@ import { bytesOf } from '../../history/lineage/gone.ts';
 import { unlessDamaged } from '../../history/session.ts';
 import type { BackedUp, Item } from '../../history/types.ts';
 import type { BackupPolicy, ReportedLoss } from '../../history/writer/policy.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { listFiles, type PreparedData, sizeOfFile, sizesOfFiles } from '../local/app-data.ts';
-import { itemOfLink, namesOfSkipped, type Skipped, sortSkipped } from '../local/skipped.ts';
+import { itemOfLink, namesOfSkipped, type SkippedFiles, sortSkipped } from '../local/skipped.ts';
 import { databaseIn, lossSince } from '../remote/comparisons.ts';
-import type { Remote } from '../remote/remote.ts';
+import type { RemoteHistory } from '../remote/remote-history.ts';
 import { withUnreadable } from '../state/alerts.ts';
 import { awaitedNames, withoutLostFiles } from '../state/record.ts';
-import { withOthers } from './other-devices.ts';
+import { withOtherDevices } from './other-devices.ts';
 
 export interface SnapshotOptions {
   /**
@@ -31,7 +31,7 @@ export interface SnapshotOptions {
   readonly isPreliminary?: boolean;
 }
 
-export interface Saved extends Skipped {
+export interface SavedSnapshot extends SkippedFiles {
   readonly id: string;
   /** The findings of the database's integrity check. */
   readonly findings: readonly string[];
@@ -39,9 +39,9 @@ export interface Saved extends Skipped {
   readonly hasMetDamage: boolean;
 }
 
-export function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
-  return call.update(({ losses, unpinned, replaced }) => {
-    const files = loss.files.filter(({ name }) => !call.isDeleted(name));
+export function noteLoss(context: BackupsContext, loss: ReportedLoss): Promise<void> {
+  return context.update(({ losses, unpinned, replaced }) => {
+    const files = loss.files.filter(({ name }) => !context.isDeleted(name));
     if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
     // Keep the data loss alert from an interrupted backup, even if the database has grown again since.
     const open = losses.find(({ snapshot, needsRollback }) => needsRollback && snapshot === loss.snapshot);
@@ -55,10 +55,12 @@ export function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
 }
 
 /** @param mayUpload as in `SnapshotOptions` */
-export async function itemsOfFolder(call: Call, mayUpload: SnapshotOptions['mayUpload']) {
-  const list = listFiles(call, mayUpload);
+export async function itemsOfFolder(context: BackupsContext, mayUpload: SnapshotOptions['mayUpload']) {
+  const list = listFiles(context, mayUpload);
   const items: Item[] = [];
-  for await (const item of list.itemsIn(call.layout.folder, { compress: call.options.compressFiles ?? true }))
+  for await (const item of list.itemsIn(context.layout.folder, {
+    compress: context.options.compressFiles ?? true,
+  }))
     items.push(item);
   return {
     items: [...items, ...list.irregular.map(itemOfLink)],
@@ -77,45 +79,55 @@ interface KnownDatabase {
  * the record.
  * @param data the known facts about the database
  */
-export function policyOf(call: Call, remote: Remote, data: KnownDatabase): BackupPolicy {
+export function policyOf(context: BackupsContext, remote: RemoteHistory, data: KnownDatabase): BackupPolicy {
   const { usedBytes, key: databaseKey, damage = 0 } = data;
-  const { database, layout, record, control } = call;
+  const { database, layout, record, control } = context;
   const { name: mainName } = layout.main;
   return {
-    ...{ databaseKey, damage: Promise.resolve(damage) },
-    ...{ mainName, appVersion: call.options.appVersion, awaited: awaitedNames(record) },
-    ...{
-      held: [],
-      heldForRollback: [],
-      onOffer: [],
-      change: undefined,
-      replacedBy: undefined,
-      restoredFrom: undefined,
-    },
+    databaseKey,
+    damage: Promise.resolve(damage),
+    mainName,
+    appVersion: context.options.appVersion,
+    awaited: awaitedNames(record),
+    held: [],
+    heldForRollback: [],
+    onOffer: [],
+    change: undefined,
+    replacedBy: undefined,
+    restoredFrom: undefined,
     database: database && usedBytes !== undefined ? { name: mainName, bytes: usedBytes } : undefined,
-    isDeleted: (name) => call.isDeleted(name) || layout.isExcluded(name),
+    isDeleted: (name) => context.isDeleted(name) || layout.isExcluded(name),
     databaseIn: async (id) => database && databaseIn(remote, id, mainName, control).catch(unlessDamaged),
     onLoss: async () => undefined,
     onMissingPacks: () => undefined,
     onPublished: () => undefined,
-    yieldToEventLoop: () => call.files.yieldToEventLoop(),
+    yieldToEventLoop: () => context.files.yieldToEventLoop(),
   };
 }
 
 /** The results that a backup reports through its policy's callbacks. */
-interface Reports {
+interface PolicyReports {
   hasMetDamage: boolean;
   published?: Published & { readonly manifest: Manifest };
 }
 
-function ownPolicyOf(call: Call, remote: Remote, data: PreparedData, reports: Reports): BackupPolicy {
-  const { losses, restoredFrom, onOffer, change, vacuumed } = call.record;
+function ownPolicyOf(
+  context: BackupsContext,
+  remote: RemoteHistory,
+  data: PreparedData,
+  reports: PolicyReports,
+): BackupPolicy {
+  const { losses, restoredFrom, onOffer, change, vacuumed } = context.record;
   const damage = inBackground(data.integrity.then((found) => found.damage));
   return {
-    ...{ ...policyOf(call, remote, { ...data, damage }), restoredFrom, onOffer, change, vacuumed },
+    ...policyOf(context, remote, { ...data, damage }),
+    restoredFrom,
+    onOffer,
+    change,
+    vacuumed,
     held: losses.flatMap(({ held }) => held),
     heldForRollback: losses.flatMap(({ held, needsRollback }) => (needsRollback ? held : [])),
-    onLoss: (loss) => noteLoss(call, loss),
+    onLoss: (loss) => noteLoss(context, loss),
     onMissingPacks() {
       reports.hasMetDamage = true;
     },
@@ -126,32 +138,36 @@ function ownPolicyOf(call: Call, remote: Remote, data: PreparedData, reports: Re
 }
 
 export async function saveSnapshot(
-  call: Call,
-  remote: Remote,
+  context: BackupsContext,
+  remote: RemoteHistory,
   data: PreparedData,
   { mayUpload, repack = false, isPreliminary }: SnapshotOptions = {},
-): Promise<Saved> {
-  const { name: mainName } = call.layout.main;
-  const { replaced } = call.record;
+): Promise<SavedSnapshot> {
+  const { name: mainName } = context.layout.main;
+  const { replaced } = context.record;
   // Keep the app's reported deletions after a preliminary backup, because the next backup compares with the same
   // earlier snapshot.
-  const deleted = isPreliminary ? [] : call.record.deleted;
+  const deleted = isPreliminary ? [] : context.record.deleted;
   const replaces = replaced.filter(({ mark }) => data.marks.includes(mark)).map(({ id }) => id);
-  const { items, misnamed } = await itemsOfFolder(call, mayUpload);
+  const { items, misnamed } = await itemsOfFolder(context, mayUpload);
   items.unshift(
     data.changes?.item() ?? {
-      ...itemOfFile(call.files, mainName, data.file),
-      inPlace: call.database !== undefined,
+      ...itemOfFile(context.files, mainName, data.file),
+      inPlace: context.database !== undefined,
     },
   );
-  const reports: Reports = { hasMetDamage: false };
+  const reports: PolicyReports = { hasMetDamage: false };
   const policy: BackupPolicy = {
-    ...ownPolicyOf(call, remote, data, reports),
-    countSkipped: (skipped) => namesOfSkipped(sortSkipped(call, items, skipped, misnamed)).length,
+    ...ownPolicyOf(context, remote, data, reports),
+    countSkipped: (skipped) => namesOfSkipped(sortSkipped(context, items, skipped, misnamed)).length,
   };
   const result = await remote.backUp(items, {
-    ...call.during(repack ? 'repack' : 'backup'),
-    ...{ marks: data.marks, replaces, policy, repack, skipUnreadable: true },
+    ...context.during(repack ? 'repack' : 'backup'),
+    marks: data.marks,
+    replaces,
+    policy,
+    repack,
+    skipUnreadable: true,
   });
   const main = result.skipped.find(({ name }) => name === mainName);
   if (main !== undefined) fail('device-storage', `${data.file} cannot be read: ${main.why}`);
@@ -159,21 +175,32 @@ export async function saveSnapshot(
   assert(published !== undefined, 'a backup that returns has published its snapshot');
   await data.changes?.noteStored(published.manifest);
 
-  const skipped = sortSkipped(call, items, result.skipped, misnamed);
-  await noteResult(call, remote, result, { ...published, ...skipped, items, deleted });
+  const skipped = sortSkipped(context, items, result.skipped, misnamed);
+  await noteResult(context, remote, result, { ...published, ...skipped, items, deleted });
   const { damage, findings } = await data.integrity;
-  const last = { id: result.id, timeMs: call.clock() };
-  if (!isPreliminary)
-    await call.update((record) => ({
-      ...{ last, change: published.lineage.change, restoredFrom: undefined, onOffer: [] },
-      corruptSince: damage > 0 ? (record.corruptSince ?? result.id) : undefined,
-      wasIntact: record.corruptSince ? record.wasIntact : record.last !== undefined,
-      ...withOthers(record, published, call.clock()),
-    }));
+  if (!isPreliminary) await noteLastBackup(context, result.id, published, damage > 0);
   return { ...skipped, id: result.id, findings, hasMetDamage };
 }
 
-interface Made extends Published, Skipped {
+function noteLastBackup(
+  context: BackupsContext,
+  id: string,
+  published: Published,
+  isCorrupt: boolean,
+): Promise<void> {
+  const nowMs = context.clock();
+  return context.update((record) => ({
+    last: { id, timeMs: nowMs },
+    change: published.lineage.change,
+    restoredFrom: undefined,
+    onOffer: [],
+    corruptSince: isCorrupt ? (record.corruptSince ?? id) : undefined,
+    wasIntact: record.corruptSince ? record.wasIntact : record.last !== undefined,
+    ...withOtherDevices(record, published, nowMs),
+  }));
+}
+
+interface NewSnapshot extends Published, SkippedFiles {
   readonly manifest: Manifest;
   readonly items: readonly Item[];
   /** The deletions that the app had reported before the files were listed. */
@@ -184,35 +211,42 @@ interface Made extends Published, Skipped {
  * Describes the vanished files that were carried over into the new snapshot, because too many other snapshots are
  * already protected from pruning.
  */
-function carriedIn(call: Call, { id, manifest, items, unreadable }: Made): ReportedLoss {
-  const expected = new Set([...items.map(({ name }) => name), ...awaitedNames(call.record)]);
+function carriedIn(context: BackupsContext, { id, manifest, items, unreadable }: NewSnapshot): ReportedLoss {
+  const expected = new Set([...items.map(({ name }) => name), ...awaitedNames(context.record)]);
   const folders = unreadable.filter((name) => name.endsWith('/'));
   const files = [...manifest.items.values()]
     .filter(
-      ({ name }) => !expected.has(name) && !call.isDeleted(name) && sizeOfFile(call, name) === undefined,
+      ({ name }) =>
+        !expected.has(name) && !context.isDeleted(name) && sizeOfFile(context, name) === undefined,
     )
     .filter(({ name }) => !folders.some((folder) => name.startsWith(folder)))
     .map(({ name, bytes }) => ({ name, bytes }));
-  return { snapshot: id, timeMs: call.clock(), held: [], files, needsRollback: false };
+  return { snapshot: id, timeMs: context.clock(), held: [], files, needsRollback: false };
 }
 
-async function noteResult(call: Call, remote: Remote, result: BackedUp, made: Made): Promise<void> {
+async function noteResult(
+  context: BackupsContext,
+  remote: RemoteHistory,
+  result: BackedUp,
+  made: NewSnapshot,
+): Promise<void> {
   const { id, held, skipped, missing, checkDue } = result;
-  const { losses, replaced } = call.record;
+  const { losses, replaced } = context.record;
   const explained = new Set([
     ...losses.flatMap((loss) => loss.held),
     ...replaced.map((other) => other.id),
     ...(made.lineage.onOffer ?? []),
   ]);
-  const found = [carriedIn(call, made)];
+  const found = [carriedIn(context, made)];
   for (const other of held) if (!explained.has(other)) found.push(await lossSince(remote, other, id));
 
   const saved = new Set(made.items.map(({ name }) => name));
   for (const { name } of skipped) saved.delete(name);
   const isSettled = ({ name, bytes }: SizedItem): boolean =>
-    call.layout.isExcluded(name) || (saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name))));
-  const neededBytes = bytesOf(sizesOfFiles(call, made.leftOut));
-  await call.update((record) => {
+    context.layout.isExcluded(name) ||
+    (saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(context, name))));
+  const neededBytes = bytesOf(sizesOfFiles(context, made.leftOut));
+  await context.update((record) => {
     // The new snapshot contains or protects all vanished files that its parent contained.
     const earlier = record.losses.filter((loss) => loss.held.length > 0 || loss.snapshot !== record.last?.id);
     return {

@@ -3,7 +3,7 @@ import { fail, systemRandom, toHex } from '#protocol/base';
 import { FileList, hasLog } from '../../history/files/list-files.ts';
 import { parentOf } from '../../history/files/restore-files.ts';
 import type { SizedItem } from '../../history/format/record.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { withMark } from '../state/record.ts';
 import { ChunkIsGone } from './changed-chunks.ts';
 import type { CopiedData, Database, MarkedData } from './database.ts';
@@ -19,7 +19,7 @@ export interface PreparedData extends CopiedData {
 }
 
 export const listFiles = (
-  { files, layout, control }: Call,
+  { files, layout, control }: BackupsContext,
   mayUpload?: (name: string) => boolean,
 ): FileList =>
   new FileList(files, {
@@ -34,31 +34,31 @@ export const listFiles = (
  * Tells whether the device has any data. If the app has a database, only the database counts. It is never opened,
  * because opening would create it.
  */
-export async function hasData(call: Call): Promise<boolean> {
-  const { files, layout, database } = call;
+export async function hasData(context: BackupsContext): Promise<boolean> {
+  const { files, layout, database } = context;
   const { path } = layout.main;
   if (files.find(path) !== undefined && (files.stat(path).bytes > 0 || (await hasLog(files, path))))
     return true;
-  return database === undefined && hasFiles(call);
+  return database === undefined && hasFiles(context);
 }
 
-async function hasFiles(call: Call): Promise<boolean> {
-  const { folder } = call.layout;
-  if (call.files.find(folder) === undefined) return false;
-  const list = listFiles(call);
+async function hasFiles(context: BackupsContext): Promise<boolean> {
+  const { folder } = context.layout;
+  if (context.files.find(folder) === undefined) return false;
+  const list = listFiles(context);
   return !(await list.itemsIn(folder, {}).next()).done || list.irregular.length > 0;
 }
 
 /** Tells whether the device has anything to lose, including files without their database, and replaced data. */
-export async function hasAnything(call: Call): Promise<boolean> {
-  return call.record.aside.length > 0 || (await hasData(call)) || hasFiles(call);
+export async function hasAnything(context: BackupsContext): Promise<boolean> {
+  return context.record.aside.length > 0 || (await hasData(context)) || hasFiles(context);
 }
 
 /**
  * Returns the size of a file in the app's folder.
  * @returns undefined if it is gone, and 0 if it cannot be read
  */
-export function sizeOfFile({ files, layout }: Call, name: string): number | undefined {
+export function sizeOfFile({ files, layout }: BackupsContext, name: string): number | undefined {
   try {
     return files.find(layout.pathOf(name))?.bytes;
   } catch {
@@ -66,11 +66,11 @@ export function sizeOfFile({ files, layout }: Call, name: string): number | unde
   }
 }
 
-export const sizesOfFiles = (call: Call, names: readonly string[]): SizedItem[] =>
-  names.map((name) => ({ name, bytes: sizeOfFile(call, name) ?? 0 }));
+export const sizesOfFiles = (context: BackupsContext, names: readonly string[]): SizedItem[] =>
+  names.map((name) => ({ name, bytes: sizeOfFile(context, name) ?? 0 }));
 
 /** Returns a file's stamp (a string that changes with its content), unless it is absent, empty or inaccessible. */
-export function stampOfFile({ files, layout }: Call, name: string): string | undefined {
+export function stampOfFile({ files, layout }: BackupsContext, name: string): string | undefined {
   try {
     const found = files.find(layout.pathOf(name));
     return found?.kind === 'file' && found.bytes > 0 ? found.stamp : undefined;
@@ -80,12 +80,12 @@ export function stampOfFile({ files, layout }: Call, name: string): string | und
 }
 
 /** Returns the stamps of the files that are in the folder now, by their names. */
-export async function stampsOfFiles(call: Call): Promise<ReadonlyMap<string, string>> {
-  const { files, layout } = call;
+export async function stampsOfFiles(context: BackupsContext): Promise<ReadonlyMap<string, string>> {
+  const { files, layout } = context;
   const stamps = new Map<string, string>();
   if (files.find(layout.folder) === undefined) return stamps;
-  for await (const { name } of listFiles(call).itemsIn(layout.folder, {})) {
-    const stamp = stampOfFile(call, name);
+  for await (const { name } of listFiles(context).itemsIn(layout.folder, {})) {
+    const stamp = stampOfFile(context, name);
     if (stamp !== undefined) stamps.set(name, stamp);
   }
   return stamps;
@@ -93,7 +93,7 @@ export async function stampsOfFiles(call: Call): Promise<ReadonlyMap<string, str
 
 export const newMark = (): string => toHex(systemRandom(12));
 
-export async function markFolder({ files, layout }: Call): Promise<PreparedData & MarkedData> {
+export async function markFolder({ files, layout }: BackupsContext): Promise<PreparedData & MarkedData> {
   const { path } = layout.main;
   const marks = [...(await readJsonLines(files, path)).map(String), newMark()];
   await writeJsonLines(files, path, marks);
@@ -102,14 +102,14 @@ export async function markFolder({ files, layout }: Call): Promise<PreparedData 
   return { ...checked, marks, usedBytes: 0, file: path, stampBeforeMark: '', stamp: '' };
 }
 
-async function copyDatabase(call: Call, database: Database): Promise<PreparedData> {
-  const { files, layout } = call;
+async function copyDatabase(context: BackupsContext, database: Database): Promise<PreparedData> {
+  const { files, layout } = context;
   files.makeFolders(parentOf(layout.copy));
-  const key = await readKey(call);
+  const key = await readKey(context);
   const copied = await database.markAndCopy();
-  if (key !== (await readKey(call)))
+  if (key !== (await readKey(context)))
     fail('store-unavailable', 'the key of the database changed during its copy');
-  await requireWayToKey(call, layout.copy, copied.hasCipher, key);
+  await requireWayToKey(context, layout.copy, copied.hasCipher, key);
   return { ...copied, file: layout.copy, key };
 }
 
@@ -117,18 +117,21 @@ async function copyDatabase(call: Call, database: Database): Promise<PreparedDat
  * Adds a mark (a lineage marker) to the data, and keeps a copy of the database while `work` runs.
  * @throws `missing` if there is no data; as `Database.markAndCopy`
  */
-export async function withPreparedData<T>(call: Call, work: (data: PreparedData) => Promise<T>): Promise<T> {
-  const { files, layout, database } = call;
-  if (!(await hasData(call)))
+export async function withPreparedData<T>(
+  context: BackupsContext,
+  work: (data: PreparedData) => Promise<T>,
+): Promise<T> {
+  const { files, layout, database } = context;
+  if (!(await hasData(context)))
     fail('missing', `there is no ${database ? layout.main.path : `file in ${layout.folder}`}`);
   try {
-    const data = await (database ? copyDatabase(call, database) : markFolder(call));
-    await call.update((record) => withMark(record, data));
+    const data = await (database ? copyDatabase(context, database) : markFolder(context));
+    await context.update((record) => withMark(record, data));
     return await work(data);
   } catch (error) {
     if (!(error instanceof ChunkIsGone)) throw error;
     files.remove(layout.chunkList);
-    return await withPreparedData(call, work);
+    return await withPreparedData(context, work);
   } finally {
     await database?.whenChecked();
     await files.removeLarge(layout.copy);

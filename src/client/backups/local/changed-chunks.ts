@@ -68,7 +68,9 @@ export class ChangedChunks {
   /** Returns the whole database, as it was when it was copied. Reading it may throw `ChunkIsGone`. */
   item(): Item {
     return {
-      ...{ name: this.#layout.main.name, size: this.#bytes, inPlace: true },
+      name: this.#layout.main.name,
+      size: this.#bytes,
+      inPlace: true,
       data: () => this.content(),
       blocks: (find) => this.#blocks(find),
     };

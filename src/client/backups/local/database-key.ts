@@ -7,9 +7,9 @@ import { ObjectCipher } from '../../history/format/cipher.ts';
 import { Epoch } from '../../history/format/epoch.ts';
 import { DATABASE_KEY_LENGTH_MAX } from '../../history/format/record.ts';
 import { secretOf } from '../../vault/account.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import type { DatabaseKey } from '../options.ts';
-import type { Aside } from '../state/record.ts';
+import type { ReplacedData } from '../state/record.ts';
 
 /** How every SQLite file begins unless it is encrypted. */
 export const SQLITE_HEADER = 'SQLite format 3\0';
@@ -17,7 +17,7 @@ export const SQLITE_HEADER = 'SQLite format 3\0';
 const NO_WAY_TO_KEY =
   'the database is encrypted, so a backup without its key would be useless: pass "databaseKey" to openBackups';
 
-const accessorOf = ({ options: { databaseKey } }: Call): DatabaseKey | undefined =>
+const accessorOf = ({ options: { databaseKey } }: BackupsContext): DatabaseKey | undefined =>
   typeof databaseKey === 'object' ? databaseKey : undefined;
 
 async function askApp<T>(name: string, ask: () => T): Promise<Awaited<T>> {
@@ -30,8 +30,8 @@ async function askApp<T>(name: string, ask: () => T): Promise<Awaited<T>> {
 }
 
 /** @returns undefined if the app has not passed the key, or its database has none now */
-export async function readKey(call: Call): Promise<string | undefined> {
-  const key = (await askApp('get', () => accessorOf(call)?.get())) ?? undefined;
+export async function readKey(context: BackupsContext): Promise<string | undefined> {
+  const key = (await askApp('get', () => accessorOf(context)?.get())) ?? undefined;
   if (key !== undefined && (typeof key !== 'string' || key.length > DATABASE_KEY_LENGTH_MAX))
     fail(
       'configuration',
@@ -40,11 +40,11 @@ export async function readKey(call: Call): Promise<string | undefined> {
   return key || undefined;
 }
 
-export const handOverKey = (call: Call, key: string): Promise<unknown> =>
-  askApp('set', () => accessorOf(call)?.set(key));
+export const handOverKey = (context: BackupsContext, key: string): Promise<unknown> =>
+  askApp('set', () => accessorOf(context)?.set(key));
 
 /** @throws `configuration` unless the app has said where an encrypted database's key is */
-export function requireKeyOption({ options }: Call): void {
+export function requireKeyOption({ options }: BackupsContext): void {
   if (options.databaseKey === undefined) fail('configuration', NO_WAY_TO_KEY);
 }
 
@@ -53,37 +53,40 @@ export function requireKeyOption({ options }: Call): void {
  * @param file a copy of the database, or the database while it is closed
  */
 export async function requireWayToKey(
-  call: Call,
+  context: BackupsContext,
   file: string,
   hasCipher: boolean,
   key: string | undefined,
 ): Promise<void> {
-  if (key !== undefined || call.options.databaseKey === 'kept-elsewhere') return;
+  if (key !== undefined || context.options.databaseKey === 'kept-elsewhere') return;
   let isEncrypted = hasCipher;
-  for await (const start of call.files.read(file)) {
+  for await (const start of context.files.read(file)) {
     isEncrypted ||= String.fromCharCode(...start.subarray(0, SQLITE_HEADER.length)) !== SQLITE_HEADER;
     break;
   }
   if (!isEncrypted) return;
-  requireKeyOption(call);
+  requireKeyOption(context);
   fail('store-unavailable', 'the database is encrypted, and "databaseKey.get" has returned no key');
 }
 
 /** Returns the cipher for a restore's database key. Each restore has a new id, so a cipher encrypts only once. */
-const cipherOf = ({ platform }: Call, backupKey: string, id: string): ObjectCipher =>
+const cipherOf = ({ platform }: BackupsContext, backupKey: string, id: string): ObjectCipher =>
   new ObjectCipher(platform.primitives, Epoch.of(secretOf(backupKey)), `database keys/${id}`);
 
 /** Encrypts the key of a database that a restore is about to replace. */
-export async function sealKey(call: Call, key: string, asideId: string): Promise<string> {
-  const [backupKey = fail('not-found', 'this device has no key')] = await call.account.keysForRestore();
-  return toBase64url(await cipherOf(call, backupKey, asideId).seal(0, utf8(key)));
+export async function sealKey(context: BackupsContext, key: string, asideId: string): Promise<string> {
+  const [backupKey = fail('not-found', 'this device has no key')] = await context.account.keysForRestore();
+  return toBase64url(await cipherOf(context, backupKey, asideId).seal(0, utf8(key)));
 }
 
 /** Decrypts the key of a replaced database, if it has one. */
-export async function unsealKey(call: Call, { id, sealedKey }: Aside): Promise<string | undefined> {
+export async function unsealKey(
+  context: BackupsContext,
+  { id, sealedKey }: ReplacedData,
+): Promise<string | undefined> {
   if (sealedKey === undefined) return undefined;
-  for (const backupKey of await call.account.keysForRestore()) {
-    const opened = await cipherOf(call, backupKey, id).open(0, fromBase64url(sealedKey));
+  for (const backupKey of await context.account.keysForRestore()) {
+    const opened = await cipherOf(context, backupKey, id).open(0, fromBase64url(sealedKey));
     if (opened !== undefined) return fromUtf8(opened);
   }
   return fail('not-found', 'no key of this device opens the key of the replaced database');

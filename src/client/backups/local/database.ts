@@ -8,24 +8,24 @@ import { throwIfAborted } from '../../vault/transport/abort.ts';
 import { allEnded } from '../../vault/transport/all-settled.ts';
 import type { AppDatabase, Query } from '../options.ts';
 import { unlessUnavailable } from '../state/problems.ts';
+import { inAppCallback } from './app-callback.ts';
 import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
-import { lend } from './lend.ts';
-import { addMark, claim, describe, type Marks } from './marks.ts';
+import { addMark, claim, type DatabaseMarks, readMarks } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
  * checkpoint and the lock.
  */
-const CHECKPOINTS_PER_LOAN = 10;
+const CHECKPOINTS_MAX = 10;
 
 /** A smaller database is checked and copied while the app waits, which takes less time than starting a thread. */
 const LARGE_BYTES = 8 << 20;
 const PIECE_BYTES = 1 << 20;
 
-export interface MarkedData extends Marks, Integrity {
+export interface MarkedData extends DatabaseMarks, Integrity {
   /** True if the database is encrypted with SQLCipher. Other encryption shows only in the file's header. */
   readonly hasCipher: boolean;
 }
@@ -40,7 +40,7 @@ export interface CopiedData extends Omit<MarkedData, keyof Integrity> {
   readonly changes?: ChangedChunks;
 }
 
-type Copy = Marks & Pick<CopiedData, 'stamp'>;
+type DatabaseCopy = DatabaseMarks & Pick<CopiedData, 'stamp'>;
 type BeforeMark = Pick<CopiedData, 'hasCipher' | 'stampBeforeMark'>;
 
 /** The connections of `withReader`. */
@@ -63,7 +63,7 @@ function* writesSeenBy(connection: Connection): Steps<string> {
   return counts.join();
 }
 
-interface Surroundings {
+interface DatabaseEnvironment {
   readonly files: FileSystem;
   readonly signal: AbortSignal | undefined;
   readonly pausesMs: readonly number[];
@@ -78,7 +78,7 @@ export class Database {
   readonly #pausesMs: readonly number[];
   #checking: Promise<unknown> = Promise.resolve();
 
-  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs }: Surroundings) {
+  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs }: DatabaseEnvironment) {
     this.#app = app;
     this.#layout = layout;
     this.#path = layout.main.path;
@@ -126,7 +126,7 @@ export class Database {
    */
   async mark(): Promise<MarkedData> {
     const checked = await this.#whenFree((connection) => this.#checkAndMark(connection));
-    return { ...checked, ...(await this.#whenFree(describe)) };
+    return { ...checked, ...(await this.#whenFree(readMarks)) };
   }
 
   /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
@@ -158,9 +158,9 @@ export class Database {
   vacuum(): Promise<number> {
     this.#files.remove(this.#layout.chunkList);
     return this.#whenFree(function* (connection) {
-      const before = yield* describe(connection);
+      const before = yield* readMarks(connection);
       yield* connection.rows('VACUUM');
-      return (yield* describe(connection)).usedBytes / before.usedBytes;
+      return (yield* readMarks(connection)).usedBytes / before.usedBytes;
     });
   }
 
@@ -170,7 +170,7 @@ export class Database {
   }
 
   #borrow<T>(work: (connection: Connection) => Steps<T>): Promise<T> {
-    return lend(
+    return inAppCallback(
       'withConnection',
       (use) => this.#app.withConnection(use),
       (query: Query) => runSteps(work(new Connection(query))),
@@ -178,7 +178,7 @@ export class Database {
   }
 
   #borrowReader<T>(work: (reader: Reader) => Promise<T>): Promise<T> {
-    return lend<Reader, T>(
+    return inAppCallback<Reader, T>(
       'withReader',
       (use) =>
         this.#app.withReader?.((query, slowQuery = query) =>
@@ -212,7 +212,7 @@ export class Database {
   async #copyChanges(
     { quick, slow }: Reader,
     changes: ChangedChunks,
-  ): Promise<Copy & { integrity: Integrity | undefined }> {
+  ): Promise<DatabaseCopy & { integrity: Integrity | undefined }> {
     const copied = await this.#borrow((connection) => this.#withEmptyLog(connection, beginReading(quick)));
     const checked = inBackground(runSteps(checkWhole(slow)).catch(unlessUnavailable));
     try {
@@ -264,7 +264,7 @@ export class Database {
    * Copies the file while the app keeps running. Without a read transaction, nothing keeps the file from changing.
    * @returns undefined if the app has written meanwhile
    */
-  async #copyUnlessWritten(read: ReadDatabase): Promise<Copy | undefined> {
+  async #copyUnlessWritten(read: ReadDatabase): Promise<DatabaseCopy | undefined> {
     const before = await this.#whenFree((connection) =>
       this.#withEmptyLog(connection, writesSeenBy(connection)),
     );
@@ -287,7 +287,7 @@ export class Database {
     }
   }
 
-  #copyUnderLock(): Promise<Copy> {
+  #copyUnderLock(): Promise<DatabaseCopy> {
     return this.#whenFree((connection) => this.#withEmptyLog(connection, this.#copyFile()));
   }
 
@@ -300,8 +300,8 @@ export class Database {
    * Runs the work while the write lock is held and the write-ahead log is empty, so that the file has the whole
    * database.
    */
-  *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<Copy & { result: T }> {
-    for (let tries = 0; tries < CHECKPOINTS_PER_LOAN; tries += 1) {
+  *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<DatabaseCopy & { result: T }> {
+    for (let tries = 0; tries < CHECKPOINTS_MAX; tries += 1) {
       const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;
       if (isBlocked) break;
       const copied = yield* connection.transaction(this.#locked(connection, work));
@@ -311,11 +311,11 @@ export class Database {
   }
 
   /** @returns undefined if the write-ahead log is not empty, and the work has not begun */
-  *#locked<T>(connection: Connection, work: Steps<T>): Steps<(Copy & { result: T }) | undefined> {
+  *#locked<T>(connection: Connection, work: Steps<T>): Steps<(DatabaseCopy & { result: T }) | undefined> {
     if (this.#files.find(`${this.#path}-wal`)?.bytes) return undefined;
     const stamp = this.stamp();
     const changes = yield* connection.number('SELECT total_changes()');
-    const data = yield* describe(connection);
+    const data = yield* readMarks(connection);
     const result = yield* work;
     if (changes !== (yield* connection.number('SELECT total_changes()')) || stamp !== this.stamp())
       fail(

@@ -3,19 +3,19 @@
  * long.
  */
 import { inBackground } from '../../history/concurrency.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { withoutAwaited } from '../state/record.ts';
 import { appendJsonLines, readJsonLines } from './text-files.ts';
 
-const pathOf = ({ layout }: Call): string => `${layout.own}/delivered`;
+const pathOf = ({ layout }: BackupsContext): string => `${layout.own}/delivered`;
 
 /** Moves the journal's entries into the record. */
-export async function settleDelivered(call: Call): Promise<void> {
-  const files = call.platform.files();
-  if (files.find(pathOf(call)) === undefined) return;
-  const delivered = new Set(await readJsonLines(files, pathOf(call)));
-  await call.update((record) => withoutAwaited(record, (name) => delivered.has(name)));
-  files.remove(pathOf(call));
+export async function settleDelivered(context: BackupsContext): Promise<void> {
+  const files = context.platform.files();
+  if (files.find(pathOf(context)) === undefined) return;
+  const delivered = new Set(await readJsonLines(files, pathOf(context)));
+  await context.update((record) => withoutAwaited(record, (name) => delivered.has(name)));
+  files.remove(pathOf(context));
 }
 
 /**
@@ -23,19 +23,19 @@ export async function settleDelivered(call: Call): Promise<void> {
  * in place.
  */
 export async function withDeliveryJournal(
-  call: Call,
+  context: BackupsContext,
   work: (add: (name: string) => void) => Promise<unknown>,
 ): Promise<void> {
   const waiting: string[] = [];
   let written = Promise.resolve();
   const flush = async (): Promise<void> =>
-    appendJsonLines(call.platform.files(), pathOf(call), waiting.splice(0));
+    appendJsonLines(context.platform.files(), pathOf(context), waiting.splice(0));
   try {
     await work((name) => {
       if (waiting.push(name) === 1) written = inBackground(written.then(flush));
     });
   } finally {
     await written;
-    await settleDelivered(call);
+    await settleDelivered(context);
   }
 }

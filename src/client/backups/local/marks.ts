@@ -10,7 +10,7 @@ const OWN_TABLE = 'holdfast_marks';
 const OLD_TABLE = 'marks';
 const OWNER_TABLE = 'holdfast_owner';
 
-export interface Marks {
+export interface DatabaseMarks {
   /** The data's marks, oldest first. */
   readonly marks: readonly string[];
   /** The size of the pages in use. */
@@ -60,7 +60,7 @@ function* writeOwner(connection: Connection, owner: string): Steps<void> {
   yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
 }
 
-export function* describe(connection: Connection): Steps<Marks> {
+export function* readMarks(connection: Connection): Steps<DatabaseMarks> {
   const marks = [...(yield* marksIn(connection, OWN_TABLE)), ...(yield* marksIn(connection, OLD_TABLE))];
   const pages = yield* connection.number('PRAGMA main.page_count');
   const freePages = yield* connection.number('PRAGMA main.freelist_count');

@@ -5,7 +5,7 @@
 
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
 import { secretOf } from '../../vault/account.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { refuseForeign } from '../state/problems.ts';
 import { asOwnedBy, clearedFor, isForeign } from '../state/record.ts';
 import { hasAnything, hasData } from './app-data.ts';
@@ -15,7 +15,7 @@ import { hasAnything, hasData } from './app-data.ts';
  * tells.
  * @returns undefined while this account has no key to compare
  */
-async function ownerByKey({ record: { last }, account, owner }: Call): Promise<string | undefined> {
+async function ownerByKey({ record: { last }, account, owner }: BackupsContext): Promise<string | undefined> {
   if (last === undefined) return owner;
   const keyIds = (await account.keysForRestore()).map((key) => Epoch.of(secretOf(key)).keyId);
   if (keyIds.length === 0) return undefined;
@@ -23,18 +23,18 @@ async function ownerByKey({ record: { last }, account, owner }: Call): Promise<s
 }
 
 /** Reads the record, and notes the folder's owner. An empty folder passes to this account. */
-export async function claimFolder(call: Call): Promise<void> {
-  await call.update(() => ({}));
-  const { owner } = call.record;
-  if (owner === call.owner) return;
+export async function claimFolder(context: BackupsContext): Promise<void> {
+  await context.update(() => ({}));
+  const { owner } = context.record;
+  if (owner === context.owner) return;
   if (owner !== undefined) {
-    if (!(await hasAnything(call))) await call.update((record) => clearedFor(record, call.owner));
+    if (!(await hasAnything(context))) await context.update((record) => clearedFor(record, context.owner));
     return;
   }
-  const found = await ownerByKey(call);
+  const found = await ownerByKey(context);
   if (found === undefined) return;
-  await call.update((record) => asOwnedBy(record, found), true);
-  await claimFolder(call);
+  await context.update((record) => asOwnedBy(record, found), true);
+  await claimFolder(context);
 }
 
 /**
@@ -42,17 +42,17 @@ export async function claimFolder(call: Call): Promise<void> {
  * @param isAdopted whether the person has said that the database is theirs, whichever owner it names
  * @throws the result `refused` if either is another's; as `Database.markAndCopy` if the database cannot be read
  */
-export async function claimData(call: Call, isAdopted = false): Promise<void> {
-  const { layout, database, owner } = call;
+export async function claimData(context: BackupsContext, isAdopted = false): Promise<void> {
+  const { layout, database, owner } = context;
   // Check the folder again, because the key that shows the owner of a folder of release 0.8 may have just arrived.
-  await claimFolder(call);
-  if (isForeign(call.record, owner)) refuseForeign();
+  await claimFolder(context);
+  if (isForeign(context.record, owner)) refuseForeign();
   let hasForeignDatabase: true | undefined;
   try {
-    const hasOutside = database && layout.isMainOutside && (await hasData(call));
+    const hasOutside = database && layout.isMainOutside && (await hasData(context));
     if (hasOutside && !(await database.claim(owner, isAdopted))) hasForeignDatabase = true;
   } finally {
-    await call.update(() => ({ hasForeignDatabase }), true);
+    await context.update(() => ({ hasForeignDatabase }), true);
   }
   if (hasForeignDatabase) refuseForeign();
 }

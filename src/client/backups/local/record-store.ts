@@ -2,7 +2,7 @@
 import { fail, propertiesOf } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { inTurn } from '../../vault/call-queue.ts';
-import { type BackupRecord, type Change, EMPTY_RECORD, withDeleted } from '../state/record.ts';
+import { type BackupRecord, EMPTY_RECORD, type RecordChange, withDeleted } from '../state/record.ts';
 import type { BackupsProgress } from '../state/types.ts';
 import { appendJsonLines, readJsonLines, writeJsonLines } from './text-files.ts';
 
@@ -23,7 +23,7 @@ export class RecordStore {
   #record = EMPTY_RECORD;
   #busyCount = 0;
   /** The changes that are only in memory, because the disk cannot be written. */
-  #unsaved: Change | undefined;
+  #unsaved: RecordChange | undefined;
   /** The stamp of the file after this process has last written to it. */
   #stamp: string | undefined;
   /** The record that was written with `#stamp`. Undefined once a line has been appended to the file. */
@@ -75,7 +75,11 @@ export class RecordStore {
    * have deleted its data.
    * @param isOptional if the disk fails, memory keeps the change until the next write
    */
-  update(files: FileSystem, change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
+  update(
+    files: FileSystem,
+    change: (record: BackupRecord) => RecordChange,
+    isOptional = false,
+  ): Promise<void> {
     return inTurn(`record ${this.#path}`, () => this.#update(files, change, isOptional));
   }
 
@@ -108,7 +112,7 @@ export class RecordStore {
 
   async #update(
     files: FileSystem,
-    change: (record: BackupRecord) => Change,
+    change: (record: BackupRecord) => RecordChange,
     isOptional: boolean,
   ): Promise<void> {
     const before: BackupRecord = { ...(await this.#read(files)), ...this.#unsaved };

@@ -5,10 +5,10 @@ import { foldersOf } from '../../history/format/manifest.ts';
 import type { Item, SkippedItem } from '../../history/types.ts';
 import { KEEPS_CHANGING, NO_ROOM } from '../../history/writer/items.ts';
 import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { sizeOfFile } from './app-data.ts';
 
-export interface Skipped {
+export interface SkippedFiles {
   /** The files for which there was no room. */
   readonly leftOut: readonly string[];
   /** The files that cannot be read, and the links. A name that ends with `/` stands for a whole folder. */
@@ -19,7 +19,7 @@ export interface Skipped {
   readonly isTooLarge: boolean;
 }
 
-export const namesOfSkipped = ({ leftOut, unreadable, changing }: Skipped): string[] => [
+export const namesOfSkipped = ({ leftOut, unreadable, changing }: SkippedFiles): string[] => [
   ...leftOut,
   ...unreadable,
   ...changing,
@@ -34,16 +34,16 @@ export const itemOfLink = (name: string): Item => ({
 
 /** @param misnamed the files that were left out because their names are not valid in a snapshot */
 export function sortSkipped(
-  call: Call,
+  context: BackupsContext,
   items: readonly Item[],
   skipped: readonly SkippedItem[],
   misnamed: readonly string[],
-): Skipped {
+): SkippedFiles {
   // Ignore files that do not exist: a restore has yet to deliver them, or they were deleted during the backup.
-  const exists = ({ name }: { readonly name: string }): boolean => sizeOfFile(call, name) !== undefined;
+  const exists = ({ name }: { readonly name: string }): boolean => sizeOfFile(context, name) !== undefined;
   const unopened = new Set(items.filter((item) => item.mayBeFolder && exists(item)).map(({ name }) => name));
   const isFolder = (name: string): boolean =>
-    unlessFailing(() => call.files.stat(call.layout.pathOf(name)).kind) === 'folder' ||
+    unlessFailing(() => context.files.stat(context.layout.pathOf(name)).kind) === 'folder' ||
     skipped.some((item) => item.name.startsWith(`${name}/`));
   const files = skipped
     .filter(({ name }) => ![name, ...foldersOf(name)].some((path) => unopened.has(path)))

@@ -9,12 +9,12 @@ import { unlessDamaged } from '../../history/session.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { ReportedLoss } from '../../history/writer/policy.ts';
 import type { CallOptions } from '../../vault/results.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { sizeOfFile, sizesOfFiles, stampsOfFiles } from '../local/app-data.ts';
 import { SQLITE_HEADER } from '../local/database-key.ts';
 import { hasCode } from '../state/problems.ts';
 import { awaitedNames } from '../state/record.ts';
-import type { Remote } from './remote.ts';
+import type { RemoteHistory } from './remote-history.ts';
 import { findSource, openSource } from './sources.ts';
 
 const HEADER = { pageSizeAt: 16, freePagesAt: 36 };
@@ -24,7 +24,7 @@ const HEADER = { pageSizeAt: 16, freePagesAt: 36 };
  * its full size.
  */
 export async function databaseIn(
-  remote: Remote,
+  remote: RemoteHistory,
   id: string,
   name: string,
   control: CallOptions,
@@ -51,20 +51,20 @@ function unlessAborted(error: unknown): number {
 
 /** Returns the names of those of a snapshot's missing files that the device now has under another name. */
 async function renamedOnDevice(
-  call: Call,
+  context: BackupsContext,
   snapshot: Snapshot,
   missing: readonly SizedItem[],
 ): Promise<string[]> {
   const known = new Set(snapshot.items.map(({ name }) => name));
-  const added = [...(await stampsOfFiles(call)).keys()].filter((name) => !known.has(name));
+  const added = [...(await stampsOfFiles(context)).keys()].filter((name) => !known.has(name));
   const bySize = new Map<number, Set<string>>();
-  for (const { name, bytes } of sizesOfFiles(call, added))
+  for (const { name, bytes } of sizesOfFiles(context, added))
     bySize.set(bytes, (bySize.get(bytes) ?? new Set<string>()).add(name));
   const renamed: string[] = [];
   for (const { name, bytes } of missing)
     for (const other of bySize.get(bytes) ?? []) {
-      const content = call.files.read(call.layout.pathOf(other));
-      if ((await snapshot.compare(name, content, call.control).catch(unlessAborted)) < bytes) continue;
+      const content = context.files.read(context.layout.pathOf(other));
+      if ((await snapshot.compare(name, content, context.control).catch(unlessAborted)) < bytes) continue;
       renamed.push(name);
       bySize.get(bytes)?.delete(other);
       break;
@@ -78,29 +78,29 @@ async function renamedOnDevice(
  * @returns undefined if nothing is lost, or that snapshot is gone
  */
 export async function lossSinceReset(
-  call: Call,
+  context: BackupsContext,
   id: string,
   usedBytes: number,
 ): Promise<ReportedLoss | undefined> {
-  const { layout, control } = call;
-  const source = await findSource(call, id);
-  const snapshot = source && (await openSource(call, source));
+  const { layout, control } = context;
+  const source = await findSource(context, id);
+  const snapshot = source && (await openSource(context, source));
   if (source === undefined || snapshot === undefined) return undefined;
   const { name: mainName, path } = layout.main;
   const database =
-    call.database &&
+    context.database &&
     (lineageOf(source.entry)?.database ??
       (await databaseIn(source.remote, id, mainName, control).catch(unlessDamaged)));
   const before = new Map(snapshot.items.map((item) => [item.name, item]));
-  const now = new Map(sizesOfFiles(call, [...before.keys()]).map((item) => [item.name, item]));
-  now.set(mainName, { name: mainName, bytes: call.files.stat(path).bytes });
-  const awaited = new Set(awaitedNames(call.record));
+  const now = new Map(sizesOfFiles(context, [...before.keys()]).map((item) => [item.name, item]));
+  now.set(mainName, { name: mainName, bytes: context.files.stat(path).bytes });
+  const awaited = new Set(awaitedNames(context.record));
   const isExplained = (name: string): boolean =>
-    awaited.has(name) || call.isDeleted(name) || layout.isExcluded(name);
+    awaited.has(name) || context.isDeleted(name) || layout.isExcluded(name);
   const missing = snapshot.items.filter(
-    ({ name }) => !isExplained(name) && sizeOfFile(call, name) === undefined,
+    ({ name }) => !isExplained(name) && sizeOfFile(context, name) === undefined,
   );
-  const renamed = new Set(await renamedOnDevice(call, snapshot, missing));
+  const renamed = new Set(await renamedOnDevice(context, snapshot, missing));
   const { files, needsRollback } = measureLoss(
     { items: before, database },
     { items: now, database: { name: mainName, bytes: usedBytes } },
@@ -111,7 +111,7 @@ export async function lossSinceReset(
 }
 
 /** Describes the data loss for which a snapshot is protected, for a device that did not see the loss happen. */
-export async function lossSince(remote: Remote, held: string, latest: string): Promise<ReportedLoss> {
+export async function lossSince(remote: RemoteHistory, held: string, latest: string): Promise<ReportedLoss> {
   const catalogue = await remote.catalogue();
   const collector = new Collector(await remote.session(), catalogue);
   const entryOf = (id: string) => catalogue.entries.find((entry) => entry.id === id);

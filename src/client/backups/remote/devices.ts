@@ -20,7 +20,7 @@ export const lastBackupsIn = ({ backups, claimedAncestry, keys }: Catalogue): En
  * Lists the last backups of the other devices.
  * @param own the snapshots that this device's data comes from
  */
-export function othersIn(catalogue: Catalogue, own: readonly string[]): Entry[] {
+export function otherDevicesBackups(catalogue: Catalogue, own: readonly string[]): Entry[] {
   const continued = catalogue.ancestry.withAncestors(own);
   return lastBackupsIn(catalogue).filter(({ id }) => !continued.has(id));
 }
@@ -29,7 +29,7 @@ export function othersIn(catalogue: Catalogue, own: readonly string[]): Entry[] 
  * Lists the other devices' backups whose data has not changed for `IDLE_DAYS`.
  * @param own the lineage of this device's new snapshot
  */
-export function idleAmong(
+export function idleBackups(
   catalogue: Catalogue,
   others: readonly Entry[],
   own: Lineage,
@@ -58,7 +58,7 @@ function snapshotsOf(catalogue: Catalogue, ids: readonly string[]): string[] {
  * Lists a backup, and those snapshots of its device that no other backup needs. It excludes ancestors made by
  * another device, and the snapshot that this device made or restored last.
  */
-export function exclusiveTo(
+export function snapshotsOnlyIn(
   catalogue: Catalogue,
   id: string,
   { last, restoredFrom }: BackupRecord,
@@ -67,7 +67,9 @@ export function exclusiveTo(
   const line = snapshotsOf(catalogue, [id]);
   const own = line.filter((other) => isSameDevice(lineageOfId(other), lineageOfId(id)));
   const others = [...catalogue.claimedAncestry.heads, ...line].filter((other) => !own.includes(other));
-  const ofThisDevice = [last?.id, restoredFrom].flatMap((other) => (other && other !== id ? other : []));
+  const ofThisDevice = [last?.id, restoredFrom].filter(
+    (other): other is string => Boolean(other) && other !== id,
+  );
   const needed = new Set(snapshotsOf(catalogue, [...others, ...ofThisDevice]));
   return [id, ...own.filter((other) => other !== id && !needed.has(other))];
 }

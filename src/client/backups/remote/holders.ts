@@ -2,17 +2,17 @@
 import { fail } from '#protocol/base';
 import type { Catalogue } from '../../history/catalogue.ts';
 import { lineageOf } from '../../history/entry.ts';
-import type { Call } from '../call.ts';
-import { deviceOf } from '../state/messages.ts';
+import type { BackupsContext } from '../context.ts';
+import { deviceNameOf } from '../state/messages.ts';
 import type { BackupRecord } from '../state/record.ts';
 import type { BackupsUsage, SpaceHolder } from '../state/types.ts';
-import { exclusiveTo, knownBackupOf, lastBackupsIn } from './devices.ts';
-import { Space } from './space.ts';
+import { knownBackupOf, lastBackupsIn, snapshotsOnlyIn } from './devices.ts';
+import { StorageSpace } from './space.ts';
 
 /** Lists the space used by each device, by this device's open alerts, by replaced data, and by other keys. */
 export async function holdersIn(
   catalogue: Catalogue,
-  space: Space,
+  space: StorageSpace,
   record: BackupRecord,
   otherKeyBytes: number,
 ): Promise<SpaceHolder[]> {
@@ -21,11 +21,11 @@ export async function holdersIn(
   for (const entry of lastBackupsIn(catalogue)) {
     const snapshotId = entry.id;
     if (losses.some(({ held }) => held.includes(snapshotId))) continue;
-    const own = exclusiveTo(catalogue, snapshotId, record);
+    const own = snapshotsOnlyIn(catalogue, snapshotId, record);
     const [bytes, ownBytes] = [await space.bytesOf(own), await space.bytesFreedBy(own)];
     holders.push({
       kind: 'device',
-      label: deviceOf(knownBackupOf(catalogue, entry)),
+      label: deviceNameOf(knownBackupOf(catalogue, entry)),
       snapshotId,
       bytes,
       ownBytes,
@@ -57,14 +57,14 @@ export async function holdersIn(
   return holders;
 }
 
-export async function usageOf(call: Call, record: BackupRecord): Promise<BackupsUsage> {
+export async function usageOf(context: BackupsContext, record: BackupRecord): Promise<BackupsUsage> {
   const {
     keys: [key],
     hasCurrent,
-  } = await call.keysForRestore();
-  const remote = await call.remoteOf(key ?? fail('not-found', 'this device has no key'), hasCurrent);
+  } = await context.keysForRestore();
+  const remote = await context.remoteOf(key ?? fail('not-found', 'this device has no key'), hasCurrent);
   const catalogue = await remote.catalogue();
-  const space = new Space(await remote.session(), catalogue);
+  const space = new StorageSpace(await remote.session(), catalogue);
   const holders = await holdersIn(catalogue, space, record, (await remote.otherKeys()).bytes);
   return { bytes: await remote.usedBytes(), holders };
 }

@@ -7,19 +7,19 @@ import { refuseUnknownKey } from '../../history/key-check.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
 import { secretOf } from '../../vault/account.ts';
-import type { Call } from '../call.ts';
+import type { BackupsContext } from '../context.ts';
 import { hasCode, refuse } from '../state/problems.ts';
-import type { Remote } from './remote.ts';
+import type { RemoteHistory } from './remote-history.ts';
 
 /** One history in the storage. A reset of the account starts a new history. */
-interface Found {
-  readonly remote: Remote;
+interface StoredHistory {
+  readonly remote: RemoteHistory;
   readonly catalogue: Catalogue;
   readonly isCurrent: boolean;
 }
 
-export interface Source {
-  readonly remote: Remote;
+export interface SnapshotSource {
+  readonly remote: RemoteHistory;
   readonly entry: Entry;
   readonly info: SnapshotInfo;
 }
@@ -28,15 +28,15 @@ export interface Source {
  * Finds the histories that the device's keys open.
  * @returns the current key's history first, even if it is empty
  */
-async function findHistories(call: Call): Promise<Found[]> {
-  const { keys, hasCurrent } = await call.keysForRestore();
-  const found: Found[] = [];
+async function findHistories(context: BackupsContext): Promise<StoredHistory[]> {
+  const { keys, hasCurrent } = await context.keysForRestore();
+  const found: StoredHistory[] = [];
   for (const [at, key] of keys.entries()) {
     const { keyId } = Epoch.of(secretOf(key));
     const isStored = [...(found[0]?.catalogue.records.keys() ?? [])].some((id) => keyIdOf(id) === keyId);
     if (at > 0 && (!isStored || found.some(({ catalogue }) => catalogue.keys.epochOf(keyId)))) continue;
     const isCurrent = hasCurrent && at === 0;
-    const remote = await call.remoteOf(key, isCurrent);
+    const remote = await context.remoteOf(key, isCurrent);
     found.push({ remote, catalogue: await remote.catalogue(), isCurrent });
   }
   return found;
@@ -46,16 +46,16 @@ async function findHistories(call: Call): Promise<Found[]> {
  * Lists the devices' backups in one history. In a former key's history all snapshots count, because whoever has
  * that key may have added a descendant to any of them.
  */
-const backupsIn = ({ catalogue, isCurrent }: Found): readonly Entry[] =>
+const backupsIn = ({ catalogue, isCurrent }: StoredHistory): readonly Entry[] =>
   isCurrent
     ? catalogue.backups
     : catalogue.entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
 
 /** @param entriesOf chooses the snapshots of a history, by default all */
 function sourcesIn(
-  histories: readonly Found[],
-  entriesOf = ({ catalogue }: Found) => catalogue.entries,
-): Source[] {
+  histories: readonly StoredHistory[],
+  entriesOf = ({ catalogue }: StoredHistory) => catalogue.entries,
+): SnapshotSource[] {
   const backups = new Set(histories.flatMap(backupsIn));
   const all = histories.flatMap((found) =>
     entriesOf(found).map((entry) => {
@@ -75,29 +75,33 @@ function sourcesIn(
   return all.filter(({ entry }, at) => all.findIndex((other) => other.entry.id === entry.id) === at);
 }
 
-export const listSnapshots = async (call: Call): Promise<Source[]> => sourcesIn(await findHistories(call));
+export const listSnapshots = async (context: BackupsContext): Promise<SnapshotSource[]> =>
+  sourcesIn(await findHistories(context));
 
 /**
  * Lists the devices' backups: those of the current key with the newest data first, and then the others.
  * @throws `superseded` if there may be newer ones under a later key
  */
-export async function listBackups(call: Call): Promise<Source[]> {
-  const histories = await findHistories(call);
+export async function listBackups(context: BackupsContext): Promise<SnapshotSource[]> {
+  const histories = await findHistories(context);
   const [first] = histories;
   if (first?.isCurrent && first.catalogue.mayBeReplaced) refuseUnknownKey(first.catalogue);
   return sourcesIn(histories, backupsIn);
 }
 
-export async function findSource(call: Call, id: string): Promise<Source | undefined> {
-  return (await listSnapshots(call)).find(({ entry }) => entry.id === id);
+export async function findSource(context: BackupsContext, id: string): Promise<SnapshotSource | undefined> {
+  return (await listSnapshots(context)).find(({ entry }) => entry.id === id);
 }
 
 /**
  * Opens a snapshot, even if it is partly damaged.
  * @returns undefined if it is gone, or its list of items is lost
  */
-export function openSource(call: Call, { remote, entry }: Source): Promise<Snapshot | undefined> {
-  return remote.history.open({ id: entry.id, partial: true, ...call.control }).catch((error) => {
+export function openSource(
+  context: BackupsContext,
+  { remote, entry }: SnapshotSource,
+): Promise<Snapshot | undefined> {
+  return remote.history.open({ id: entry.id, partial: true, ...context.control }).catch((error) => {
     if (!hasCode(error, 'missing', 'storage-unfaithful')) throw error;
     return undefined;
   });
@@ -108,7 +112,7 @@ export function openSource(call: Call, { remote, entry }: Source): Promise<Snaps
  * and its ancestors and descendants. An unrelated device, or a thief, may have other content under the same name.
  */
 function relativesOf(
-  { record: { source, last } }: Call,
+  { record: { source, last } }: BackupsContext,
   { entries, ancestry, keys }: Catalogue,
   id: string,
 ): Set<string> {
@@ -125,11 +129,11 @@ function relativesOf(
  * Yields this snapshot. If it is damaged, or has been pruned by the time the caller asks for more, also yields the
  * snapshots from `relativesOf`.
  */
-export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snapshot> {
-  const source = await findSource(call, id);
-  const original = source && (await openSource(call, source));
+export async function* snapshotsFor(context: BackupsContext, id: string): AsyncGenerator<Snapshot> {
+  const source = await findSource(context, id);
+  const original = source && (await openSource(context, source));
   if (original) yield original;
-  const histories = await findHistories(call);
+  const histories = await findHistories(context);
   const sources = sourcesIn(histories);
   const isIntact = original !== undefined && original.items.length === original.info.items;
   if (isIntact && sources.some(({ entry }) => entry.id === id && entry.status !== 'missing')) return;
@@ -137,9 +141,9 @@ export async function* snapshotsFor(call: Call, id: string): AsyncGenerator<Snap
   const [current] = histories;
   if (!current?.isCurrent) refuse('no-key', 'Unlock your backups first.');
   if (current.catalogue.mayBeReplaced) refuseUnknownKey(current.catalogue);
-  const relatives = relativesOf(call, current.catalogue, id);
+  const relatives = relativesOf(context, current.catalogue, id);
   for (const other of sources.filter(({ entry }) => relatives.has(entry.id) && entry.status === 'ok')) {
-    const snapshot = await openSource(call, other);
+    const snapshot = await openSource(context, other);
     if (snapshot) yield snapshot;
   }
 }

@@ -11,7 +11,7 @@ import type { Session } from '../../history/session.ts';
 import { splitInto } from '../../history/source.ts';
 import type { ByteSource } from '../../history/types.ts';
 
-export class Space {
+export class StorageSpace {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
   readonly #collector: Collector;

@@ -6,14 +6,14 @@ import { describeAlert, labelOf } from './messages.ts';
 import {
   awaitedNames,
   type BackupRecord,
-  type Change,
   identityOf,
   type KnownBackup,
   namesIn,
+  type RecordChange,
 } from './record.ts';
 import type { AnswerId, BackupAlert, DataAlert, DataAlertDetails } from './types.ts';
 
-export interface Situation {
+export interface AlertInput {
   readonly record: BackupRecord;
   readonly account: AccountState;
   /** True if the folder is another account's. The record is then empty. */
@@ -25,14 +25,14 @@ export interface Situation {
 }
 
 /** An alert without its text. Its id changes with the `cause`, so an answer applies only to what the person saw. */
-interface Finding {
+interface AlertCondition {
   readonly details: DataAlertDetails;
   readonly cause?: string | number | undefined;
   readonly isUrgent: boolean;
   readonly answers: readonly (AnswerId | false)[];
 }
 
-const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
+const RULES: readonly ((alertInput: AlertInput) => readonly AlertCondition[])[] = [
   otherAccount,
   corruptDatabase,
   vanishedData,
@@ -78,10 +78,10 @@ const named = ({ id, timeMs, changedAtMs, device }: KnownBackup) => ({
   device,
 });
 
-export function dataAlertsOf(situation: Situation): DataAlert[] {
-  const { record, account } = situation;
+export function dataAlertsOf(alertInput: AlertInput): DataAlert[] {
+  const { record, account } = alertInput;
   if (account.screen === 'signed-out') return [];
-  return RULES.flatMap((rule) => rule(situation))
+  return RULES.flatMap((rule) => rule(alertInput))
     .map(({ details, cause, isUrgent, answers }) => ({
       ...details,
       id: cause === undefined ? details.kind : `${details.kind} ${cause}`,
@@ -93,10 +93,10 @@ export function dataAlertsOf(situation: Situation): DataAlert[] {
     .filter(({ id }) => !record.dismissed.includes(id));
 }
 
-export function alertsOf(situation: Situation): BackupAlert[] {
+export function alertsOf(alertInput: AlertInput): BackupAlert[] {
   const all = [
-    ...situation.account.alerts.map((alert) => ({ ...alert, answers: [] })),
-    ...dataAlertsOf(situation),
+    ...alertInput.account.alerts.map((alert) => ({ ...alert, answers: [] })),
+    ...dataAlertsOf(alertInput),
   ];
   return [...all.filter(({ isUrgent }) => isUrgent), ...all.filter(({ isUrgent }) => !isUrgent)];
 }
@@ -117,12 +117,12 @@ export const isUnreadableShown = (record: BackupRecord): boolean =>
  * Records the files that a backup could not read. When an alert ends, its dismissal is removed, so that it cannot
  * hide a later alert.
  */
-export function withUnreadable(record: BackupRecord, { unreadable, changing }: Unreadable): Change {
+export function withUnreadable(record: BackupRecord, { unreadable, changing }: Unreadable): RecordChange {
   const ended = idsAbout(record).filter((id) => !idsAbout({ unreadable, changing }).includes(id));
   return { unreadable, changing, dismissed: record.dismissed.filter((id) => !ended.includes(id)) };
 }
 
-function corruptDatabase({ record }: Situation): readonly Finding[] {
+function corruptDatabase({ record }: AlertInput): readonly AlertCondition[] {
   const kind = 'corrupt-database';
   // A restore loses the latest data, so it is never the first answer while backups still work.
   const losses = record.losses.filter(({ needsRollback, isCorruption }) => needsRollback && isCorruption);
@@ -143,7 +143,7 @@ function corruptDatabase({ record }: Situation): readonly Finding[] {
     : [];
 }
 
-function vanishedData({ record }: Situation): readonly Finding[] {
+function vanishedData({ record }: AlertInput): readonly AlertCondition[] {
   return record.losses
     .filter(({ needsRollback, isCorruption }) => needsRollback && !isCorruption)
     .map(({ snapshot, timeMs }) => ({
@@ -154,7 +154,7 @@ function vanishedData({ record }: Situation): readonly Finding[] {
     }));
 }
 
-function vanishedFiles({ record }: Situation): readonly Finding[] {
+function vanishedFiles({ record }: AlertInput): readonly AlertCondition[] {
   if (record.losses.length === 0) return [];
   const awaited = new Set(namesIn(record.awaited));
   const names = namesIn(record.losses).filter((name) => !awaited.has(name));
@@ -163,12 +163,12 @@ function vanishedFiles({ record }: Situation): readonly Finding[] {
   return [{ details, cause: digestOf(names), isUrgent: true, answers: ['restore', 'give-up'] }];
 }
 
-function otherAccount({ isForeign, record }: Situation): readonly Finding[] {
+function otherAccount({ isForeign, record }: AlertInput): readonly AlertCondition[] {
   if (!isForeign && !record.hasForeignDatabase) return [];
   return [{ details: { kind: 'other-account' }, isUrgent: true, answers: ['adopt'] }];
 }
 
-function otherBackup({ record, isOtherBackupNew: isUrgent }: Situation): readonly Finding[] {
+function otherBackup({ record, isOtherBackupNew: isUrgent }: AlertInput): readonly AlertCondition[] {
   if (record.otherBackup === undefined || record.chosen !== undefined) return [];
   const { backup, noticedAtMs: cause } = record.otherBackup;
   return [
@@ -176,7 +176,7 @@ function otherBackup({ record, isOtherBackupNew: isUrgent }: Situation): readonl
   ];
 }
 
-function idleBackups({ record }: Situation): readonly Finding[] {
+function idleBackups({ record }: AlertInput): readonly AlertCondition[] {
   const distinct = new Map(record.idle.map((backup) => [identityOf(backup), backup]));
   return [...distinct].map(([cause, backup]) => ({
     details: { kind: 'idle-backup', ...named(backup), isRestored: backup.isRestored },
@@ -190,7 +190,7 @@ function replacedData({
   record: { aside },
   isBusy,
   isReplacedOverdue: isUrgent,
-}: Situation): readonly Finding[] {
+}: AlertInput): readonly AlertCondition[] {
   // Show no alert while busy: a running restore is about to upload the replaced data.
   if (isBusy && !isUrgent) return [];
   return aside.map(({ id, timeMs }) => ({
@@ -201,13 +201,13 @@ function replacedData({
   }));
 }
 
-function unfinishedRestore({ record: { chosen, source }, isBusy }: Situation): readonly Finding[] {
+function unfinishedRestore({ record: { chosen, source }, isBusy }: AlertInput): readonly AlertCondition[] {
   if (chosen === undefined || isBusy) return [];
   const details = { kind: 'unfinished-restore', ...(source && named(source)), snapshotId: chosen } as const;
   return [{ details, cause: chosen, isUrgent: false, answers: ['restore', 'cancel-restore'] }];
 }
 
-function fullStorage({ record: { full, awaited, losses, chosen } }: Situation): readonly Finding[] {
+function fullStorage({ record: { full, awaited, losses, chosen } }: AlertInput): readonly AlertCondition[] {
   if (!full?.neededBytes) return [];
   const { leftOut: names, neededBytes, earlier, otherKeyBytes, holders = [], largest } = full;
   const mayDeleteOthers = otherKeyBytes > 0 && awaited.length + losses.length === 0 && chosen === undefined;
@@ -226,7 +226,7 @@ function fullStorage({ record: { full, awaited, losses, chosen } }: Situation): 
   ];
 }
 
-function noRecentBackup({ record, account, isOverdue }: Situation): readonly Finding[] {
+function noRecentBackup({ record, account, isOverdue }: AlertInput): readonly AlertCondition[] {
   if (!isOverdue) return [];
   const details = { kind: 'no-recent-backup' } as const;
   if (account.screen !== 'off')
@@ -235,38 +235,43 @@ function noRecentBackup({ record, account, isOverdue }: Situation): readonly Fin
   return record.turnedOffKey ? [] : [{ details, cause: 'off', isUrgent: false, answers: ['dismiss'] }];
 }
 
-function unrestoredFiles({ record, isBusy }: Situation): readonly Finding[] {
+function unrestoredFiles({ record, isBusy }: AlertInput): readonly AlertCondition[] {
   return (isBusy ? [true] : [true, false]).flatMap((hasEnded) => {
     const groups = record.awaited.filter((group) => group.hasEnded === hasEnded);
     const names = awaitedNames({ awaited: groups, deleted: record.deleted });
     if (names.length === 0) return [];
     const details = { kind: 'unrestored-files', names, hasEnded } as const;
     const isBlocked = groups.some(({ files }) => files.some((file) => file.isBlocked));
-    const answers = ['retry', hasEnded ? isBlocked && 'restore' : 'cancel-restore', 'give-up'] as const;
+    const answers = [
+      'retry',
+      hasEnded && isBlocked && 'restore',
+      !hasEnded && 'cancel-restore',
+      'give-up',
+    ] as const;
     return [{ details, cause: digestOf(names), isUrgent: hasEnded, answers }];
   });
 }
 
-function damagedBackups({ record }: Situation): readonly Finding[] {
+function damagedBackups({ record }: AlertInput): readonly AlertCondition[] {
   const snapshotIds = record.damaged.filter((id) => !record.dismissed.includes(id));
   if (snapshotIds.length === 0) return [];
   const details = { kind: 'damaged-backups', snapshotIds } as const;
   return [{ details, cause: digestOf(snapshotIds), isUrgent: true, answers: ['verify', 'dismiss'] }];
 }
 
-function unreadableFiles({ record: { unreadable: names } }: Situation): readonly Finding[] {
+function unreadableFiles({ record: { unreadable: names } }: AlertInput): readonly AlertCondition[] {
   if (names.length === 0) return [];
   const details = { kind: 'unreadable-files', names } as const;
   return [{ details, cause: digestOf(names), isUrgent: true, answers: ['retry', 'dismiss'] }];
 }
 
-function changingFiles({ record: { changing: names } }: Situation): readonly Finding[] {
+function changingFiles({ record: { changing: names } }: AlertInput): readonly AlertCondition[] {
   if (names.length === 0) return [];
   const details = { kind: 'changing-files', names } as const;
   return [{ details, cause: digestOf(names), isUrgent: false, answers: ['retry', 'dismiss'] }];
 }
 
-function checkDue({ record }: Situation): readonly Finding[] {
+function checkDue({ record }: AlertInput): readonly AlertCondition[] {
   if (!record.isCheckDue) return [];
   const cause = record.markedKey;
   return [{ details: { kind: 'check-due' }, cause, isUrgent: false, answers: ['verify', 'dismiss'] }];

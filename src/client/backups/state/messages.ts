@@ -5,6 +5,7 @@ import type { BackupRecord } from './record.ts';
 import type { AnswerId, DataAlertDetails, SpaceHolder } from './types.ts';
 
 type Kind = DataAlertDetails['kind'];
+type Details<Wanted extends Kind> = Extract<DataAlertDetails, { kind: Wanted }>;
 
 const LABELS: Readonly<Record<AnswerId, string>> = {
   retry: 'Try again',
@@ -33,13 +34,15 @@ const OWN_LABELS: Readonly<Partial<Record<Kind, Partial<typeof LABELS>>>> = {
 
 export const labelOf = (kind: Kind, answer: AnswerId): string => OWN_LABELS[kind]?.[answer] ?? LABELS[answer];
 
-export const backupOf = (timeMs: number | undefined): string =>
+export const describeBackupAt = (timeMs: number | undefined): string =>
   timeMs === undefined ? 'an earlier backup' : `the backup of ${formatTime(timeMs)}`;
 
 export const formatBytes = (bytes: number): string =>
   bytes < 1e9 ? `${Math.ceil(bytes / 1e6)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 
-type Named = Partial<Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, number | undefined>> & {
+type DescribedBackup = Partial<
+  Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, number | undefined>
+> & {
   readonly device?: string | undefined;
 };
 
@@ -47,7 +50,7 @@ type Named = Partial<Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, 
  * Returns a device's name without control characters. Anybody with a key may have chosen the name, to inject a fake
  * line into a question.
  */
-export function deviceOf({ device = '' }: Named): string {
+export function deviceNameOf({ device = '' }: DescribedBackup): string {
   if (/^[0-9a-f]{16}$/.test(device)) return `device ${device.slice(0, 6)}`;
   const isControl = (code: number): boolean =>
     code < 0x20 ||
@@ -61,32 +64,36 @@ export function deviceOf({ device = '' }: Named): string {
 }
 
 /** Names a backup by its device and date, such as `the backup of Pixel 7 from 3 March at 09:00`. */
-export function nameOf(backup: Named | undefined): string {
+export function describeBackup(backup: DescribedBackup | undefined): string {
   const { timeMs, changedAtMs = timeMs } = backup ?? {};
   if (backup === undefined) return 'your backup';
   if (timeMs === undefined || changedAtMs === undefined) return 'a backup that cannot be read';
   const changed =
     formatDay(changedAtMs) === formatDay(timeMs) ? '' : ` (last changed on ${formatDay(changedAtMs)})`;
-  return `the backup of ${deviceOf(backup)} from ${formatTime(timeMs)}${changed}`;
+  return `the backup of ${deviceNameOf(backup)} from ${formatTime(timeMs)}${changed}`;
 }
 
 /** Returns a sentence to append if the backup is partial. */
-export const skippedIn = (backup: SnapshotInfo | undefined): string =>
+export const describeSkipped = (backup: SnapshotInfo | undefined): string =>
   backup?.skippedFiles
     ? ` That backup has skipped ${counted(backup.skippedFiles, 'file or folder', 'files or folders')}.`
     : '';
 
 /** Lists backups by name, date and size, one on each line. */
-export const listOf = (backups: readonly SnapshotInfo[]): string =>
-  backups
-    .map(({ changedAtMs, bytes = 0, earlierKey, isCorrupt, skippedFiles, ...named }) =>
-      changedAtMs === undefined
-        ? '\n- A backup that cannot be read'
-        : `\n- ${deviceOf(named)}, changed ${formatTime(changedAtMs)}, ${formatBytes(bytes)}${earlierKey ? ', earlier key' : ''}${isCorrupt ? ', partly damaged' : ''}${skippedFiles ? ', partial' : ''}`,
-    )
-    .join('');
+export const describeBackups = (backups: readonly SnapshotInfo[]): string =>
+  backups.map((backup) => `\n- ${lineAbout(backup)}`).join('');
 
-const spaceOf = (holders: readonly SpaceHolder[]): string =>
+function lineAbout(backup: SnapshotInfo): string {
+  const { changedAtMs, bytes = 0 } = backup;
+  if (changedAtMs === undefined) return 'A backup that cannot be read';
+  const parts = [deviceNameOf(backup), `changed ${formatTime(changedAtMs)}`, formatBytes(bytes)];
+  if (backup.earlierKey) parts.push('earlier key');
+  if (backup.isCorrupt) parts.push('partly damaged');
+  if (backup.skippedFiles) parts.push('partial');
+  return parts.join(', ');
+}
+
+const describeSpace = (holders: readonly SpaceHolder[]): string =>
   holders
     .map(
       ({ label, bytes, ownBytes }) =>
@@ -95,7 +102,7 @@ const spaceOf = (holders: readonly SpaceHolder[]): string =>
     .join('');
 
 /** Counts files, such as `1 whole folder and 3 files`. The name of a folder ends with `/`. */
-export function filesOf(names: readonly string[]): string {
+export function describeFiles(names: readonly string[]): string {
   const folderCount = names.filter((name) => name.endsWith('/')).length;
   const files = counted(names.length - folderCount, 'file', 'files');
   if (folderCount === 0) return files;
@@ -103,48 +110,82 @@ export function filesOf(names: readonly string[]): string {
   return folderCount === names.length ? folders : `${folders} and ${files}`;
 }
 
-export function describeAlert(
-  alert: DataAlertDetails,
-  { last, problem }: BackupRecord,
-  isOff: boolean,
-): string {
+export function describeAlert(alert: DataAlertDetails, record: BackupRecord, isOff: boolean): string {
   switch (alert.kind) {
     case 'other-backup':
-      return `This device does not have the data in ${nameOf(alert)}. You can restore it, or keep both backups.`;
+      return `This device does not have the data in ${describeBackup(alert)}. You can restore it, or keep both backups.`;
     case 'idle-backup':
-      return `The data of ${deviceOf(alert)} has not changed since ${formatDay(alert.changedAtMs ?? 0)}. You can delete its backup to free space.${alert.isRestored ? '' : ' No other device has restored that data, so it may be the only copy.'}`;
+      return describeIdleBackup(alert);
     case 'unfinished-restore':
-      return `Restoring ${nameOf(alert)} is not finished.`;
+      return `Restoring ${describeBackup(alert)} is not finished.`;
     case 'replaced-data':
       return `The data that a restore replaced on ${formatDay(alert.timeMs)} is not backed up yet, so it stays on this device.`;
     case 'other-account':
       return 'The data on this device belongs to another account, so it is not backed up. Sign in with that account, unless the data is yours and only your login has changed.';
     case 'vanished-data':
-      return `Much of your data has vanished since ${backupOf(alert.timeMs)}. If you did not delete it, restore that backup.`;
+      return `Much of your data has vanished since ${describeBackupAt(alert.timeMs)}. If you did not delete it, restore that backup.`;
     case 'vanished-files':
-      return `${filesOf(alert.names)} vanished from this device. If that was not you, bring them back. They stay in your backups until you answer.`;
+      return `${describeFiles(alert.names)} vanished from this device. If that was not you, bring them back. They stay in your backups until you answer.`;
     case 'unrestored-files':
-      return alert.hasEnded
-        ? `${filesOf(alert.names)} could not be restored. What is left of them stays in your backups until you go on without them.`
-        : `Your restore still lacks ${filesOf(alert.names)}. ${problem?.message ?? 'It goes on with the next backup.'}`;
+      return describeUnrestoredFiles(alert, record);
     case 'storage-full':
-      return `Your backup storage is full, so backups ${alert.names.length > 0 ? `leave out ${filesOf(alert.names)}` : 'have stopped'}. They need about ${formatBytes(alert.neededBytes)}.${spaceOf(alert.holders)}`;
+      return describeFullStorage(alert);
     case 'unreadable-files':
-      return `${filesOf(alert.names)} on this device cannot be backed up.${problem?.code === 'too-large' ? ` ${problem.message}` : ''}`;
+      return describeUnreadableFiles(alert, record);
     case 'changing-files':
-      return `${filesOf(alert.names)} changed during the last backup, which therefore lacks the newest content. The next backup tries again.`;
+      return `${describeFiles(alert.names)} changed during the last backup, which therefore lacks the newest content. The next backup tries again.`;
     case 'damaged-backups':
       return `${counted(alert.snapshotIds.length, 'backup is', 'backups are')} damaged or missing. New backups replace what this device still has.`;
     case 'corrupt-database':
-      if (problem?.code === 'store-damaged')
-        return 'The data on this device is damaged, so backups have stopped. Your earlier backups are safe.';
-      return alert.snapshotId === undefined
-        ? 'Some data on this device is damaged. It is backed up as it is.'
-        : `Some data on this device was damaged after ${backupOf(alert.timeMs)}. Backups go on, and that one stays until you answer. It lacks your newer data.`;
+      return describeCorruption(alert, record);
     case 'no-recent-backup':
-      if (isOff) return 'Backups are off, so the data on this device is not backed up.';
-      return `${last ? `Your last backup was on ${formatDay(last.timeMs)}.` : 'This device has not made a backup yet.'} ${problem?.message ?? 'The system has not let the app run in the background.'}`;
+      return describeNoRecentBackup(record, isOff);
     case 'check-due':
       return 'Your key was replaced. To be sure that the lost device has damaged nothing, check your backups on Wi-Fi.';
   }
+}
+
+function describeIdleBackup(alert: Details<'idle-backup'>): string {
+  const since = formatDay(alert.changedAtMs ?? 0);
+  const message = `The data of ${deviceNameOf(alert)} has not changed since ${since}. You can delete its backup to free space.`;
+  if (alert.isRestored) return message;
+  return `${message} No other device has restored that data, so it may be the only copy.`;
+}
+
+function describeUnrestoredFiles(
+  { names, hasEnded }: Details<'unrestored-files'>,
+  { problem }: BackupRecord,
+): string {
+  if (hasEnded)
+    return `${describeFiles(names)} could not be restored. What is left of them stays in your backups until you go on without them.`;
+  return `Your restore still lacks ${describeFiles(names)}. ${problem?.message ?? 'It goes on with the next backup.'}`;
+}
+
+function describeFullStorage({ names, neededBytes, holders }: Details<'storage-full'>): string {
+  const effect = names.length > 0 ? `leave out ${describeFiles(names)}` : 'have stopped';
+  return `Your backup storage is full, so backups ${effect}. They need about ${formatBytes(neededBytes)}.${describeSpace(holders)}`;
+}
+
+function describeUnreadableFiles({ names }: Details<'unreadable-files'>, { problem }: BackupRecord): string {
+  const message = `${describeFiles(names)} on this device cannot be backed up.`;
+  return problem?.code === 'too-large' ? `${message} ${problem.message}` : message;
+}
+
+function describeCorruption(
+  { snapshotId, timeMs }: Details<'corrupt-database'>,
+  { problem }: BackupRecord,
+): string {
+  if (problem?.code === 'store-damaged')
+    return 'The data on this device is damaged, so backups have stopped. Your earlier backups are safe.';
+  if (snapshotId === undefined) return 'Some data on this device is damaged. It is backed up as it is.';
+  return `Some data on this device was damaged after ${describeBackupAt(timeMs)}. Backups go on, and that one stays until you answer. It lacks your newer data.`;
+}
+
+function describeNoRecentBackup({ last, problem }: BackupRecord, isOff: boolean): string {
+  if (isOff) return 'Backups are off, so the data on this device is not backed up.';
+  const when = last
+    ? `Your last backup was on ${formatDay(last.timeMs)}.`
+    : 'This device has not made a backup yet.';
+  const why = problem?.message ?? 'The system has not let the app run in the background.';
+  return `${when} ${why}`;
 }

@@ -2,7 +2,13 @@
 import { type Code, HoldfastError } from '#protocol/base';
 import type { ConfirmOptions } from '../../account/options.ts';
 import type { RequirePerson } from '../../account/person-check.ts';
-import { type ActionResult, type DataLoss, type Loss, Outcome, problemOf } from '../../account/results.ts';
+import {
+  type ActionResult,
+  type DataLoss,
+  EarlyResult,
+  type Loss,
+  problemOf,
+} from '../../account/results.ts';
 import type { AccountProblem } from '../../account/state/types.ts';
 import { NoRoom } from '../../history/files/room.ts';
 import { isRetryable } from '../../vault/transport/retryable.ts';
@@ -49,7 +55,7 @@ export function backupProblemOf(error: unknown): AccountProblem {
 
 /** Ends an action with the result `refused`. */
 export function refuse(reason: string, message: string): never {
-  throw new Outcome({ kind: 'refused', reason, message });
+  throw new EarlyResult({ kind: 'refused', reason, message });
 }
 
 export const refuseForeign = (): never => refuse('other-account', OTHER_ACCOUNT);
@@ -75,7 +81,7 @@ export function requireConsent(loss: DataLoss, message: string, accepted: readon
 
 /** Ends an action with the result `confirm`. */
 export function ask(loss: DataLoss, message: string, accepted: readonly Loss[] = []): never {
-  throw new Outcome({ kind: 'confirm', losses: [...new Set([...accepted, loss])], message });
+  throw new EarlyResult({ kind: 'confirm', losses: [...new Set([...accepted, loss])], message });
 }
 
 /**
@@ -83,7 +89,7 @@ export function ask(loss: DataLoss, message: string, accepted: readonly Loss[] =
  * @throws `aborted` and `configuration`, which are for the developer
  */
 export function actionResultOf(error: unknown): ActionResult {
-  if (error instanceof Outcome) return error.result;
+  if (error instanceof EarlyResult) return error.result;
   if (hasCode(error, 'aborted', 'configuration')) throw error;
   return { kind: 'unavailable', ...backupProblemOf(error) };
 }

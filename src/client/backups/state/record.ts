@@ -15,7 +15,7 @@ export interface AwaitedFile extends SizedItem {
 }
 
 /** Files that a restore has not delivered yet. */
-export interface Awaited {
+export interface AwaitedFiles {
   readonly snapshot: string;
   readonly files: readonly AwaitedFile[];
   /** True once the restore has tried all of these files. */
@@ -25,7 +25,7 @@ export interface Awaited {
 }
 
 /** Data that a restore has replaced or will replace, and that is not uploaded yet. */
-export interface Aside extends Pick<BackupRecord, 'restoredFrom' | 'deleted'> {
+export interface ReplacedData extends Pick<BackupRecord, 'restoredFrom' | 'deleted'> {
   readonly id: string;
   readonly timeMs: number;
   readonly marks: readonly string[];
@@ -57,15 +57,15 @@ export interface IdleBackup extends KnownBackup {
 }
 
 /** A snapshot that may expire although the data does not descend from it. */
-export interface Replaced {
+export interface ReplacedSnapshot {
   readonly id: string;
   /** The mark (lineage marker) of the data for which the person decided this. It applies to no other data. */
   readonly mark: string;
 }
 
 /** A restore that is about to replace the database. The replacement is complete once the staged file is gone. */
-export interface Commit {
-  readonly awaited: Omit<Awaited, 'hasEnded'>;
+export interface DatabaseSwap {
+  readonly awaited: Omit<AwaitedFiles, 'hasEnded'>;
   readonly staged: string | undefined;
   /** The suffixes of the SQLite logs that were downloaded with the database. */
   readonly logs?: readonly string[] | undefined;
@@ -131,17 +131,17 @@ export interface BackupRecord {
   readonly source?: SnapshotInfo | undefined;
   /** The snapshot whose database a restore is fetching. */
   readonly chosen?: string | undefined;
-  readonly commit?: Commit | undefined;
+  readonly commit?: DatabaseSwap | undefined;
   /** The snapshot that a restore has put in place since the last backup. */
   readonly restoredFrom?: string | undefined;
-  readonly awaited: readonly Awaited[];
+  readonly awaited: readonly AwaitedFiles[];
   /** The files and folders that the app has named as deleted since the last backup began. */
   readonly deleted: readonly string[];
   readonly losses: readonly ReportedLoss[];
-  readonly aside: readonly Aside[];
+  readonly aside: readonly ReplacedData[];
   /** The snapshots that were only partly restored since the last backup, and stay listed as a device's backup. */
   readonly onOffer: readonly string[];
-  readonly replaced: readonly Replaced[];
+  readonly replaced: readonly ReplacedSnapshot[];
   /** The snapshots whose pin (a marker that protects them from pruning) is not written yet. */
   readonly unpinned: readonly string[];
   readonly unreadable: readonly string[];
@@ -168,7 +168,7 @@ export const EMPTY_RECORD: BackupRecord = {
   dismissed: [],
 };
 
-export type Change = Partial<BackupRecord>;
+export type RecordChange = Partial<BackupRecord>;
 
 export const namesIn = (groups: readonly { readonly files: readonly SizedItem[] }[]): string[] => [
   ...new Set(groups.flatMap(({ files }) => files.map(({ name }) => name))),
@@ -186,14 +186,20 @@ export function awaitedNames({ awaited, deleted }: Pick<BackupRecord, 'awaited' 
   return namesIn(awaited).filter((name) => !isDeleted(name));
 }
 
-export function withAwaited({ awaited }: BackupRecord, groups: readonly Omit<Awaited, 'hasEnded'>[]): Change {
+export function withAwaited(
+  { awaited }: BackupRecord,
+  groups: readonly Omit<AwaitedFiles, 'hasEnded'>[],
+): RecordChange {
   const added = groups
     .filter(({ files }) => files.length > 0)
     .map((group) => ({ ...group, hasEnded: false }));
   return { awaited: [...awaited, ...added] };
 }
 
-export function withoutAwaited({ awaited }: BackupRecord, isSettled: (name: string) => boolean): Change {
+export function withoutAwaited(
+  { awaited }: BackupRecord,
+  isSettled: (name: string) => boolean,
+): RecordChange {
   const left = awaited.map((group) => ({
     ...group,
     files: group.files.filter(({ name }) => !isSettled(name)),
@@ -216,7 +222,7 @@ export const isForeign = ({ owner }: BackupRecord, own: string): boolean =>
  * Records the first owner, and migrates the record of release 0.8. That release recorded no owner, and protected no
  * snapshot if only a few files had vanished.
  */
-export function asOwnedBy({ losses }: BackupRecord, owner: string): Change {
+export function asOwnedBy({ losses }: BackupRecord, owner: string): RecordChange {
   return {
     owner,
     losses: losses.map((loss) => (loss.held.length > 0 ? loss : { ...loss, held: [loss.snapshot] })),
@@ -224,7 +230,7 @@ export function asOwnedBy({ losses }: BackupRecord, owner: string): Change {
 }
 
 /** Clears everything that describes the storage. Replaced data is kept, because it exists only on the device. */
-export function clearedFor(record: BackupRecord, owner: string): Change {
+export function clearedFor(record: BackupRecord, owner: string): RecordChange {
   const unset = Object.fromEntries(Object.keys(record).map((name) => [name, undefined]));
   return { ...unset, ...EMPTY_RECORD, aside: record.aside, owner };
 }
@@ -233,7 +239,7 @@ export function clearedFor(record: BackupRecord, owner: string): Change {
 export function withMark(
   { mark, restoredFrom, databaseStamp = '', change, isNew }: BackupRecord,
   data: { readonly marks: readonly string[]; readonly stampBeforeMark: string; readonly stamp: string },
-): Change {
+): RecordChange {
   const isKnown = mark === undefined ? restoredFrom !== undefined : data.marks.includes(mark);
   return {
     mark: data.marks[data.marks.length - 1],
@@ -243,7 +249,7 @@ export function withMark(
   };
 }
 
-function withReplaced({ replaced, mark }: BackupRecord, ids: readonly string[]): Change {
+function withReplaced({ replaced, mark }: BackupRecord, ids: readonly string[]): RecordChange {
   if (mark === undefined) return {};
   return {
     replaced: [...replaced.filter(({ id }) => !ids.includes(id)), ...ids.map((id) => ({ id, mark }))],
@@ -254,7 +260,7 @@ function withReplaced({ replaced, mark }: BackupRecord, ids: readonly string[]):
  * Applies a change to each loss. A loss with nothing left is dropped, which releases the snapshots that only
  * it protects.
  */
-export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) => ReportedLoss): Change {
+export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) => ReportedLoss): RecordChange {
   const all = record.losses.map(change);
   const losses = all.filter(({ files, needsRollback }) => needsRollback || files.length > 0);
   const stillHeld = new Set(losses.flatMap(({ held }) => held));
@@ -262,11 +268,14 @@ export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) =>
   return { losses, ...withReplaced(record, released) };
 }
 
-export const withoutLostFiles = (record: BackupRecord, isSettled: (file: SizedItem) => boolean): Change =>
+export const withoutLostFiles = (
+  record: BackupRecord,
+  isSettled: (file: SizedItem) => boolean,
+): RecordChange =>
   withLosses(record, (loss) => ({ ...loss, files: loss.files.filter((file) => !isSettled(file)) }));
 
 /** Records that these files were deleted on purpose, so that they are neither restored nor reported as lost. */
-export function withDeleted(record: BackupRecord, names: readonly string[]): Change {
+export function withDeleted(record: BackupRecord, names: readonly string[]): RecordChange {
   const isDeleted = matcherOf(names);
   return {
     deleted: [...record.deleted, ...names],
@@ -283,10 +292,10 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Cha
  */
 export function afterCommit(
   record: BackupRecord,
-  { awaited, mark, change, staysOnOffer }: Commit,
+  { awaited, mark, change, staysOnOffer }: DatabaseSwap,
   databaseStamp: string | undefined,
   nowMs: number,
-): Change {
+): RecordChange {
   const restored = new Set(namesIn([awaited]));
   const losses = record.losses.map((loss) => ({
     ...loss,
@@ -295,11 +304,25 @@ export function afterCommit(
     needsRollback: false,
   }));
   return {
-    ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: nowMs },
-    ...{ deleted: [], replaced: [], isNew: false, otherBackup: undefined },
+    commit: undefined,
+    chosen: undefined,
+    problem: undefined,
+    last: undefined,
+    sinceMs: nowMs,
+    deleted: [],
+    replaced: [],
+    isNew: false,
+    otherBackup: undefined,
     onOffer: staysOnOffer ? [awaited.snapshot] : [],
-    ...{ unreadable: [], changing: [], corruptSince: undefined, vacuumed: undefined },
-    ...{ mark, change, databaseStamp, restoredFrom: awaited.snapshot, proposed: undefined },
+    unreadable: [],
+    changing: [],
+    corruptSince: undefined,
+    vacuumed: undefined,
+    mark,
+    change,
+    databaseStamp,
+    restoredFrom: awaited.snapshot,
+    proposed: undefined,
     ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
     losses: losses.filter(({ files }) => files.length > 0),
   };
@@ -310,13 +333,14 @@ export function afterCommit(
  * will never have, so that snapshot must stay listed as a device's backup. Vanished files go back to their alert
  * instead.
  */
-export function afterCancel(record: BackupRecord): Change {
+export function afterCancel(record: BackupRecord): RecordChange {
   const { awaited, losses, deleted, onOffer } = record;
   const open = awaited.filter(
     ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
   );
   return {
-    ...{ chosen: undefined, problem: undefined },
+    chosen: undefined,
+    problem: undefined,
     awaited: awaited.filter(({ hasEnded }) => hasEnded),
     deleted: [...deleted, ...namesIn(open)],
     onOffer: [...onOffer, ...open.map(({ snapshot }) => snapshot)],
@@ -324,7 +348,7 @@ export function afterCancel(record: BackupRecord): Change {
 }
 
 /** Forgets snapshots that are no longer in the storage. */
-export function withoutSnapshots(record: BackupRecord, removed: readonly string[]): Change {
+export function withoutSnapshots(record: BackupRecord, removed: readonly string[]): RecordChange {
   const stays = (id: string): boolean => !removed.includes(id);
   return {
     idle: record.idle.filter(({ id }) => stays(id)),

@@ -1,6 +1,6 @@
 /** `openBackupAccount` for a phone, which also opens backups and histories. */
 import { BackupAccount } from '../../account/backup-account.ts';
-import type { AccountPlatform } from '../../account/context.ts';
+import type { AccountPlatform } from '../../account/session.ts';
 import type { BackupAccountOptions } from '../../account/options.ts';
 import type { Backups } from '../../backups/backups.ts';
 import type { ConnectOptions } from '../../vault/connect.ts';

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { join, resolve, sep } from 'node:path';
 import { Backups } from '../../../backups/backups.ts';
-import type { BackupsPlatform } from '../../../backups/call.ts';
+import type { BackupsPlatform } from '../../../backups/context.ts';
 import type { BackupsOptions } from '../../../backups/options.ts';
 import { defaultFolder, fileStorage } from '../files.ts';
 import { withFileLock } from '../lock.ts';

@@ -28,7 +28,7 @@ function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOption
   };
 }
 
-export class Remote {
+export class RemoteHistory {
   readonly history: History;
   readonly keyId: string;
   readonly #setups: Setups;

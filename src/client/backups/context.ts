@@ -1,10 +1,10 @@
 /**
- * Provides `Call`, the context of one call of `Backups`: the device's files and record, the account, and the
- * history under each key.
+ * Provides `BackupsContext`, what one call of `Backups` works with: the device's files and record, the account, and
+ * the history under each key.
  */
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
-import { isCandidate, isSameKey, underReport } from '../account/device/key-list.ts';
+import { isCandidate, isSameKey, withReportedExposure } from '../account/device/key-list.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import type { Primitives } from '../history/primitives.ts';
 import { RETRY_DELAYS_MS } from '../history/retry.ts';
@@ -16,9 +16,9 @@ import type { RecordStore } from './local/record-store.ts';
 import type { BackupsCallOptions, BackupsOptions } from './options.ts';
 import { type Phase, Progress } from './progress.ts';
 import { withRefusals } from './remote/refusals.ts';
-import { Remote } from './remote/remote.ts';
+import { RemoteHistory } from './remote/remote-history.ts';
 import { hasCode } from './state/problems.ts';
-import { type BackupRecord, type Change, EMPTY_RECORD, isForeign, matcherOf } from './state/record.ts';
+import { type BackupRecord, EMPTY_RECORD, isForeign, matcherOf, type RecordChange } from './state/record.ts';
 
 /** The functions and defaults that a platform adds to the app's options. */
 export interface BackupsPlatform {
@@ -35,7 +35,7 @@ export interface BackupsPlatform {
 }
 
 /** The state that all calls of one `Backups` object share. */
-export interface Setup {
+export interface BackupsSetup {
   readonly options: BackupsOptions;
   readonly platform: BackupsPlatform;
   readonly layout: Layout;
@@ -44,7 +44,7 @@ export interface Setup {
   readonly owner: string;
 }
 
-export class Call implements Setup {
+export class BackupsContext implements BackupsSetup {
   readonly options: BackupsOptions;
   readonly platform: BackupsPlatform;
   readonly layout: Layout;
@@ -60,7 +60,7 @@ export class Call implements Setup {
   #deleted = { names: EMPTY_RECORD.deleted, matches: matcherOf([]) };
 
   constructor(
-    { options, platform, layout, store, owner }: Setup,
+    { options, platform, layout, store, owner }: BackupsSetup,
     { signal, onProgress }: BackupsCallOptions,
   ) {
     const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
@@ -90,7 +90,7 @@ export class Call implements Setup {
    * Saves a change to the record, even after an abort.
    * @param isOptional as for `RecordStore.update`
    */
-  async update(change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
+  async update(change: (record: BackupRecord) => RecordChange, isOptional = false): Promise<void> {
     await this.#writableStore.update(this.platform.files(), change, isOptional);
   }
 
@@ -128,7 +128,7 @@ export class Call implements Setup {
    * @param refreshes when to ask the fleet first. If it is unreachable, the device's last known state is used.
    * @throws `not-found` unless backups may be made
    */
-  async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<Remote> {
+  async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<RemoteHistory> {
     const runner = BackupAccount.runnerOf(this.account);
     await runner.refresh(this.control.signal, refreshes).catch(unlessLoginFailed);
     const prepared = await this.account
@@ -144,16 +144,20 @@ export class Call implements Setup {
    * Opens the history under a key.
    * @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used
    */
-  async remoteOf(key: string, isCurrent = true): Promise<Remote> {
+  async remoteOf(key: string, isCurrent = true): Promise<RemoteHistory> {
     const { remote, device, retryDelaysMs } = this.options;
     const storage = withRefusals(remote, () => this.#refuseFormerKey(key));
     const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
     const options: HistoryOptions = {
-      ...{ storage, key, device, primitives: this.platform.primitives, clock: this.clock },
+      storage,
+      key,
+      device,
+      primitives: this.platform.primitives,
+      clock: this.clock,
       ...(retryDelaysMs && { retryDelaysMs }),
       ...(isCurrent && reading && this.platform.stateOf(reading.account)),
     };
-    return new Remote(options, isCurrent ? this.account : undefined, this.control);
+    return new RemoteHistory(options, isCurrent ? this.account : undefined, this.control);
   }
 
   /** Stops a running backup once this device knows that its key is replaced, deleted or reported lost. */
@@ -161,7 +165,7 @@ export class Call implements Setup {
     const device = await BackupAccount.runnerOf(this.account)
       .peek()
       .catch(() => undefined);
-    const stored = underReport(device?.keys ?? [], device?.notes.report).find((other) =>
+    const stored = withReportedExposure(device?.keys ?? [], device?.notes.report).find((other) =>
       isSameKey(other, { key }),
     );
     if (stored && (stored.isExposed || !isCandidate(stored)))

@@ -1,6 +1,6 @@
 /**
- * Holds the state that a `BackupAccount` keeps between calls: the device's records, the connection, and the last
- * failure.
+ * Provides `AccountSession`, which a `BackupAccount` keeps between calls: the device's records, the connection, and
+ * the last failure.
  */
 import { fail, type Id, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
@@ -9,7 +9,7 @@ import type { TextStorage } from '../vault/device-state/versioned-json.ts';
 import { parseProfile } from '../vault/fleet-keys/profile.ts';
 import type { Vault } from '../vault/vault.ts';
 import { KeyMemory } from './device/key-memory.ts';
-import { KeyRecord, type Notes, NotesRecord, type Records } from './device/records.ts';
+import { type DeviceRecords, KeyRecord, type Notes, NotesRecord } from './device/records.ts';
 import type { SharedStore, SharedStoreOptions } from './device/shared-store.ts';
 import type { BackupAccountOptions } from './options.ts';
 import type { AccountProblem } from './state/types.ts';
@@ -31,7 +31,7 @@ export interface AccountPlatform {
  */
 const CONNECTION_LIFETIME_MS = 600_000;
 
-export class AccountContext {
+export class AccountSession {
   readonly options: BackupAccountOptions;
   /** A hash of the profile. It changes when the app ships other fleet keys. */
   readonly profile: Id;
@@ -45,7 +45,7 @@ export class AccountContext {
   /** The notes to work with while the storage cannot be read. They are never saved. */
   provisionalNotes: Notes = {};
   readonly #platform: AccountPlatform;
-  readonly #records: Records;
+  readonly #records: DeviceRecords;
   #connection: { readonly vault: Vault; readonly sinceMs: number; readonly hasKeptKeys: boolean } | undefined;
   #account: Id | undefined;
 
@@ -72,19 +72,19 @@ export class AccountContext {
     this.#platform = platform;
   }
 
-  static async open(options: BackupAccountOptions, platform: AccountPlatform): Promise<AccountContext> {
-    const context = new AccountContext(options, platform);
+  static async open(options: BackupAccountOptions, platform: AccountPlatform): Promise<AccountSession> {
+    const session = new AccountSession(options, platform);
     // Ignore a key store failure, which is reported when the keys are loaded. The next read of the account migrates
     // the keys of release 0.8.
-    await context.shared?.open(context.profile).catch(() => undefined);
-    return context;
+    await session.shared?.open(session.profile).catch(() => undefined);
+    return session;
   }
 
-  get keys(): Records['keys'] {
+  get keys(): DeviceRecords['keys'] {
     return this.#records.keys;
   }
 
-  get notes(): Records['notes'] {
+  get notes(): DeviceRecords['notes'] {
     return this.#records.notes;
   }
 

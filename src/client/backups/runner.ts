@@ -1,18 +1,18 @@
 /** Runs the calls of `Backups` on one folder one at a time, and follows the account's changes. */
 import { fail } from '#protocol/base';
-import { HAS_SIGNED_OUT } from '../account/actions/leave.ts';
+import { HAS_SIGNED_OUT } from '../account/actions/sign-out.ts';
 import { BackupAccount } from '../account/backup-account.ts';
 import type { OpenFolder } from '../account/open-backups.ts';
 import type { ConfirmOptions } from '../account/options.ts';
-import { type ActionResult, Outcome } from '../account/results.ts';
-import type { Runner } from '../account/runner.ts';
+import { type ActionResult, EarlyResult } from '../account/results.ts';
+import type { AccountRunner } from '../account/runner.ts';
 import { inBackground } from '../history/concurrency.ts';
 import { explainFileError } from '../history/files/file-system.ts';
 import { once } from '../vault/call-queue.ts';
 import { markTurnedOff, needsMarker } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
-import { Call, type Setup } from './call.ts';
+import { BackupsContext, type BackupsSetup } from './context.ts';
 import { claimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
 import type { BackupsCallOptions } from './options.ts';
@@ -21,21 +21,21 @@ import { isForeign } from './state/record.ts';
 import type { BackupsProgress } from './state/types.ts';
 import { BackupsPublisher } from './state-publisher.ts';
 
-type Work<T> = (call: Call) => Promise<T>;
+type Work<T> = (context: BackupsContext) => Promise<T>;
 
 /** Rounds a progress to what a screen shows, so that subscribers are not called for each chunk. */
 const stepOf = ({ phase, bytes, totalBytes }: BackupsProgress): string =>
   `${phase} ${Math.floor((100 * bytes) / totalBytes)}`;
 
-export class CallRunner implements OpenFolder {
+export class BackupsRunner implements OpenFolder {
   readonly path: string;
-  readonly account: Runner;
+  readonly account: AccountRunner;
   readonly publisher: BackupsPublisher;
-  readonly #setup: Setup;
+  readonly #setup: BackupsSetup;
   /** The id of the key whose marker this object has written. */
   #markedKey: string | undefined;
 
-  constructor(setup: Setup) {
+  constructor(setup: BackupsSetup) {
     this.#setup = setup;
     this.path = setup.layout.folder;
     this.account = BackupAccount.runnerOf(setup.options.account);
@@ -51,10 +51,10 @@ export class CallRunner implements OpenFolder {
   }
 
   /** Reads the record, and waits for no call. */
-  async load(): Promise<Call> {
-    const call = new Call(this.#setup, {});
-    await call.update(() => ({})).catch(explainFileError);
-    return call;
+  async load(): Promise<BackupsContext> {
+    const context = new BackupsContext(this.#setup, {});
+    await context.update(() => ({})).catch(explainFileError);
+    return context;
   }
 
   /**
@@ -80,13 +80,13 @@ export class CallRunner implements OpenFolder {
         store.progress = progress;
       onProgress?.(progress);
     };
-    const call = new Call(this.#setup, { signal, onProgress: report });
+    const context = new BackupsContext(this.#setup, { signal, onProgress: report });
     const turn = async (): Promise<T> => {
-      await claimFolder(call);
-      if (isForeign(call.record, owner)) return ifForeign(call);
-      await settle(call);
-      await this.#readOldNote(call);
-      return work(call).finally(() => this.publisher.oldRestore && this.#readOldNote(call));
+      await claimFolder(context);
+      if (isForeign(context.record, owner)) return ifForeign(context);
+      await settle(context);
+      await this.#readOldNote(context);
+      return work(context).finally(() => this.publisher.oldRestore && this.#readOldNote(context));
     };
     const lockedTurn = (): Promise<T> =>
       (platform.withLock?.(turn, signal) ?? turn()).finally(() => {
@@ -116,12 +116,12 @@ export class CallRunner implements OpenFolder {
     // Do not wait for a long restore or check. Each of them can be resumed.
     for (const running of this.#setup.store.calls) running.abort();
     const ifForeign = (): never => askToLoseUnsaved(OTHER_ACCOUNT, accept);
-    return this.run({ signal }, (call) => saveBeforeSignOut(call, accept), ifForeign)
+    return this.run({ signal }, (context) => saveBeforeSignOut(context, accept), ifForeign)
       .catch((error) => {
         if (signal?.aborted) fail('aborted', 'the call was aborted', {}, signal.reason);
         // Another call has signed out, and so has ended this backup.
         if (this.#setup.options.account.state.screen === 'signed-out') return HAS_SIGNED_OUT;
-        if (error instanceof Outcome) throw error;
+        if (error instanceof EarlyResult) throw error;
         return askToLoseUnsaved(backupProblemOf(error).message, accept);
       })
       .catch(actionResultOf);
@@ -134,8 +134,8 @@ export class CallRunner implements OpenFolder {
       .catch(() => undefined);
   }
 
-  async #readOldNote(call: Call): Promise<void> {
-    const note = await readOldNote(call);
+  async #readOldNote(context: BackupsContext): Promise<void> {
+    const note = await readOldNote(context);
     this.publisher.oldRestore = note && (note.hasDatabase ? 'files' : 'database');
   }
 
@@ -148,9 +148,9 @@ export class CallRunner implements OpenFolder {
     if (screen === 'signed-out') return this.#setup.store.forget();
     const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;
     if (key === undefined) return;
-    const call = await this.load();
-    const remote = await call.remoteOf(key, false);
-    if (this.#markedKey === remote.keyId || !(await needsMarker(call, remote))) return;
+    const context = await this.load();
+    const remote = await context.remoteOf(key, false);
+    if (this.#markedKey === remote.keyId || !(await needsMarker(context, remote))) return;
     await remote.markKey();
     this.#markedKey = remote.keyId;
   }

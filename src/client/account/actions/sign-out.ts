@@ -1,0 +1,87 @@
+import type { Device } from '../device/device.ts';
+import { isUnused } from '../device/key-list.ts';
+import type { ConfirmOptions } from '../options.ts';
+import { type ActionContext, refresh } from '../refresh.ts';
+import { type ActionResult, askFor, EarlyResult, isForDeveloper } from '../results.ts';
+import { isRecent } from '../state/facts.ts';
+
+export const HAS_SIGNED_OUT: ActionResult = { kind: 'done', message: 'You are signed out.' };
+
+const UNPROVEN =
+  'You have not used your passcode, recovery code or passkey here for four weeks. Try one before you sign out: without them, your backups could be lost for good.';
+
+/** Tells whether the person has recently proved that they have a recovery method that still opens the key. */
+function hasRecentProof({ notes: { proof, reading }, session }: Device): boolean {
+  if (proof === undefined || proof.owner !== reading?.owner) return false;
+  return isRecent(proof.atMs, session.clock()) && reading.methods.some(({ kind }) => kind === proof.method);
+}
+
+/**
+ * Tells whether the key list that release 0.8 shared between services still has keys. Only a read of the account
+ * shows whether one of them belongs to it.
+ */
+const hasUnassignedKeys = async ({ session }: Device): Promise<boolean> =>
+  Boolean((await session.shared?.unassignedKeys())?.length);
+
+export async function signOut(device: Device, options: ConfirmOptions): Promise<ActionResult> {
+  const { accept, signal } = options;
+  if (!accept?.includes('keys-on-device') && !hasOnlyOwnerKeys(device)) await askUnlessSafe(device, options);
+  else if (await hasUnassignedKeys(device)) await refresh(device, { signal }).catch(() => undefined);
+  // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
+  // lost.
+  const error = await device.session.notes.save({});
+  if (error && device.keys === undefined) throw error;
+  await device.session.keys.save([]);
+  device.session.memory?.clear();
+  return HAS_SIGNED_OUT;
+}
+
+/** Tells whether the device has nothing that decrypts a backup. The person then loses nothing with its keys. */
+function hasOnlyOwnerKeys({ session, keys }: Device): boolean {
+  if (session.memory === undefined || keys === undefined) return false;
+  return keys.every(({ key, sealedKey }) => !key && !sealedKey);
+}
+
+/** @throws the result `confirm` unless the person can get each key back, and has recently shown that they know how */
+async function askUnlessSafe(device: Device, { accept, signal }: ConfirmOptions): Promise<void> {
+  const question = askFor('keys-on-device', accept);
+  if (!(await areKeysRecoverable(device, signal))) throw new EarlyResult(question);
+  if (device.currentKey !== undefined && !hasRecentProof(device))
+    throw new EarlyResult({ ...question, message: UNPROVEN });
+}
+
+/** Tells whether the fleet shows now that the person can get each of this device's keys back. */
+async function areKeysRecoverable(device: Device, signal: AbortSignal | undefined): Promise<boolean> {
+  if (device.keys?.length === 0 && !(await hasUnassignedKeys(device))) return true;
+  try {
+    const context = await refresh(device, { signal, isThorough: true });
+    const recoverable = await recoverableKeys(context);
+    return device.requireKeys().every((stored) => {
+      if (isUnused(stored, context.reading)) return true;
+      if (stored.key === undefined) return !stored.sealedKey;
+      return recoverable.includes(stored.key);
+    });
+  } catch (error) {
+    if (signal?.aborted && isForDeveloper(error)) throw error;
+    // Treat any other failure as "not sure": the app may have ended the login already.
+    return false;
+  }
+}
+
+/** Lists the keys that the person's recovery methods bring back. It lists none while anything may change that. */
+async function recoverableKeys({
+  device,
+  vault,
+  reading,
+  signal,
+}: ActionContext): Promise<readonly string[]> {
+  const { methods, requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
+  const { key, isExposed, isUnfinished } = device.currentKey ?? {};
+  const isChanging = requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined;
+  const isInRotation = isExposed || isUnfinished;
+  if (key === undefined || !isComplete || methods.length === 0 || isChanging || isInRotation) return [];
+  // Count the earlier keys only if the rotation is finished. Until then, an earlier key can still delete
+  // the key history.
+  if (rotation !== 'rotated') return [key];
+  return [key, ...(await vault.earlierKeys(key, { signal }))];
+}

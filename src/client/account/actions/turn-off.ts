@@ -1,0 +1,62 @@
+/** Turns backups off for all devices. `BackupAccount` documents these actions. */
+import type { Deletion } from '../../vault/deletion/delete.ts';
+import type { Device } from '../device/device.ts';
+import { activate, ownerIn, withKey } from '../device/key-list.ts';
+import type { ConfirmOptions, DeletionOptions } from '../options.ts';
+import type { RequirePerson } from '../person-check.ts';
+import type { ActionContext } from '../refresh.ts';
+import { type ActionResult, requireAccepted, waitUntil } from '../results.ts';
+import { requireCurrent } from './guards.ts';
+import { claimantOf } from './reset-order.ts';
+
+export async function turnOff(
+  context: ActionContext,
+  { accept }: ConfirmOptions,
+  requirePerson: RequirePerson,
+): Promise<ActionResult> {
+  const { device, vault, reading, signal } = context;
+  if (reading.isEmpty) return finishDeletion(device, []);
+  const current = requireCurrent(context);
+  requireAccepted('backups', accept);
+  requirePerson();
+  await device.noteBeforeChange({ isInDoubt: true });
+  // An earlier key may still own part of the account. Its approval lets that part be deleted immediately too.
+  const others = device
+    .requireKeys()
+    .filter((stored) => reading.otherOwners.length > 0 && stored !== current);
+  const owners = [current, ...others].map(ownerIn);
+  const deletions = await vault.account.delete({ owners, requiresOwner: true, signal });
+  // Mark the key as an earlier one. It may never have been active, and a later `turnOn` must not reuse it.
+  if (deletions.every(isDeleted))
+    await device.updateKeys((keys) => withKey(keys, current, { status: 'earlier' }));
+  return finishDeletion(device, deletions);
+}
+
+/** Announces the deletion of the account, or carries it out after its waiting time. No key of the device approves it. */
+export async function requestDeletion(
+  context: ActionContext,
+  { accept, resetOrder }: DeletionOptions,
+): Promise<ActionResult> {
+  const { device, vault, reading, signal } = context;
+  if (!reading.isEmpty) requireAccepted('backups', accept);
+  const approval = resetOrder && { resetOrder, owners: [claimantOf(context, resetOrder)] };
+  await device.noteBeforeChange({ isInDoubt: true });
+  return finishDeletion(device, await vault.account.delete({ ...approval, signal }));
+}
+
+const isDeleted = ({ secondsLeft }: Deletion): boolean => secondsLeft === undefined;
+
+async function finishDeletion(device: Device, deletions: readonly Deletion[]): Promise<ActionResult> {
+  const details = deletions.length > 0 && { deletions };
+  const secondsLeft = Math.max(...deletions.map((deletion) => deletion.secondsLeft ?? 0));
+  if (!deletions.every(isDeleted))
+    return { ...waitUntil(device.session.clock() + 1000 * secondsLeft), ...details };
+  await noteTurnedOff(device);
+  return { kind: 'done', message: 'Backups are off.', ...details };
+}
+
+/** Records that this device deleted the account's key, so that no alert blames another device. */
+export async function noteTurnedOff(device: Device): Promise<void> {
+  await device.updateKeys((keys) => activate(keys, undefined));
+  await device.note({ interrupted: [], backedUpAtMs: undefined, report: undefined });
+}
