@@ -85,7 +85,8 @@ export function afterUpgradeSteps(programs: ReadonlyMap<string, string>): Map<st
   const upgraded = new Map(programs);
   for (const exception of EXCEPTIONS) {
     if ('program' in exception) upgraded.delete(exception.program);
-    else for (const [name, text] of upgraded) upgraded.set(name, text.replaceAll(exception.from, exception.to));
+    else
+      for (const [name, text] of upgraded) upgraded.set(name, text.replaceAll(exception.from, exception.to));
   }
   return upgraded;
 }
