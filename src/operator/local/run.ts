@@ -108,6 +108,8 @@ export async function runDevelopmentCeremony(
 ): Promise<void> {
   const { size, firstPort, address, modules, mode, report, hosts, finish } = options;
   for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
+  // The workspace creates the folder, which the lock needs.
+  const workspace = new DevelopmentWorkspace(folder);
   await withFolderLock(folder, async () => {
     if (readRehearsal(folder) !== undefined)
       fail('configuration', 'the folder holds a fleet in TPM custody: choose another folder with --dir', {
@@ -119,7 +121,9 @@ export async function runDevelopmentCeremony(
     if (existing !== undefined) requireMatching(folder, existing, options);
     const chosen = existing ?? withModules(await chooseParameters(size, mode, firstPort, address), modules);
     const params = existing ?? (await hosts?.make(chosen)) ?? chosen;
-    using workspace = new DevelopmentWorkspace(folder);
+    // Close the tokens while the lock is still held.
+    using cleanup = new DisposableStack();
+    cleanup.use(workspace);
     workspace.useModulesOf(params.nodes);
     try {
       const execute = async () =>
