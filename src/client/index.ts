@@ -3,7 +3,7 @@
  * Native, with the defaults of each.
  * @module client
  */
-export { type Code, HoldfastError, type Id, type Secret } from '#protocol/base';
+export { type Code, HoldfastError, type Id, Secret } from '#protocol/base';
 export type {
   Argon2id,
   Authority,
@@ -64,7 +64,7 @@ export type {
   AlertDetails,
 } from './account/state/types.ts';
 export type { Key, VaultPolicy } from './vault/account.ts';
-export type { AccountManager } from './vault/account-manager.ts';
+export { AccountManager } from './vault/account-manager.ts';
 export type { CancelOptions, CancelResult, SkippedChange } from './vault/changes/announcements.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './vault/changes/contacts.ts';
 export type { Interrupted } from './vault/changes/interrupted.ts';
@@ -76,7 +76,7 @@ export type { PendingStore } from './vault/device-state/pending-store.ts';
 export type { DeviceStores } from './vault/device-state/stores.ts';
 export { memoryTrustStore, type TrustState, type TrustStore } from './vault/device-state/trust-store.ts';
 export { memoryTexts, type TextStorage } from './vault/device-state/versioned-json.ts';
-export type { LearnedFleet, LearnFleetOptions, RefusedBundle } from './vault/fleet-keys/learn.ts';
+export { LearnedFleet, type LearnFleetOptions, type RefusedBundle } from './vault/fleet-keys/learn.ts';
 export {
   type FleetKeys,
   type FleetKeysOptions,

@@ -1,7 +1,7 @@
 /** `openBackupAccount` for a phone, which also opens backups and histories. */
 import { BackupAccount } from '../../account/backup-account.ts';
-import type { AccountPlatform } from '../../account/session.ts';
 import type { BackupAccountOptions } from '../../account/options.ts';
+import type { AccountPlatform } from '../../account/session.ts';
 import type { Backups } from '../../backups/backups.ts';
 import type { ConnectOptions } from '../../vault/connect.ts';
 import { changes } from '../../vault/connection.ts';

@@ -235,7 +235,7 @@ export class LearnedFleet {
   readonly #received = new Set<string>();
   #newest: VerifiedBundle;
 
-  /** @internal Applications call `learnFleet`. */
+  /** @internal Applications use `Vault.learned`. */
   constructor(options: LearnFleetOptions, best: VerifiedBundle, split: Split | undefined) {
     this.trusted = best.trusted;
     this.verdict = best.verdict;
