@@ -14,6 +14,7 @@ export { ALL_METHODS, CONTACTS, DEFAULT_KDF, PASSCODE, RECOVERY_CODE, SECRETS } 
 export { CHECK_SUMMARIES } from '#protocol/trust';
 export { parseTrustState, serialiseTrustState } from './vault/device-state/trust-store.ts';
 export { learnFleet } from './vault/fleet-keys/learn.ts';
+export { minCosignersOf } from './vault/fleet-keys/profile.ts';
 export { clientKeyOf, generateClientKey } from './vault/login/client-key.ts';
 export { countGuesses } from './vault/low-level/count-guesses.ts';
 export { canonicalPasscode } from './vault/passcode/canonical.ts';

@@ -28,19 +28,20 @@ const shared = {
   /** Reach the nodes through the page's own server, below this path: for development. */
   relay: v.exactOptional(v.string()),
 };
-const settings = v.union([
-  /** The fleet entry's line. */
-  v.strictObject({ ...shared, entry: v.string() }),
-  /** The text of root.json, and addresses of nodes. */
-  v.strictObject({
-    ...shared,
-    root: v.string(),
-    urls: v.array(v.url()),
-    thirdParties: v.optional(v.int(), 1),
-    allowTpmOnly: v.exactOptional(v.boolean()),
-    custody: v.exactOptional(v.literal('tpm')),
-  }),
-]);
+/** Pins the fleet entry's line. */
+const pinned = v.strictObject({ ...shared, entry: v.string() });
+/** Has the text of root.json, and addresses of nodes. */
+const overTheAir = v.strictObject({
+  ...shared,
+  root: v.string(),
+  urls: v.array(v.url()),
+  minCosigners: v.exactOptional(v.int()),
+  thirdParties: v.exactOptional(v.int()),
+  allowTpmOnly: v.exactOptional(v.boolean()),
+  custody: v.exactOptional(v.literal('tpm')),
+});
+// Choose the form by its key, so that an error can say what is wrong with that form.
+const settings = v.lazy((value) => (Object.hasOwn(value ?? {}, 'entry') ? pinned : overTheAir));
 
 export type Settings = v.Output<typeof settings> & { readonly clockSkewSeconds: number };
 
@@ -52,5 +53,21 @@ export async function loadSettings(): Promise<Settings> {
   const response = await fetch('vault.json', { cache: 'no-store' });
   if (!response.ok) throw new Error(`vault.json: the server answers with status ${response.status}`);
   const clockSkewSeconds = setClock(response.headers);
-  return { ...v.parse(settings, await response.json()), clockSkewSeconds };
+  const read = v.examine(settings, await response.json());
+  if (!read.success)
+    throw new Error(`vault.json: ${v.describeIssue(v.likeliestCause(read.issues), 'the file')}`);
+  return { ...read.output, clockSkewSeconds };
+}
+
+/** Returns the settings that are the SDK's profile. The others are about the login and the page. */
+export function profileIn({
+  issuer,
+  clientId,
+  scope,
+  audience,
+  relay,
+  clockSkewSeconds,
+  ...profile
+}: Settings): object {
+  return profile;
 }

@@ -1,6 +1,6 @@
 /** Queries the nodes of a running fleet, as the status page does, and lists the maintenance tasks (duties). */
 import { memoryTrustStore } from '#client';
-import { learnFleet } from '#client/internal';
+import { learnFleet, minCosignersOf } from '#client/internal';
 import { fetchWith } from '#client/node';
 import { type Address, HttpClient } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
@@ -32,7 +32,12 @@ const ANSWER_MS = 10_000;
 /** The members of a client's profile that say which fleet it trusts. */
 export type Pinned = { readonly caFile?: string | undefined } & (
   | { readonly entryFile: string }
-  | { readonly rootFile: string; readonly urls: readonly string[]; readonly thirdParties?: number }
+  | {
+      readonly rootFile: string;
+      readonly urls: readonly string[];
+      readonly minCosigners?: number;
+      readonly thirdParties?: number;
+    }
 );
 
 export interface FleetState {
@@ -138,7 +143,7 @@ async function keysOf(
   const { trusted } = await learnFleet({
     root,
     urls: pinned.urls,
-    policy: { minCosigners: pinned.thirdParties ?? 1, allowSimulated: true },
+    policy: { minCosigners: minCosignersOf(pinned), allowSimulated: true },
     trustStore: memoryTrustStore(),
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: web.fetch,

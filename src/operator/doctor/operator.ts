@@ -47,8 +47,7 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
   if (new OperatorState(config.stateDir).bundle === undefined && !config.sharedLog)
     return report.add('warning', 'fleet keys', 'its state has no publication yet: holdfast operator publish');
   const rootFile = join(rootsDir, `${roots[0].version}.root.json`);
-  if (urls.length > 0)
-    await checkFleet(report, { rootFile, urls, thirdParties: minCosigners, caFile }, metrics);
+  if (urls.length > 0) await checkFleet(report, { rootFile, urls, minCosigners, caFile }, metrics);
 }
 
 /**

@@ -25,7 +25,7 @@ const commonFields = {
    */
   caFile: v.exactOptional(v.string()),
   /** The issuer of access tokens: an account service that answers at `/login`, or an OpenID provider. */
-  accounts: v.union([v.url(), openId]),
+  accounts: v.lazy((value) => (typeof value === 'object' ? openId : v.url())),
   /** The address of the web client, which adds and uses passkeys. */
   webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
   /** For apps that connect with the same file (client/vault/fleet-keys/profile.ts). */
@@ -49,6 +49,8 @@ const overTheAir = v.strictObject({
    * How many cosigners must have cosigned the log. Default one. With none, operator and witness together
    * could publish keys that nobody else sees.
    */
+  minCosigners: v.exactOptional(v.int(0, 32)),
+  /** Another name for `minCosigners`, as in root.json. */
   thirdParties: v.exactOptional(v.int(0, 32)),
   allowTpmOnly: v.exactOptional(v.boolean()),
   custody: v.exactOptional(v.literal('tpm')),
@@ -78,7 +80,7 @@ export function parseAs<T>(schema: v.Schema<T>, text: string, file: string): T {
   const read = v.examine(schema, value);
   return read.success
     ? read.output
-    : fail('configuration', `${file}: ${v.describeIssue(read.issues[0], 'the file')}`);
+    : fail('configuration', `${file}: ${v.describeIssue(v.likeliestCause(read.issues), 'the file')}`);
 }
 
 export function parsePublishedProfile(text: string, file: string): PublishedProfile {

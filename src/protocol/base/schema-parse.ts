@@ -51,6 +51,10 @@ export function examine<T>(
   return v.safeParse(schema, value, { message, abortPipeEarly: true });
 }
 
+/** Chooses the issue to report. An unknown key goes first: a misspelt key also makes the right one go missing. */
+export const likeliestCause = (issues: readonly [Issue, ...Issue[]]): Issue =>
+  issues.find(isUnknownMember) ?? issues[0];
+
 /** Names the wrong member and what was expected. @param whole the name of the value itself */
 export function describeIssue(issue: Issue, whole = 'the whole'): string {
   const keys = issue.path?.map(({ key }) => key) ?? [];

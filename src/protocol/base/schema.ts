@@ -33,7 +33,15 @@ export {
   unknown,
 } from 'valibot';
 export { codec, encode, oneOf } from './schema-encode.ts';
-export { decodeJson, describeIssue, examine, explain, parse, parseJson } from './schema-parse.ts';
+export {
+  decodeJson,
+  describeIssue,
+  examine,
+  explain,
+  likeliestCause,
+  parse,
+  parseJson,
+} from './schema-parse.ts';
 export { type Renamed, renamed, renameMembers } from './schema-rename.ts';
 
 /** Reads a value of the type T from JSON. */

@@ -147,6 +147,26 @@ test("a policy can demand more than the root's threshold, but not fewer", async 
   ]);
 });
 
+test.each(['minCosigners', 'thirdParties'])('a profile demands more cosigners with %s', async (key) => {
+  const world = worldOf(3);
+  await world.publish();
+  const bundle = await bundleOf(world, [0, 0]);
+  const load = (count: number) =>
+    loadFleetKeys({
+      profile: parseProfile({
+        tenant: 'example',
+        root: world.roots[0],
+        urls: ['https://node.example'],
+        [key]: count,
+      }),
+      stores: storesIn(memoryTexts()),
+      clock: () => NOW_MS,
+      fetch: async () => new Response(bundle),
+    });
+  expect((await load(2)).learned).toBeDefined();
+  await expect(load(3)).rejects.toThrow('cosign');
+});
+
 test('a bundle whose cosigner majority is fresh ranks as newer than one whose majority is old', async () => {
   const world = worldOf(3);
   await world.publish();

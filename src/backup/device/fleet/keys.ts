@@ -12,7 +12,7 @@ import {
   type RefusedBundle,
   type TrustStore,
 } from '#client';
-import { parseTrustState, serialiseTrustState } from '#client/internal';
+import { minCosignersOf, parseTrustState, serialiseTrustState } from '#client/internal';
 import { fileStorage } from '#client/node';
 import { fastVerify } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';
@@ -35,7 +35,7 @@ export function trustOf(profile: Profile, fetch: Fetch, log: Log) {
       : {
           root: readJsonLine(profile.rootFile, 'rootFile'),
           urls: profile.urls,
-          thirdParties: profile.thirdParties ?? 1,
+          minCosigners: minCosignersOf(profile),
           allowTpmOnly: profile.allowTpmOnly ?? false,
           ...(profile.custody && { custody: profile.custody }),
         };

@@ -17,6 +17,8 @@ export interface Profile {
   /** With `root`: addresses of nodes to ask first. */
   readonly urls?: readonly string[];
   /** With `root`: how many cosigners must have cosigned the log. Default: one. */
+  readonly minCosigners?: number;
+  /** Another name for `minCosigners`, as in `root.json`. If a profile has both, the larger counts. */
   readonly thirdParties?: number;
   /** The CA certificates of the nodes' TLS certificates, in PEM, if the system does not trust them. */
   readonly ca?: string;
@@ -35,11 +37,31 @@ export interface Profile {
 }
 
 const signed = v.exactOptional(v.union([v.string(), v.looseObject({})]));
-const schema = v.object({
+/** A key that only the CLI or `connect` in Node reads (docs/reference/profile.md). */
+const forOthers = v.exactOptional(v.unknown());
+const openIdProvider = v.strictObject({
+  issuer: forOthers,
+  clientId: forOthers,
+  clientSecret: forOthers,
+  scope: forOthers,
+  audience: forOthers,
+  caFile: forOthers,
+  exchange: forOthers,
+  subjectClaim: forOthers,
+});
+
+/** The schema is strict, because a misspelt key would silently get a weaker default. */
+const schema = v.strictObject({
+  entryFile: forOthers,
+  rootFile: forOthers,
+  caFile: forOthers,
+  webClient: forOthers,
+  accounts: v.exactOptional(v.lazy((value) => (typeof value === 'object' ? openIdProvider : v.string()))),
   tenant: v.nonEmptyText(),
   entry: signed,
   root: signed,
   urls: v.exactOptional(v.array(v.httpUrl())),
+  minCosigners: v.exactOptional(v.int(0)),
   thirdParties: v.exactOptional(v.int(0)),
   ca: v.exactOptional(
     v.pipe(v.string(), v.regex(/-----BEGIN CERTIFICATE-----/, 'expected certificates in PEM')),
@@ -73,7 +95,18 @@ export function parseProfile(profile: string | object): Profile {
   // Without `URL`, every address would count as invalid.
   requireGlobal('URL');
   const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
-  return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
+  return read.success
+    ? read.output
+    : fail('configuration', `profile: ${v.describeIssue(v.likeliestCause(read.issues), 'the profile')}`);
+}
+
+/** Returns how many cosigners a profile demands. */
+export function minCosignersOf({
+  minCosigners,
+  thirdParties,
+}: Pick<Profile, 'minCosigners' | 'thirdParties'>): number {
+  if (minCosigners === undefined && thirdParties === undefined) return 1;
+  return Math.max(minCosigners ?? 0, thirdParties ?? 0);
 }
 
 /** The fleet keys that were loaded for a profile. */
@@ -109,15 +142,7 @@ export interface FleetKeysOptions
  */
 export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
   const { profile, stores, fleet = 'active', ...replaced } = options;
-  const {
-    entry,
-    root,
-    urls,
-    thirdParties: minCosigners = 1,
-    allowSimulated = false,
-    allowTpmOnly,
-    custody,
-  } = profile;
+  const { entry, root, urls, allowSimulated = false, allowTpmOnly, custody } = profile;
   if (custody !== undefined && root === undefined)
     fail(
       'configuration',
@@ -130,7 +155,7 @@ export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKey
       'profile: expected either "entry", or "root" with "urls". Only Node reads "entryFile" and "rootFile"',
     );
   const line = lineOf(root, 'root');
-  const policy = { minCosigners, allowSimulated, allowTpmOnly, custody };
+  const policy = { minCosigners: minCosignersOf(profile), allowSimulated, allowTpmOnly, custody };
   const purpose = { kind: 'recover', fleet } as const;
   const learned = await learnFleet({
     ...replaced,
