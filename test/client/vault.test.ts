@@ -66,6 +66,7 @@ describe('MemoryFleet', () => {
     expect(await vault.recover(WRONG)).toMatchObject({ kind: 'waiting' });
     fleet.advance(60_000);
     expect(await vault.recover(WRONG)).toMatchObject({ guessesLeft: 0 });
+    expect(await vault.status()).toEqual({ kind: 'locked', isUnsettled: true });
     fleet.advance(DAY_MS);
     expect(await vault.status()).toEqual({ kind: 'locked' });
   });

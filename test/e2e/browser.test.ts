@@ -46,7 +46,7 @@ beforeAll(async () => {
   const origins = [home.origin, named(home.origin)];
   fleet = await TestFleet.up(3, (name, config) =>
     name === 'accounts'
-      ? { ...config, origins }
+      ? { ...config, origins: [...origins, named(elsewhere.origin)] }
       : { ...config, public: { ...(config['public'] as object), origins } },
   );
   userData = mkdtempSync(join(tmpdir(), 'holdfast-chromium-'));
@@ -70,7 +70,7 @@ function installedClient(from: string): Plugin {
   return {
     name: 'installed-client',
     setup({ onResolve, resolve }) {
-      onResolve({ filter: /src\/client\/(browser\/)?index\.ts$/ }, ({ path }) =>
+      onResolve({ filter: /src\/client\/(platforms\/browser\/)?index\.ts$/ }, ({ path }) =>
         resolve(path.includes('browser') ? '@holdfast/client/browser' : '@holdfast/client', {
           resolveDir: from,
           kind: 'import-statement',
@@ -270,6 +270,12 @@ describe('a page of an origin that is not configured', () => {
   it('cannot fetch an access token', async () => {
     const page = await open(elsewhere);
     await expect(act(page, { user: 'alice', passcode: '83120465' })).rejects.toThrow('Failed to fetch');
+  });
+
+  it('is told that the nodes do not allow its origin, if only the account service does', async () => {
+    const origin = named(elsewhere.origin);
+    const acting = act(await open({ ...elsewhere, origin }), { user: 'alice', passcode: '83120465' });
+    await expect(acting).rejects.toThrow(`"public.origins" must list ${origin}`);
   });
 
   it('cannot call a node even with a stolen access token', async () => {

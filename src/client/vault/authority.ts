@@ -6,7 +6,7 @@ import { whyFetchFailed } from '#protocol/base';
 import { membersOf, parseProfile } from './fleet-keys/profile.ts';
 import { tokenUrlOf } from './login/id-token.ts';
 
-type Send = (url: string, init: RequestInit) => Promise<Response>;
+export type Send = (url: string, init: RequestInit) => Promise<Response>;
 
 /**
  * Makes the `fetch` of a vault. Message histories use a separate one.

@@ -41,7 +41,12 @@ export async function readStatus(account: Account): Promise<VaultStatus> {
     ...(await conflictsMember(account.pendingStore, client.slot(PASSCODE))),
   };
   if (!isStored) return { kind: 'nothing', ...notices };
-  return locked ? { kind: 'locked', ...notices } : { kind: 'stored', guessesLeft: left, waitMs, ...notices };
+  if (locked) return { kind: 'locked', ...notices };
+  if (left > 0) return { kind: 'stored', guessesLeft: left, waitMs, ...notices };
+  // The same passcode finishes a last guess that was interrupted on this device.
+  const { attempt } = await account.pendingStore.load(client.slot(PASSCODE));
+  if (attempt !== undefined) return { kind: 'stored', guessesLeft: 1, waitMs: 0, ...notices };
+  return { kind: 'locked', isUnsettled: true, ...notices };
 }
 
 export async function prepare(account: Account, options: RecoverOptions): Promise<void> {

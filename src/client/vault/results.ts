@@ -13,7 +13,8 @@ export type VaultStatus = (
   | { readonly kind: 'nothing' }
   /** `waitMs`: time until the next guess is counted. */
   | { readonly kind: 'stored'; readonly guessesLeft: number; readonly waitMs: number }
-  | { readonly kind: 'locked' }
+  /** All guesses are used. With `isUnsettled`, another device may still confirm that the last one was right. */
+  | { readonly kind: 'locked'; readonly isUnsettled?: true }
 ) & {
   /**
    * The outcome of this device's last change of the passcode, if that was interrupted. `took-effect` is

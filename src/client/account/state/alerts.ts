@@ -323,8 +323,17 @@ function passcodeReminder({
 }
 
 function noSecondMethod({ reading, device, screen, nowMs }: AlertInput): readonly AlertCondition[] {
-  if (screen !== 'on' || reading.methods.length !== 1 || isPasscodeLocked(reading)) return [];
+  const [only, ...others] = reading.methods;
+  if (screen !== 'on' || only === undefined || others.length > 0 || isPasscodeLocked(reading)) return [];
   if (isRecent(device.secondMethodPutOffAtMs, nowMs)) return [];
-  const actions = ['addMethod', 'dismiss'] as const;
-  return [{ details: { kind: 'no-second-method' }, cause: reading.owner, isUrgent: false, actions }];
+  // A new recovery code would only replace the one that the person has saved.
+  const hasCode = only.kind === 'recovery-code';
+  return [
+    {
+      details: { kind: 'no-second-method', method: only.kind },
+      cause: reading.owner,
+      isUrgent: false,
+      actions: hasCode ? ['changePasscode', 'addMethod', 'dismiss'] : ['addMethod', 'dismiss'],
+    },
+  ];
 }

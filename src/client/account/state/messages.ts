@@ -57,7 +57,6 @@ const FIXED_MESSAGES = {
     'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.',
   'outdated-fleet-keys':
     'You can restore your backups. New ones are paused until the service’s keys can be verified.',
-  'no-second-method': 'You have only one way to open your backups. Add a recovery code or a passkey.',
 } as const;
 
 /** @param needsUnlock whether the device has only the owner key */
@@ -92,6 +91,10 @@ export function describeAlert(
       return screen === 'on' && !needsUnlock
         ? 'Your key must move to newer servers. That has not worked yet, and will be tried again.'
         : 'Your key is on servers that will be shut down. Unlock to move it.';
+    case 'no-second-method':
+      return alert.method === 'recovery-code'
+        ? 'Only your recovery code opens your backups. Choose a passcode too, or add a passkey.'
+        : 'You have only one way to open your backups. Add a recovery code or a passkey.';
     default:
       return FIXED_MESSAGES[alert.kind];
   }

@@ -114,10 +114,10 @@ export type AlertDetails =
   /** The account is in a fleet that will be shut down. A device with the key moves it. */
   | { readonly kind: 'fleet-retiring' }
   /**
-   * The account has only one recovery method. A forgotten passcode or a lost passkey would lose the backups. The
+   * The account has only this recovery method. A forgotten passcode or a lost passkey would lose the backups. The
    * alert comes back four weeks after it was dismissed.
    */
-  | { readonly kind: 'no-second-method' };
+  | { readonly kind: 'no-second-method'; readonly method: MethodKind };
 
 /** Something that needs the person's attention. */
 export type AccountAlert = AlertDetails & {

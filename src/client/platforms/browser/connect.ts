@@ -6,6 +6,7 @@ import { type PendingStore, parsePending, serialisePending } from '../../vault/d
 import type { DeviceStores } from '../../vault/device-state/stores.ts';
 import type { Vault } from '../../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
+import { namingRefusedOrigin } from './refused-origin.ts';
 import { Database, storesInDatabase } from './stores.ts';
 
 /**
@@ -24,7 +25,7 @@ export function connect(options: ConnectOptions): Promise<Vault> {
 }
 
 async function connectInBrowser(options: ConnectOptions): Promise<Vault> {
-  const send = fetchUnder(options.profile, (url, init) => fetch(url, init));
+  const send = namingRefusedOrigin(fetchUnder(options.profile, (url, init) => fetch(url, init)));
   if (!options.fetch) requireGlobal('fetch');
   return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, { fetch: send, ...options });
 }

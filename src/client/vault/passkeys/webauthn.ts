@@ -59,8 +59,8 @@ export function requireWholeValue(value: Secret<Uint8Array>): void {
   if (length !== 32)
     fail(
       'passkey-unsuitable',
-      "the passkey's secret must be 32 bytes. If your library gives it as text, wrap that with jsonAuthenticators",
-      { got: length },
+      'this passkey returned a secret of the wrong length, so it cannot protect a key',
+      { got: length, advice: 'if your library gives the secret as text, wrap it with jsonAuthenticators' },
     );
 }
 
@@ -70,7 +70,9 @@ export function requireWholeValue(value: Secret<Uint8Array>): void {
  */
 export const browserAuthenticators = (): Authenticators =>
   globalThis.navigator?.credentials ??
-  fail('passkey-unsuitable', 'this platform has no passkeys of its own: pass `authenticators`');
+  fail('passkey-unsuitable', 'this app cannot use passkeys on this device', {
+    advice: 'pass "authenticators"',
+  });
 
 /**
  * Tells the browser that a passkey opens nothing, so that it can remove it from the authenticator (WebAuthn
