@@ -87,7 +87,8 @@ export async function finishSignIn(
   });
   const claims = oauth.getValidatedIdTokenClaims(tokens);
   const names = [claims?.['name'], claims?.['preferred_username'], claims?.['email'], claims?.sub];
-  const login = loginOf(tokens, String(names.find((name) => typeof name === 'string' && name !== '')));
+  const name = String(names.find((one) => typeof one === 'string' && one !== ''));
+  const login = { ...loginOf(tokens, name), subject: String(claims?.sub) };
   const { end_session_endpoint: end } = server;
   return end === undefined ? login : { ...login, endAt: endOf(end, provider, redirectUri, tokens.id_token) };
 }

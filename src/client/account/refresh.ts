@@ -9,8 +9,11 @@ import {
   backupKeysIn,
   currentKeyIn,
   isCandidate,
+  isSameKey,
+  mergeKeyLists,
   publicKeyIn,
   reconcile,
+  type StoredKey,
   withEarlierKeys,
   withReportedExposure,
 } from './device/key-list.ts';
@@ -100,16 +103,30 @@ function settledNotes({ device, reading, shown }: ActionContext): Notes {
   return { ...(isReplaced && { report: undefined }), ...(hasLaterPasscode && { settingUp: undefined }) };
 }
 
-/** Reads the account, and reads again if the answer shows that a shared key store has more of this service's keys. */
+/** Reads the account, and reads again if the answer shows that the key store has more of this account's keys. */
 async function readWithOwnRecords(device: Device, options: RefreshOptions): Promise<ActionContext> {
   const context = await readWithCurrentFleets(device, options);
   // A key store that fails must not keep the owner from cancelling a reset. The next reading tries again.
   const hasChanged = await device.session.shared
     ?.link(context.vault.entry, context.reading)
     .catch(() => true);
-  if (!hasChanged) return context;
-  await device.reload();
-  return readWithCurrentFleets(device, options);
+  if (hasChanged) await device.reload();
+  const hasCarriedOver = await carryOverKeys(context).catch(() => false);
+  return hasChanged || hasCarriedOver ? readWithCurrentFleets(device, options) : context;
+}
+
+/**
+ * Copies the account's keys that the device keeps under another `userId`.
+ * @returns whether any was new
+ */
+async function carryOverKeys({ device, vault, reading }: ActionContext): Promise<boolean> {
+  const { session } = device;
+  if (reading.isEmpty) return false;
+  const found = await session.otherUserIds.link(await session.recordId(), vault.entry, reading);
+  const isNew = (stored: StoredKey): boolean => !device.requireKeys().some((own) => isSameKey(own, stored));
+  if (!found.some(isNew)) return false;
+  await device.updateKeys((keys) => mergeKeyLists(keys, found));
+  return true;
 }
 
 /**

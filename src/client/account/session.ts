@@ -9,6 +9,7 @@ import type { TextStorage } from '../vault/device-state/versioned-json.ts';
 import { parseProfile } from '../vault/fleet-keys/profile.ts';
 import type { Vault } from '../vault/vault.ts';
 import { KeyMemory } from './device/key-memory.ts';
+import { OtherUserIds } from './device/other-user-ids.ts';
 import { type DeviceRecords, KeyRecord, type Notes, NotesRecord } from './device/records.ts';
 import type { SharedStore, SharedStoreOptions } from './device/shared-store.ts';
 import type { BackupAccountOptions } from './options.ts';
@@ -37,6 +38,7 @@ export class AccountSession {
   readonly profile: Id;
   /** Set if other apps use the same key store. */
   readonly shared: SharedStore | undefined;
+  readonly otherUserIds: OtherUserIds;
   /** Set if the device saves only owner keys. */
   readonly memory: KeyMemory | undefined;
   readonly clock: () => number;
@@ -44,6 +46,7 @@ export class AccountSession {
   problem: AccountProblem | undefined;
   /** The notes to work with while the storage cannot be read. They are never saved. */
   provisionalNotes: Notes = {};
+  readonly #person: Id;
   readonly #platform: AccountPlatform;
   readonly #records: DeviceRecords;
   #connection: { readonly vault: Vault; readonly sinceMs: number; readonly hasKeptKeys: boolean } | undefined;
@@ -67,6 +70,8 @@ export class AccountSession {
       keys: new KeyRecord(keyStore, person),
       notes: new NotesRecord(storage, person),
     };
+    this.#person = person;
+    this.otherUserIds = new OtherUserIds(keyStore, storage, person);
     this.memory = options.keep === 'owner-key' ? new KeyMemory() : undefined;
     this.clock = options.clock ?? systemClock;
     this.#platform = platform;
@@ -86,6 +91,11 @@ export class AccountSession {
 
   get notes(): DeviceRecords['notes'] {
     return this.#records.notes;
+  }
+
+  /** Returns the id of the device's records for this person. @throws `device-storage` */
+  async recordId(): Promise<Id> {
+    return this.shared?.recordId() ?? this.#person;
   }
 
   /**

@@ -20,6 +20,7 @@ test("a standard OpenID provider issues access tokens that are bound to the devi
   const { to, pending } = await beginSignIn(provider, key, PAGE);
   const login = await finishSignIn(provider, key, pending, await visit(to, 'alice'));
   const again = await refreshLogin(provider, key, login);
+  expect([login.subject, again?.subject]).toEqual(['alice', 'alice']);
 
   const keys = issuerKeys(
     { issuer },

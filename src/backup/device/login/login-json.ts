@@ -8,6 +8,7 @@ export const loginJson = v.renamed(
     untilMs: v.number(),
     refresh: v.exactOptional(v.string()),
     name: v.string(),
+    subject: v.exactOptional(v.string()),
     endAt: v.exactOptional(v.string()),
   }),
 );

@@ -40,6 +40,8 @@ export interface Login {
   readonly refresh?: string;
   /** The user's display name. */
   readonly name: string;
+  /** In the web client: the provider's id of the person. Unlike the name, it is unique and never changes. */
+  readonly subject?: string;
   /** The provider's logout URL, if it has one. */
   readonly endAt?: string;
 }

@@ -25,8 +25,13 @@ const hasUnassignedKeys = async ({ session }: Device): Promise<boolean> =>
 
 export async function signOut(device: Device, options: ConfirmOptions): Promise<ActionResult> {
   const { accept, signal } = options;
+  // Only a read of the account shows whether the device has its keys under another `userId`.
+  const isUnread = device.notes.reading === undefined;
+  if (isUnread) await refresh(device, { signal }).catch(() => undefined);
   if (!accept?.includes('keys-on-device') && !hasOnlyOwnerKeys(device)) await askUnlessSafe(device, options);
-  else if (await hasUnassignedKeys(device)) await refresh(device, { signal }).catch(() => undefined);
+  else if (!isUnread && (await hasUnassignedKeys(device)))
+    await refresh(device, { signal }).catch(() => undefined);
+  await removeCopies(device);
   // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
   // lost.
   const error = await device.session.notes.save({});
@@ -34,6 +39,12 @@ export async function signOut(device: Device, options: ConfirmOptions): Promise<
   await device.session.keys.save([]);
   device.session.memory?.clear();
   return HAS_SIGNED_OUT;
+}
+
+/** Removes the keys from the records of the person's other `userId`s, before this record forgets which they are. */
+async function removeCopies({ session, notes, keys }: Device): Promise<void> {
+  if (notes.reading === undefined || !keys?.length) return;
+  await session.otherUserIds.removeCopies(await session.keys.load(), notes.reading);
 }
 
 /** Tells whether the device has nothing that decrypts a backup. The person then loses nothing with its keys. */

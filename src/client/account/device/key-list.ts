@@ -184,3 +184,18 @@ export function reconcile(keys: KeyList, reading: AccountReading, isVerified: bo
     return { ...stored, status, ...(isNeedless && stored.sealedKey && { sealedKey: undefined }) };
   });
 }
+
+/** Merges two key lists. A key in both keeps the first list's status, and is exposed if either list says so. */
+export const mergeKeyLists = (first: KeyList, second: KeyList): KeyList => [
+  ...first.map((stored) => {
+    // The first list may have only the owner key.
+    const { key, sealedKey, isExposed } = second.find((other) => isSameKey(other, stored)) ?? {};
+    return {
+      ...stored,
+      ...(key && { key }),
+      ...(sealedKey && { sealedKey }),
+      ...(isExposed && { isExposed }),
+    };
+  }),
+  ...second.filter((other) => !first.some((stored) => isSameKey(stored, other))),
+];

@@ -27,6 +27,8 @@ const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
   ),
 });
 
+export const KEY_RECORD_PREFIX = 'holdfast.keys.';
+
 export interface DeviceRecords {
   readonly keys: Pick<KeyRecord, 'load' | 'save' | 'inTurn'>;
   readonly notes: Pick<NotesRecord, 'load' | 'save'>;
@@ -51,8 +53,8 @@ export class KeyRecord {
   /** @param lockId the id of the record whose lock guards this one */
   constructor(store: TextStorage, id: Id, lockId: Id = id) {
     this.#store = store;
-    this.#name = `holdfast.keys.${id}`;
-    this.#lock = `holdfast.keys.${lockId}`;
+    this.#name = KEY_RECORD_PREFIX + id;
+    this.#lock = KEY_RECORD_PREFIX + lockId;
   }
 
   /**

@@ -19,8 +19,8 @@ import type { AccountReading } from '../../vault/reading/reading.ts';
 import {
   backupKeysIn,
   isCandidate,
-  isSameKey,
   type KeyList,
+  mergeKeyLists,
   publicKeyIn,
   type StoredKey,
 } from './key-list.ts';
@@ -47,21 +47,6 @@ function identifiersIn({ entry, root = '' }: Profile): Identifiers {
     return { namespace: '', ids: [JSON.stringify([entry, root])] };
   }
 }
-
-/** Merges two key lists. A key in both keeps the first list's status, and is exposed if either list says so. */
-const union = (first: KeyList, second: KeyList): KeyList => [
-  ...first.map((stored) => {
-    // The first list may have only the owner key.
-    const { key, sealedKey, isExposed } = second.find((other) => isSameKey(other, stored)) ?? {};
-    return {
-      ...stored,
-      ...(key && { key }),
-      ...(sealedKey && { sealedKey }),
-      ...(isExposed && { isExposed }),
-    };
-  }),
-  ...second.filter((other) => !first.some((stored) => isSameKey(stored, other))),
-];
 
 export interface SharedStoreOptions {
   readonly profile: Profile;
@@ -165,6 +150,11 @@ export class SharedStore implements DeviceRecords {
     if (left.length < listed.length) await this.#unassigned.keys.save(left);
   }
 
+  /** Returns the id of the service's records. @throws `device-storage` */
+  async recordId(): Promise<Id> {
+    return (await this.#own()).id;
+  }
+
   /** Finds the service's records by the profile. @throws `device-storage` */
   async #own(): Promise<Service> {
     if (this.#service !== undefined) return this.#service;
@@ -223,7 +213,7 @@ export class SharedStore implements DeviceRecords {
   async #assign(keys: KeyList): Promise<void> {
     if (keys.length === 0) return;
     const own = await this.#own();
-    await own.keys.save(union(await own.keys.load(), keys));
+    await own.keys.save(mergeKeyLists(await own.keys.load(), keys));
     for (const stored of keys.filter(isCandidate))
       await this.#point(this.#takerItemOf(publicKeyIn(stored)), own.id);
     await this.release(backupKeysIn(keys));
@@ -282,7 +272,7 @@ export class SharedStore implements DeviceRecords {
     const keys = await from.keys.load();
     await to.notes.save({ ...(await requireNotes(from)), ...(await requireNotes(to)) });
     if (keys.length > 0) {
-      await to.keys.save(union(await to.keys.load(), keys));
+      await to.keys.save(mergeKeyLists(await to.keys.load(), keys));
       await from.keys.save([]);
     }
     this.#service = to;

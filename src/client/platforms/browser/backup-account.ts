@@ -32,6 +32,7 @@ function persistentKeyStore(): TextStorage {
   const database = new Database('holdfast-keys');
   return {
     getItem: (name) => database.getItem(name),
+    names: () => database.names(),
     setItem: async (name, text) => {
       await database.setItem(name, text);
       void globalThis.navigator?.storage?.persist?.().catch(() => undefined);

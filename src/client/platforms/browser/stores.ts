@@ -59,6 +59,13 @@ export class Database {
     return this.#use((database) => resultOf(database.transaction(TABLE).objectStore(TABLE).get(key)));
   }
 
+  async names(): Promise<string[]> {
+    const keys = await this.#use((database) =>
+      resultOf(database.transaction(TABLE).objectStore(TABLE).getAllKeys()),
+    );
+    return keys.map(String);
+  }
+
   setItem(key: string, value: unknown): Promise<void> {
     return this.change((table) => table.put(value, key));
   }

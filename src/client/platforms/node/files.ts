@@ -1,6 +1,6 @@
 /** Writes files atomically: after a crash or a power cut, a file has its old content or its new content. */
 
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TextStorage } from '../../vault/device-state/versioned-json.ts';
@@ -103,6 +103,7 @@ export function fileStorage(directory: string): TextStorage {
       writes.set(file, written);
       return written.finally(() => writes.get(file) === written && writes.delete(file));
     },
+    names: async () => (await readdir(directory).catch(unlessAbsent)) ?? [],
     withLock: (name, work, signal) => withLockOf(join(directory, name), work, signal),
   };
 }

@@ -38,6 +38,8 @@ export interface TextStorage {
   readonly getItem: (name: string) => Promise<string | null | undefined> | string | null | undefined;
   /** Saves the text. It must be durable when the result resolves. */
   readonly setItem: (name: string, text: string) => unknown;
+  /** For a key store: lists the names of its items. It finds the keys that release 0.9 saved under another `userId`. */
+  readonly names?: () => Promise<readonly string[]>;
   /** For a key store that several processes share: runs the work under an inter-process lock with this name. */
   readonly withLock?: <T>(name: string, work: () => Promise<T>, signal?: AbortSignal) => Promise<T>;
 }

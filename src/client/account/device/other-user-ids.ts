@@ -1,0 +1,142 @@
+/**
+ * Finds the records that this device keeps for the same account under another `userId`, as after the person's e-mail
+ * address has changed. Otherwise their keys would stay on the device after a sign-out.
+ *
+ * A record counts only if the account was read through it. A key alone does not show whose it is. (Attack: another
+ * person on this device names the owner's public key in their own account, and gets the owner's key.)
+ */
+import { fail, type Id, isId, utf8 } from '#protocol/base';
+import type { FleetEntry } from '#protocol/fleet';
+import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
+import type { TextStorage } from '../../vault/device-state/versioned-json.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
+import { isSameKey, type KeyList, publicKeyIn, type StoredKey } from './key-list.ts';
+import { KEY_RECORD_PREFIX, KeyRecord, NotesRecord, useKeyStore } from './records.ts';
+
+/** How long a sign-out waits for another record's lock. That record's own sign-out may be waiting for this one's. */
+const LOCK_WAIT_MS = 20_000;
+
+/** A key record: its id, and the hash of the person under whose lock it is. */
+interface RecordName {
+  readonly id: Id;
+  readonly person: Id;
+}
+
+const id = v.custom<Id>((value) => typeof value === 'string' && isId(value));
+const listSchema = v.array(v.object({ id, person: id }));
+
+/** Returns the name of the key store item that lists the records of an account in one fleet. */
+const listItemOf = (account: Id, fleet: Id): string =>
+  `holdfast.records.${hash(utf8(`${account} ${fleet}`))}`;
+
+export class OtherUserIds {
+  readonly #keyStore: TextStorage;
+  readonly #storage: TextStorage;
+  readonly #person: Id;
+
+  constructor(keyStore: TextStorage, storage: TextStorage, person: Id) {
+    this.#keyStore = keyStore;
+    this.#storage = storage;
+    this.#person = person;
+  }
+
+  /**
+   * Notes that the account was read through a record, and finds its keys in the others.
+   * @param ownId the id of this `userId`'s record
+   * @returns the keys that the reading shows to be the account's
+   */
+  async link(ownId: Id, entry: FleetEntry, reading: AccountReading): Promise<KeyList> {
+    const found: StoredKey[] = [];
+    for (const other of await this.#register(ownId, entry, reading)) {
+      for (const stored of await this.#keyRecordOf(other).load()) {
+        const owner = publicKeyIn(stored);
+        // Clear `hasEarlierKeys`, so that the earlier keys are fetched into this record too.
+        if (owner === reading.owner) found.push({ ...stored, hasEarlierKeys: undefined });
+        else if (reading.otherOwners.includes(owner)) found.push({ ...stored, status: 'earlier' });
+      }
+    }
+    return found;
+  }
+
+  /**
+   * Removes the copies of these keys from the account's other records. It sends no request.
+   * @throws `device-storage`, `device-storage-damaged`
+   */
+  async removeCopies(keys: KeyList, { account, home }: AccountReading): Promise<void> {
+    // A backup key stays if this record has saved only its owner key: nobody was asked about losing it.
+    const isCopy = (stored: StoredKey): boolean =>
+      keys.some((own) => isSameKey(own, stored) && (own.key !== undefined || stored.key === undefined));
+    const listed = await this.#readList(listItemOf(account, home.fleet));
+    for (const other of this.#withoutOwn(listed)) await this.#removeFrom(other, isCopy);
+  }
+
+  /** Adds the own record to the account's list. @returns the other records */
+  async #register(ownId: Id, entry: FleetEntry, { account, home }: AccountReading): Promise<RecordName[]> {
+    const fleets = entry.fleets.map(({ fleet }) => fleet.id);
+    const records: RecordName[] = [];
+    for (const fleet of fleets) records.push(...(await this.#readList(listItemOf(account, fleet))));
+    if (records.length === 0) records.push(...(await this.#unlistedRecords(account, fleets)));
+    records.push({ id: ownId, person: this.#person });
+
+    const distinct = [...new Map(records.map((record) => [record.id, record])).values()];
+    const item = listItemOf(account, home.fleet);
+    const text = JSON.stringify(distinct);
+    if (text !== JSON.stringify(await this.#readList(item)))
+      await useKeyStore('written', () => this.#keyStore.setItem(item, text));
+    return this.#withoutOwn(distinct);
+  }
+
+  /** Finds the account's records from before release 0.10, which kept no list, by the last reading in their notes. */
+  async #unlistedRecords(account: Id, fleets: readonly Id[]): Promise<RecordName[]> {
+    const names = (await useKeyStore('read', () => this.#keyStore.names?.())) ?? [];
+    const ids = names.map((name) => name.replace(KEY_RECORD_PREFIX, '')).filter(isId);
+    const records: RecordName[] = [];
+    for (const id of ids) {
+      const reading = (await new NotesRecord(this.#storage, id).load())?.reading;
+      if (reading?.account === account && fleets.includes(reading.home.fleet))
+        records.push({ id, person: id });
+    }
+    return records;
+  }
+
+  async #removeFrom(other: RecordName, isCopy: (stored: StoredKey) => boolean): Promise<void> {
+    const record = this.#keyRecordOf(other);
+    const remove = async (): Promise<void> => {
+      const keys = await record.load();
+      const left = keys.filter((stored) => !isCopy(stored));
+      if (left.length === keys.length) return;
+      // Clear the notes first, as a sign-out does. They would report the keys as lost.
+      if (left.length === 0) await new NotesRecord(this.#storage, other.id).save({});
+      await record.save(left);
+    };
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), LOCK_WAIT_MS);
+    try {
+      await record.inTurn(remove, timeout.signal);
+    } catch (error) {
+      if (timeout.signal.aborted) fail('device-storage', 'another program is using the key store', {}, error);
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Reads a list of records. A damaged one counts as empty, and is written again. */
+  async #readList(item: string): Promise<RecordName[]> {
+    const text = await useKeyStore('read', () => this.#keyStore.getItem(item));
+    try {
+      return v.parse(listSchema, JSON.parse(text ?? '[]'));
+    } catch {
+      return [];
+    }
+  }
+
+  #withoutOwn(records: readonly RecordName[]): RecordName[] {
+    return records.filter(({ person }) => person !== this.#person);
+  }
+
+  #keyRecordOf({ id, person }: RecordName): KeyRecord {
+    return new KeyRecord(this.#keyStore, id, person);
+  }
+}
