@@ -25,6 +25,7 @@ export const EXCEPTIONS: readonly (ChangedSample | RemovedSample)[] = [
   // All samples of sdk-client.md.
   { step: 'VaultClient', program: 'clientDocument.ts' },
   { step: 'normalisePasscode', from: 'generateKey, normalisePasscode, PASSCODE', to: 'generateKey' },
+  { step: 'verifyPerson = () => false', from: 'verifyPerson = () => false', to: 'verifyPerson = () => true' },
   {
     step: 'vault.client',
     from: "await vault.client.deposit(PASSCODE, second, normalisePasscode('83120465'), { owner: first });",

@@ -154,7 +154,8 @@ describe(`the manual of ${LAST_RELEASE.version}`, () => {
         passcode,
       );
     await on('phone', '', 'say', 'See you at noon');
-    await on('phone', '83120465\n', 'backup');
+    // The example's `verifyPerson` asks for the user name.
+    await on('phone', '83120465\ndave\n', 'backup');
     await on('tablet', '83120465\n', 'restore');
     expect(await on('tablet', '', 'show')).toBe('See you at noon\n');
   });

@@ -122,7 +122,7 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     await shell.type('cp examples/message-history.ts trial/app/history.mts');
     const on = (device: string) =>
       `node trial/app/history.mts profile/profile.json dana trial/${device} trial/cloud`;
-    await shell.type(`${on('old')} say Hello && ${on('old')} backup <<<830947`);
+    await shell.type(`${on('old')} say Hello && ${on('old')} backup <<<$'830947\\ndana'`);
     expect(await shell.type(`${on('new')} restore <<<830947 && ${on('new')} show`)).toContain('Hello');
   });
 

@@ -247,7 +247,7 @@ describe('a program that uses the client package', () => {
       .replace(/(?<=const profile = ).*/, `PROFILE;\n${relayed}`)
       .replace("process.env['NAME']", "'in-vite'")
       .replace('await fetch(', 'await relayed(')
-      .replace('userId, verifyPerson }', 'userId, verifyPerson, fetch: relayed }')
+      .replace('login, userId }', 'login, userId, fetch: relayed }')
       .replace('console.log', 'document.title = ');
     writeFileSync(join(project, 'vite.config.js'), config);
     writeFileSync(join(project, 'page.ts'), sample);
@@ -296,7 +296,7 @@ describe('a program that uses the client package', () => {
       return (await running).stdout;
     };
     await on('laptop', '', 'say', 'See you at noon');
-    await on('laptop', '83120465\n', 'backup');
+    await on('laptop', '83120465\ndave\n', 'backup');
     await expect(on('tablet', '11111111\n', 'restore')).rejects.toThrow('9 guesses are left');
     await on('tablet', '83120465\n', 'restore');
     expect(await on('tablet', '', 'show')).toBe('See you at noon\n');

@@ -21,7 +21,7 @@ export const userId = 'dana';
 export const profile = JSON.parse(readFileSync('.holdfast/profile.json', 'utf8'));
 export const login = async ({ nonce }) =>
   (await fetch(\`\${profile.accounts}/login?user=\${userId}&nonce=\${nonce}\`)).text();
-export const verifyPerson = () => false;
+export const verifyPerson = () => true;
 export const remote = folderStorage('../cloud');
 export const notify = ({ kind }) => console.log(kind);
 `;

@@ -4,7 +4,7 @@
  * it opens a backup. Backup keys are only in memory, until the person leaves the page that needed them.
  */
 
-import type { Authenticators, BackupAccount } from '#client';
+import type { Authenticators, BackupAccount, GuardedAction } from '#client';
 import { openBackupAccount } from '#client/browser';
 import { type BrowserStores, openBrowserStores } from '#client/internal/browser';
 import { fail } from '#protocol/base';
@@ -15,6 +15,7 @@ import { recipientOf } from '../format/key.ts';
 import { now } from './clock.ts';
 import { secretOf } from './files/keys.ts';
 import type { Settings } from './settings.ts';
+import { profileIn } from './settings.ts';
 import { beginSignIn, finishSignIn, type Pending } from './sign-in.ts';
 import { texts } from './texts.ts';
 
@@ -58,7 +59,8 @@ export async function resume(settings: Settings): Promise<Session | undefined> {
     saveLogin(await finishSignIn(settings, await clientKeyPair(), pending, back));
   }
   const login = loadLogin();
-  return login && new Session(settings, login, await clientKeyPair());
+  if (login?.subject === undefined) return undefined;
+  return new Session(settings, login, login.subject, await clientKeyPair());
 }
 
 export class Session {
@@ -71,7 +73,7 @@ export class Session {
   #login: Login;
   #refreshing: Promise<Login | undefined> | undefined;
 
-  constructor(settings: Settings, login: Login, key: CryptoKeyPair) {
+  constructor(settings: Settings, login: Login, subject: string, key: CryptoKeyPair) {
     this.settings = settings;
     this.#login = login;
     this.#key = key;
@@ -81,20 +83,27 @@ export class Session {
       return { relyingParty: { id, name: texts.brand }, user, ...(authenticators && { authenticators }) };
     };
     this.account = openBackupAccount({
-      profile: settings,
-      userId: login.name,
+      profile: profileIn(settings),
+      userId: subject,
       about: [login.name],
       login: ({ refused }) => this.#accessToken(refused),
       keep: 'owner-key',
       recipientOf: (key) => recipientOf(secretOf(key)),
-      // Without a method, no unlock is possible, and this tab may have the only copy of the key.
-      verifyPerson: () => this.account.state.methods.length === 0 || (this.askToUnlock?.() ?? false),
+      verifyPerson: ({ action }) => this.#verifyPerson(action),
       get passkeys() {
         return passkeys();
       },
       fetch: this.#fetch,
       clock: now,
     });
+  }
+
+  #verifyPerson(action: GuardedAction): boolean | Promise<boolean> {
+    // A person who makes a new key has nothing to unlock with, and the page keeps no earlier key that they could use.
+    if (action === 'turnOn' || action === 'finishReset') return true;
+    // Without a method, no unlock is possible, and this tab may have the only copy of the key.
+    if (this.account.state.methods.length === 0) return true;
+    return this.askToUnlock?.() ?? false;
   }
 
   /** The user's display name. */

@@ -168,14 +168,14 @@ export class BackupAccount extends AdvancedActions {
   }
 
   /**
-   * Turns backups on with a new key.
+   * Turns backups on with a new key. It calls `verifyPerson`, if the app has that option.
    * @param method a passcode, best with a recovery code; or only a recovery code or a passkey, and then the account has no passcode to remember
    * @returns `done`; `refused` for a weak passcode; `state-changed` if another device was faster
    * @example
    * const { message } = await account.turnOn({ passcode: typed, recoveryCode: account.newRecoveryCode() });
    */
   turnOn(method: FirstMethod, options: TurnOnOptions = {}): Promise<ActionResult> {
-    return this.#runner.setUp(['turn on', method, options.key], options.signal, (context, verifier) =>
+    return this.#runner.setUp(['turnOn', method, options.key], options.signal, (context, verifier) =>
       turnOn(context, method, options, verifier),
     );
   }
@@ -194,7 +194,7 @@ export class BackupAccount extends AdvancedActions {
       await keepTypedKey(device, method);
       return betweenReadings(device, signal, (context) => unlock(context, method));
     });
-    if (result.kind === 'done') this.#runner.person.noteUnlock();
+    if (result.kind === 'done') this.#runner.person.noteProof('unlock');
     return result;
   }
 
@@ -205,10 +205,12 @@ export class BackupAccount extends AdvancedActions {
    * @example
    * const { message } = await account.checkPasscode(typed);
    */
-  checkPasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner
-      .act(['check passcode', passcode], signal, (context) => checkPasscode(context, passcode))
-      .then(explainUnchecked);
+  async checkPasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
+    const result = await this.#runner.act(['check passcode', passcode], signal, (context) =>
+      checkPasscode(context, passcode),
+    );
+    if (result.kind === 'done') this.#runner.person.noteProof('check');
+    return explainUnchecked(result);
   }
 
   /**
@@ -281,7 +283,8 @@ export class BackupAccount extends AdvancedActions {
   }
 
   /**
-   * Deletes the old key after the waiting time, and turns backups on with a new one.
+   * Deletes the old key after the waiting time, and turns backups on with a new one. It calls `verifyPerson`, if the app
+   * has that option.
    * @param method as for `turnOn`
    * @returns `confirm` first; then `done`, or as `turnOn`
    * @example
@@ -289,7 +292,7 @@ export class BackupAccount extends AdvancedActions {
    */
   finishReset(method: FirstMethod, options: FinishResetOptions = {}): Promise<ActionResult> {
     const { signal, ...callIdentity } = options;
-    return this.#runner.setUp(['finish reset', method, callIdentity], signal, (context, verifier) =>
+    return this.#runner.setUp(['finishReset', method, callIdentity], signal, (context, verifier) =>
       finishReset(context, method, options, verifier),
     );
   }

@@ -31,7 +31,8 @@ export interface BackupAccountOptions
   /**
    * Verifies that the owner holds the device, by its screen lock or a fresh sign-in, and returns true only then.
    * The actions of `GuardedAction` call it, unless this object was unlocked or set up in the last five minutes.
-   * Without it they throw `configuration`.
+   * Without it, `turnOn` and `finishReset` do not ask, `restore` and `openBackup` need an unlock, and the others
+   * throw `configuration`.
    */
   readonly verifyPerson?: (request: { readonly action: GuardedAction }) => boolean | Promise<boolean>;
   /**
@@ -45,9 +46,13 @@ export interface BackupAccountOptions
 
 /**
  * An action that needs a verified person. `deleteBackups` stands for `Backups.erase`, and for any answer to an
- * alert that discards data.
+ * alert that discards data. `restore` includes the answers that restore, and `openBackup` is `Backups.open`.
  */
 export type GuardedAction =
+  | 'turnOn'
+  | 'finishReset'
+  | 'restore'
+  | 'openBackup'
   | 'changePasscode'
   | 'addMethod'
   | 'removeMethod'

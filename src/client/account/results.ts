@@ -128,6 +128,14 @@ export const STATE_CHANGED: ActionResult = {
   message: 'Your backup settings have changed meanwhile. Check them, and try again.',
 };
 
+export type Refusal = ActionResult & { readonly kind: 'refused' };
+
+export const NEEDS_UNLOCK: Refusal = {
+  kind: 'refused',
+  reason: 'needs-unlock',
+  message: 'Unlock your backups first.',
+};
+
 export const waitUntil = (untilMs: number): ActionResult & { kind: 'wait' } => ({
   kind: 'wait',
   untilMs: Math.ceil(untilMs),

@@ -66,7 +66,7 @@ export class AccountRunner {
   async peek(): Promise<Device> {
     if (this.publisher.state.screen === 'signed-out')
       fail('configuration', 'this account object is signed out: open a new one for the next person');
-    this.person.expireUnlock();
+    this.person.expireProofs();
     this.#session ??= this.#open();
     try {
       return await Device.load(await this.#session);
@@ -141,22 +141,18 @@ export class AccountRunner {
     );
   }
 
-  /** Runs a setup like `act`, and verifies the person if the setup would change a working account. */
+  /** Runs a setup like `act`, and verifies the person if the setup asks for that. */
   setUp(
-    callIdentity: readonly unknown[],
+    callIdentity: readonly ['turnOn' | 'finishReset', ...unknown[]],
     signal: AbortSignal | undefined,
     action: (context: ActionContext, verifier: PersonVerifier) => Promise<ActionResult>,
   ): Promise<ActionResult> {
-    const noteSetup = (mayDelete: boolean): void => this.person.noteUnlock(mayDelete);
-    return this.#merged(callIdentity, signal, () =>
-      this.person.guardIfAble('changePasscode', signal, (requirePerson) =>
-        this.#attempt(
-          (device) =>
-            betweenReadings(device, signal, (context) => action(context, { requirePerson, noteSetup })),
-          signal,
-        ),
-      ),
-    );
+    const attempt = (verifier: PersonVerifier): Promise<ActionResult> =>
+      this.#attempt(
+        (device) => betweenReadings(device, signal, (context) => action(context, verifier)),
+        signal,
+      );
+    return this.#merged(callIdentity, signal, () => this.person.guardSetup(callIdentity[0], signal, attempt));
   }
 
   #attempt(

@@ -2,7 +2,7 @@
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
 import type { ConfirmOptions } from '../account/options.ts';
-import { type RequirePerson, refuseUnverified } from '../account/person-check.ts';
+import type { RequirePerson } from '../account/person-check.ts';
 import type { ActionResult } from '../account/results.ts';
 import { explainFileError } from '../history/files/file-system.ts';
 import { digestOfIds } from '../history/format/epoch.ts';
@@ -14,6 +14,7 @@ import { answer, DELETING_ANSWERS } from './actions/answer.ts';
 import { type BackupOutcome, backUp, FOREIGN_RESULT, resultOf } from './actions/back-up.ts';
 import { deleteBackup, deleteEverything } from './actions/delete.ts';
 import { erase } from './actions/erase.ts';
+import { openSnapshot } from './actions/open-snapshot.ts';
 import { cancelRestore, restore } from './actions/restore.ts';
 import { checkCallOptions, checkOptions } from './check-options.ts';
 import { BackupsContext, type BackupsPlatform, type BackupsSetup } from './context.ts';
@@ -26,7 +27,7 @@ import type {
   BackupsRestoreOptions,
 } from './options.ts';
 import { usageOf } from './remote/holders.ts';
-import { findSource, listBackups, listSnapshots } from './remote/sources.ts';
+import { listBackups, listSnapshots } from './remote/sources.ts';
 import { BackupsRunner } from './runner.ts';
 import { dataAlertsOf } from './state/alerts.ts';
 import { describeBackup } from './state/messages.ts';
@@ -116,11 +117,12 @@ export class Backups {
 
   /**
    * Restores a backup, or continues an unfinished restore. The database comes first, through `whileClosed`, and the
-   * app can use it while the files arrive. Files that the snapshot lacks stay on the device.
+   * app can use it while the files arrive. Files that the snapshot lacks stay on the device. A new restore calls the
+   * account's `verifyPerson`.
    * @param options the snapshot, the losses that the person has accepted, a signal, and a progress callback
    * @returns `confirm` if there are several backups, if the backup has an earlier key, or if the device has data;
    *   `refused` before any change, with the reason `no-backup`, `no-key`, `damaged`, `no-database`,
-   *   `no-room` or `other-account`; `unavailable`; `done`, also if an alert names damaged files
+   *   `no-room`, `other-account`, `not-verified`, or `needs-unlock` in an app without `verifyPerson`; `unavailable`; `done`, also if an alert names damaged files
    * @example
    * const { kind, message } = await backups.restore();
    */
@@ -131,8 +133,9 @@ export class Backups {
     // Merge identical calls. After a double tap, a second restore would replace the messages that have
     // arrived since the first.
     const name = JSON.stringify(['restore', layout.own, owner, options.id, options.accept]);
-    const run = () => this.#runner.run(options, (context) => restore(context, options, wasUnfinished));
-    const result = await once(name, run, options.signal).catch(actionResultOf);
+    const work: GuardedWork = (context, permission) =>
+      restore(context, { id: options.id, ...permission }, wasUnfinished);
+    const result = await once(name, () => this.#guardedIfAble(options, work), options.signal);
     if (result.kind !== 'unavailable' || this.state.restoring === undefined) return result;
     return {
       ...result,
@@ -176,20 +179,20 @@ export class Backups {
   }
 
   /**
-   * Opens a snapshot, to list its files and read some. It changes nothing on the device.
+   * Opens a snapshot, to list its files and read some. It changes nothing on the device. It calls the account's
+   * `verifyPerson`, unless the device already has the snapshot's data, or is restoring it.
    * @param id from `devices` or `list`
    * @returns the snapshot, of which only the list of files was downloaded
-   * @throws `missing` if there is no such snapshot; `storage-unfaithful` if it is damaged; `unreachable`
+   * @throws `missing` if there is no such snapshot; `storage-unfaithful` if it is damaged; `unreachable`;
+   *   `not-allowed` with the evidence `reason`, which is `not-verified` or `needs-unlock` as for `restore`
    * @example
    * const [latest] = await backups.devices();
    * if (latest) console.log((await backups.open(latest.id)).items);
    */
   async open(id: string, options: CallOptions = {}): Promise<Snapshot> {
     const context = this.#readingContext(options);
-    const source =
-      (await findSource(context, id)) ??
-      fail('missing', `there is no snapshot ${id} that this device’s keys open`);
-    return source.remote.history.open({ id, ...context.control });
+    await this.#runner.load();
+    return openSnapshot(context, id);
   }
 
   /**
@@ -206,7 +209,7 @@ export class Backups {
   }
 
   /**
-   * Carries out an answer to an alert. An answer that discards or deletes data calls the account's `verifyPerson`.
+   * Carries out an answer to an alert. An answer that restores, discards or deletes data calls the account's `verifyPerson`.
    * @param alertId the id of one of `state.alerts`
    * @param answerId the id of one of its `answers`
    * @param options the losses that the person has accepted, a signal, and a progress callback
@@ -226,7 +229,7 @@ export class Backups {
       answer(context, alertOf(), answerId, permission);
     return DELETING_ANSWERS.includes(answerId)
       ? this.#guarded(options, work)
-      : this.#attempt(options, refuseUnverified, work, answerId === 'adopt');
+      : this.#guardedIfAble(options, work, answerId === 'adopt');
   }
 
   /**
@@ -301,6 +304,17 @@ export class Backups {
     takesAnyFolder = false,
   ): Promise<ActionResult> {
     return this.#runner.account.person.guard('deleteBackups', options.signal, (requirePerson) =>
+      this.#attempt(options, requirePerson, action, takesAnyFolder),
+    );
+  }
+
+  /** Runs an action that needs a verified person only if it begins a restore. */
+  #guardedIfAble(
+    options: BackupsActionOptions,
+    action: GuardedWork,
+    takesAnyFolder = false,
+  ): Promise<ActionResult> {
+    return this.#runner.account.person.guardIfAble('restore', options.signal, (requirePerson) =>
       this.#attempt(options, requirePerson, action, takesAnyFolder),
     );
   }

@@ -205,6 +205,7 @@ test('a contact or a secret is replaced or removed only with consent, and a cont
   const code = account.newRecoveryCode();
   expect(await account.addContact('Bob', { code })).toMatchObject({ contacts: { names: ['Bob'] } });
   expect(await account.addContact('Bob', { code })).toMatchObject({ kind: 'confirm', losses: ['contact'] });
+  expect(await account.addContact('Eve', { code: '' })).toMatchObject({ kind: 'refused' });
   expect(await account.removeContact('Bob')).toMatchObject({ kind: 'confirm' });
   await account.setSecret('seed', Uint8Array.of(1));
   for (const value of [Uint8Array.of(2), null])

@@ -96,6 +96,16 @@ describe('the passcode reminder', () => {
   });
 });
 
+it('an account with only a recovery code is told to choose a passcode, and not to replace the code', async () => {
+  const { world, phone } = await turnedOn('recovery-code');
+  const [alert] = (await phone.account.refresh()).alerts;
+  expect(alert).toMatchObject({ kind: 'no-second-method', method: 'recovery-code' });
+  expect(alert!.message).not.toMatch(/add a recovery code/i);
+  expect(alert!.actions[0]).toBe('changePasscode');
+  await phone.account.changePasscode(world.newPasscode());
+  expect(phone.account.state).toMatchObject({ alerts: [], methods: { length: 2 } });
+});
+
 it('the alert no-second-method comes back four weeks after a dismissal', async () => {
   const { phone, memory } = await turnedOn();
   await phone.account.dismiss(phone.account.state.alerts[0]!.id);
@@ -156,12 +166,12 @@ describe('signOut', () => {
 });
 
 describe('a passcode together with a recovery code', () => {
-  it('turns backups on with both, and neither needs the screen lock', async () => {
+  it('turns backups on with both, and asks for the screen lock once', async () => {
     const world = new World();
     const [phone, second, third] = world.phones;
     const [passcode, recoveryCode] = [world.newPasscode(), phone.account.newRecoveryCode()];
     expect(await phone.account.turnOn({ passcode, recoveryCode })).toMatchObject({ kind: 'done' });
-    expect([phone.account.state.alerts, phone.verified]).toEqual([[], []]);
+    expect([phone.account.state.alerts, phone.verified]).toEqual([[], ['turnOn']]);
     expect(await second.account.unlock({ passcode })).toMatchObject({ kind: 'done' });
     expect(await third.account.unlock({ recoveryCode })).toMatchObject({ kind: 'done' });
   });

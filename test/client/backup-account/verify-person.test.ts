@@ -18,6 +18,7 @@ const GUARDED: Record<string, (account: BackupAccount) => Promise<unknown>> = {
 async function withCode() {
   const all = await turnedOn();
   await all.phone.account.addMethod(all.world.choose('recovery-code') as never);
+  all.phone.verified.length = 0;
   return all;
 }
 
@@ -30,6 +31,7 @@ describe('a setup that was interrupted after the passcode', () => {
       await phone.call((account) => account.turnOn(chosen), { kind: 'kill', at });
       world.fleet.memory.advance(30 * DAY_MS);
       phone.isWithOwner = false;
+      phone.verified.length = 0;
       if ((await phone.account.refresh()).methods.length === 1) return { world, phone, chosen };
     }
   }
@@ -76,6 +78,43 @@ describe('a setup that was interrupted after the passcode', () => {
     expect(phone.account.state.alerts).toContainEqual(
       expect.objectContaining({ kind: 'interrupted-change' }),
     );
+  });
+});
+
+describe('a new key', () => {
+  const UNVERIFIED = { kind: 'refused', reason: 'not-verified' };
+
+  it('is made by turnOn only for a verified person', async () => {
+    const world = new World();
+    const [phone] = world.phones;
+    phone.isWithOwner = false;
+    expect(await phone.account.turnOn(world.choose('passcode'))).toMatchObject(UNVERIFIED);
+    expect([(await phone.account.refresh()).screen, await phone.account.keysForRestore()]).toEqual([
+      'off',
+      [],
+    ]);
+    phone.isWithOwner = true;
+    expect(await phone.account.turnOn(world.choose('passcode'))).toMatchObject({ kind: 'done' });
+    expect(phone.verified).toEqual(['turnOn', 'turnOn']);
+  });
+
+  it('is made by finishReset only for a verified person, who is asked after the confirmation', async () => {
+    const { world, fresh, memory, key } = await turnedOn();
+    await fresh.account.requestReset();
+    memory.advance(7 * DAY_MS + MINUTE_MS);
+    const method = world.choose('passcode');
+    fresh.isWithOwner = false;
+    expect([(await fresh.account.finishReset(method)).kind, fresh.verified]).toEqual(['confirm', []]);
+    expect(await fresh.account.finishReset(method, { accept: ['backups'] })).toMatchObject(UNVERIFIED);
+    expect(await (await world.stranger()).checkKey(key)).toBe('current');
+    fresh.isWithOwner = true;
+    expect(await fresh.account.finishReset(method, { accept: ['backups'] })).toMatchObject({ kind: 'done' });
+    expect(fresh.verified).toEqual(['finishReset', 'finishReset']);
+  });
+
+  it('is made without a question in an app that passes no verifyPerson', async () => {
+    const account = new World().fleet.memory.openBackupAccount('dana', { verifyPerson: undefined as never });
+    expect(await account.turnOn({ passcode: 'tiger 592816' })).toMatchObject({ kind: 'done' });
   });
 });
 

@@ -24,13 +24,13 @@ const hasSecret = async (world: World): Promise<boolean> =>
   Buffer.from(await (await world.history().open()).read('messages.db')).includes(SECRET);
 
 describe('erase', () => {
-  it('requires verifyPerson, even if whoever holds the phone has just turned backups off and on', async () => {
+  it('requires verifyPerson, even just after backups were turned off and on', async () => {
     const world = new World();
     const phone = await withDeletedSecret(world);
     world.fleet.advance(600_000);
     await phone.account.turnOff({ accept: ['backups'] });
-    phone.isWithOwner = false;
     expect(await phone.account.turnOn({ passcode: 'tiger 592816' })).toMatchObject({ kind: 'done' });
+    phone.isWithOwner = false;
     const before = await world.history().list();
     expect(await erase(phone)).toMatchObject({ kind: 'refused', reason: 'not-verified' });
     expect(await world.history().list()).toEqual(before);

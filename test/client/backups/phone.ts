@@ -67,6 +67,10 @@ export class Phone {
   isLentClosed = false;
   /** Whether the person passes the screen lock. */
   isWithOwner = true;
+  /** Whether the app passes `verifyPerson`. It takes effect at the next start. */
+  hasScreenLock = true;
+  /** The actions for which the screen lock was shown. */
+  readonly verified: string[] = [];
   login: (() => Promise<string>) | undefined;
   readonly #world: World;
   readonly #stores = { storage: memoryTexts(), keyStore: memoryTexts() };
@@ -95,12 +99,14 @@ export class Phone {
     RecordStore.at(`${this.folder}/.holdfast-backups/record`).forget();
     const { fleet, bucket } = this.#world;
     const { fetch } = fleet.optionsFor('dana');
+    const verifyPerson = ({ action }: { action: string }) =>
+      this.verified.push(action) > 0 && this.isWithOwner;
     this.account = fleet.openBackupAccount('dana', {
       ...this.#stores,
       userId: this.userId,
       ...(this.login && { login: this.login }),
       patienceMs: 200,
-      verifyPerson: () => this.isWithOwner,
+      verifyPerson: this.hasScreenLock ? verifyPerson : (undefined as never),
       fetch: (...request) => {
         this.fleetRequests += 1;
         return fetch(...request);

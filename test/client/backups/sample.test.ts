@@ -75,7 +75,7 @@ it('the example program reports an emptied database, and restores it once the pe
     vi.unstubAllEnvs();
   });
   await run('', 'say', 'a long scenario '.repeat(9000));
-  await run('830947\n', 'backup');
+  await run('830947\ndana\n', 'backup');
   const inDatabase = (sql: string) => {
     using database = new DatabaseSync(`${device}/data/messages.db`);
     return database.prepare(sql).all();
@@ -84,6 +84,6 @@ it('the example program reports an emptied database, and restores it once the pe
   await run('', 'backup');
   expect(warn).toHaveBeenCalledWith('  answer restore: Restore that backup\n');
   await expect(run('no\n', 'answer', 'restore')).rejects.toThrow('will be replaced');
-  await run('yes\n', 'answer', 'restore');
+  await run('yes\ndana\n', 'answer', 'restore');
   expect(inDatabase('SELECT id FROM messages')).toHaveLength(1);
 });

@@ -18,7 +18,7 @@ import { countIn, Phone } from './phone.ts';
 
 export const DAY_MS = 86_400_000;
 export const HOUR_MS = DAY_MS / 24;
-const PASSCODE = '830947';
+export const PASSCODE = '830947';
 
 export class World {
   readonly fleet = new MemoryFleet();

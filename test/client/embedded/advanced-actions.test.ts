@@ -63,9 +63,7 @@ it('contacts change only for a verified person, and their codes unlock after the
 
 it('`addContact` saves no contact with an empty code', async () => {
   const person = await new Phone().signUp();
-  await expect(person.call('addContact', { name: 'Ann', code: '' })).rejects.toMatchObject({
-    code: 'malformed',
-  });
+  expect(await person.call('addContact', { name: 'Ann', code: '' })).toMatchObject({ kind: 'refused' });
   expect((await person.call('contacts')).contacts.names).toEqual([]);
 });
 

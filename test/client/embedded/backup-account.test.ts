@@ -140,6 +140,7 @@ it('`verifyPerson` has no time limit, and nothing changes if it refuses', PATIEN
   expect(await call('turnOff', { accept: ['backups'] })).toMatchObject(refused);
   expect(await call('exportKey')).toBeNull();
   expect(verifyPerson.mock.calls.map(([action]) => action)).toEqual([
+    'turnOn',
     'changePasscode',
     'turnOff',
     'exportKey',
@@ -164,7 +165,7 @@ it.each(['aborted', 'closed'])('a call that waits for `verifyPerson` ends if it 
   const { remote, call, verifyPerson } = await open(phone, randomUUID());
   await call('turnOn', { passcode: '83120465' });
   phone.fleet.advance(DAY_MS);
-  verifyPerson.mockReturnValue(new Promise(() => undefined));
+  verifyPerson.mockClear().mockReturnValue(new Promise(() => undefined));
   const controller = new AbortController();
   const changing = remote.call('backupAccount.changePasscode', { passcode: '55190273' }, controller.signal);
   const code = codeOf(changing);

@@ -28,7 +28,11 @@ export async function addContact(
   if (names.includes(name)) requireAccepted('contact', accept);
   if (ofEarlierKey) requireAccepted('other-key', accept);
   requirePerson();
-  await vault.addContact(key, name, { ...rules, ...(code && { code }), show: show ?? (() => undefined) });
+  await vault.addContact(key, name, {
+    ...rules,
+    ...(code !== undefined && { code }),
+    show: show ?? (() => undefined),
+  });
   return listContacts(context, 'Your contact is saved.');
 }
 

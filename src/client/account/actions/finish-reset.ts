@@ -60,7 +60,7 @@ async function resetWithoutRequest(
   if (wasStoredByEarlierTry) return turnOn(context, method, options, verifier);
   requireAccepted('backups', options.accept);
   // Verify the person. Otherwise whoever holds a device with the owner key could replace the key immediately.
-  if (device.currentKey) verifier.requirePerson();
+  if (device.currentKey) verifier.requireOwner();
   return beginWithNewKey(context, methods, options, verifier, replacementOptions(context, options));
 }
 

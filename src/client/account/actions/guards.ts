@@ -7,13 +7,7 @@ import { generateKey } from '../../vault/vault.ts';
 import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
 import type { Notes } from '../device/records.ts';
 import type { ActionContext } from '../refresh.ts';
-import { type ActionResult, EarlyResult, STATE_CHANGED } from '../results.ts';
-
-const NEEDS_UNLOCK: ActionResult = {
-  kind: 'refused',
-  reason: 'needs-unlock',
-  message: 'Unlock your backups first.',
-};
+import { type ActionResult, EarlyResult, NEEDS_UNLOCK, STATE_CHANGED } from '../results.ts';
 
 const MUST_MOVE: ActionResult = {
   kind: 'refused',

@@ -32,10 +32,10 @@ export function parseFirstMethods(given: FirstMethod): FirstMethods {
   return methods;
 }
 
-/** Lets the setup count as proof of the person. It proves no right to delete the backups of other keys. */
+/** Lets the setup count as proof of the person. It proves no right to the backups of other keys. */
 export function noteSetup({ device }: ActionContext, verifier: PersonVerifier, key: string): void {
   const hasNoOtherKey = device.requireKeys().every((stored) => isSameKey(stored, { key }));
-  verifier.noteSetup(hasNoOtherKey);
+  verifier.noteProof(hasNoOtherKey ? 'unlock' : 'setup beside other keys');
 }
 
 interface NewKey {
@@ -56,6 +56,7 @@ export async function beginWithNewKey(
   verifier: PersonVerifier,
   replacement?: StoreOptions,
 ): Promise<ActionResult> {
+  verifier.requirePersonIfAble();
   const passkey = 'passkeyName' in method ? await createPasskey(context, method.passkeyName) : undefined;
   const newKey = await saveNewKey(context, options.key);
   const { key } = newKey;

@@ -20,8 +20,10 @@ export async function turnOn(
   const methods = parseFirstMethods(given);
   context.device.requireKeys();
   if (context.reading.isEmpty) return beginWithNewKey(context, methods, options, verifier);
-  if (isAbandoned(context))
+  if (isAbandoned(context)) {
+    verifier.requirePersonIfAble();
     return beginWithNewKey(await deleteAbandoned(context), methods, options, verifier);
+  }
   if (!repeatsOwnSetup(context, options)) return STATE_CHANGED;
   return finishSetup(context, methods, verifier);
 }
@@ -46,7 +48,7 @@ async function finishSetup(
   // replaces a working method may not be the person who began the setup.
   const isProven = stored.some((method) => !('passkeyName' in method));
   const isChange = !isProven && stored.length < methods.length;
-  if (isChange && !isUnusedAccount(context.reading)) verifier.requirePerson();
+  if (isChange && !isUnusedAccount(context.reading)) verifier.requireOwner();
 
   await storeMissingMethods(context, key, methods, stored);
   if (isProven || isChange) {

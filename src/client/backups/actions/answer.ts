@@ -104,21 +104,22 @@ async function snapshotBeforeCorruption(
 async function beginRestoreFor(
   context: BackupsContext,
   alert: DataAlert,
-  { accept }: Permission,
+  permission: Permission,
 ): Promise<void> {
   switch (alert.kind) {
     case 'vanished-files':
+      permission.requirePerson();
       return awaitVanishedFiles(context, alert.names);
     case 'unrestored-files':
-      return replaceBlockingFiles(context, accept);
+      return replaceBlockingFiles(context, permission.accept);
     case 'vanished-data':
-      return beginRestore(context, { id: alert.snapshotId, accept });
+      return beginRestore(context, { ...permission, id: alert.snapshotId });
     case 'corrupt-database': {
       const id = await snapshotBeforeCorruption(context, alert.snapshotId);
-      return beginRestore(context, { id, accept, wantsIntact: true });
+      return beginRestore(context, { ...permission, id, wantsIntact: true });
     }
     default:
-      return beginRestore(context, { accept, wantsOther: alert.kind === 'other-backup' });
+      return beginRestore(context, { ...permission, wantsOther: alert.kind === 'other-backup' });
   }
 }
 

@@ -1,15 +1,12 @@
-/** Chooses the snapshot for a restore. It never guesses: among several backups, the person chooses. */
-import type { Loss } from '../../account/results.ts';
 import { markOf } from '../../history/entry.ts';
 import type { BackupsContext } from '../context.ts';
 import { findSource, listBackups, type SnapshotSource } from '../remote/sources.ts';
 import { describeBackup, describeBackups, describeSkipped } from '../state/messages.ts';
-import { ask, refuse } from '../state/problems.ts';
+import { ask, type Permission, refuse } from '../state/problems.ts';
 
 /** The person's request for a restore. */
-export interface RestoreRequest {
+export interface RestoreRequest extends Permission {
   readonly id?: string | undefined;
-  readonly accept?: readonly Loss[] | undefined;
   /** Set if the person answered the alert `other-backup`, and so does not want this device's own backup. */
   readonly wantsOther?: boolean;
   /** Set if the person answered the alert `corrupt-database`, and so wants an intact backup. */

@@ -12,7 +12,7 @@ import { hasData, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
 import { MARKS_FILE } from '../local/layout.ts';
 import { openSource, type SnapshotSource } from '../remote/sources.ts';
 import { describeBackup } from '../state/messages.ts';
-import { backupProblemOf, refuse } from '../state/problems.ts';
+import { backupProblemOf, type Permission, refuse } from '../state/problems.ts';
 import { plainFilesOf } from './deliver.ts';
 import { writePins } from './maintenance.ts';
 import type { DownloadedSnapshot } from './replace.ts';
@@ -49,12 +49,14 @@ async function differsInFiles(context: BackupsContext, snapshot: Snapshot): Prom
 export async function downloadSnapshot(
   context: BackupsContext,
   source: SnapshotSource,
-  accept: readonly Loss[] | undefined,
+  { accept, requirePerson }: Permission,
 ): Promise<Pick<DownloadedSnapshot, 'snapshot' | 'staged'> | undefined> {
   const hadData = await hasData(context);
   if (hadData) requireReplacement(source.info, accept);
   await requireOwnDatabase(context, accept);
   const compared = await requireConsentForFiles(context, source, accept);
+  const isResumed = source.entry.id === context.record.chosen;
+  if (!isResumed) requirePerson();
   await noteChosen(context, source);
 
   const snapshot = compared ?? (await openSource(context, source));

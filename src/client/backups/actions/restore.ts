@@ -39,8 +39,10 @@ export async function beginRestore(context: BackupsContext, request: RestoreRequ
   const stamps = accept?.includes('device-data') ? await stampsOfFiles(context) : new Map<string, string>();
   for (let choices = 1; ; choices += 1) {
     const source = await chooseSnapshot(context, request);
-    const downloaded = await downloadSnapshot(context, source, accept).catch(async (error) => {
-      if (error instanceof EarlyResult && error.result.kind === 'refused') await abandon(context);
+    const downloaded = await downloadSnapshot(context, source, request).catch(async (error) => {
+      const isRefused = error instanceof EarlyResult && error.result.kind === 'refused';
+      // A refusal of another snapshot must not end an unfinished restore.
+      if (isRefused && context.record.chosen === source.entry.id) await abandon(context);
       throw error;
     });
     if (downloaded !== undefined) {

@@ -69,7 +69,7 @@ export function refuseIfRestoring(
     refuse('open-alerts', 'A restore still needs that backup. Finish or cancel it first.');
 }
 
-/** The permission that an action needs to delete backups: the accepted losses, and verification of the person. */
+/** The permission that an action needs to restore or delete backups: the accepted losses, and verification of the person. */
 export interface Permission extends Pick<ConfirmOptions, 'accept'> {
   readonly requirePerson: RequirePerson;
 }

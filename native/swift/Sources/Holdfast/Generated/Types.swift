@@ -55,7 +55,7 @@ public struct AccountAlert: Sendable, Equatable {
   public var count: Int?
   /// When the last of them was made.
   public var lastGuessAtMs: Int?
-  /// What an interrupted change, or the change of another device, was about.
+  /// What a change was about, or the only method of the account.
   public var method: MethodKind?
   /// Of a passkey that another device has added or removed. Show it as text: a thief may have chosen it.
   public var name: String?
@@ -439,7 +439,7 @@ public struct BackupAlert: Sendable, Equatable {
   public var count: Int?
   /// When the last of them was made.
   public var lastGuessAtMs: Int?
-  /// What an interrupted change, or the change of another device, was about.
+  /// What a change was about, or the only method of the account.
   public var method: MethodKind?
   /// Of a passkey that another device has added or removed. Show it as text: a thief may have chosen it.
   public var name: String?
@@ -703,6 +703,10 @@ public struct GuardedAction: RawRepresentable, Sendable, Hashable {
   public static let reportLostDevice = Self(rawValue: "reportLostDevice")
   public static let turnOff = Self(rawValue: "turnOff")
   public static let deleteBackups = Self(rawValue: "deleteBackups")
+  public static let turnOn = Self(rawValue: "turnOn")
+  public static let finishReset = Self(rawValue: "finishReset")
+  public static let restore = Self(rawValue: "restore")
+  public static let openBackup = Self(rawValue: "openBackup")
 }
 
 /// How far a call has come.

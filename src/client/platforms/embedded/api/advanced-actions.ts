@@ -1,5 +1,3 @@
-/** The calls of a `BackupAccount` that few native apps need: secrets, contacts, reset orders, and details. */
-import { fail } from '#protocol/base';
 import { medianTimeMs } from '#protocol/client';
 import { parseResetOrder, type ResetOrder } from '#protocol/registration';
 import type { Overview } from '../../../vault/reading/overview.ts';
@@ -151,10 +149,7 @@ export const advancedMethods = {
       accept,
     },
     result: actionResult,
-    run({ hosted }, { name, ...options }) {
-      if (options.code === '') fail('malformed', 'code: expected a code from newRecoveryCode');
-      return hosted.account.addContact(name, options);
-    },
+    run: ({ hosted }, { name, ...options }) => hosted.account.addContact(name, options),
   }),
   removeContact: method({
     doc: 'Removes a recovery contact. It asks to confirm, calls `verifyPerson`, and refuses the last method.',

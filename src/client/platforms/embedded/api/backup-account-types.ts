@@ -73,6 +73,10 @@ export const guardedAction = openEnumOf('GuardedAction', 'An action that needs a
   'reportLostDevice',
   'turnOff',
   'deleteBackups',
+  'turnOn',
+  'finishReset',
+  'restore',
+  'openBackup',
 ]);
 
 const alertKind = openEnumOf('AlertKind', 'What an alert is about.', [
@@ -131,7 +135,7 @@ export const alertMembers = {
   snapshot: [optional(fromSnapshot), 'Of a restored fleet.'],
   count: [optional(integer), 'The number of wrong guesses on other devices.'],
   lastGuessAtMs: [optional(integer), 'When the last of them was made.'],
-  method: [optional(methodKind), 'What an interrupted change, or the change of another device, was about.'],
+  method: [optional(methodKind), 'What a change was about, or the only method of the account.'],
   name: [
     optional(string),
     'Of a passkey that another device has added or removed. Show it as text: a thief may have chosen it.',

@@ -129,6 +129,10 @@ public data class GuardedAction(public val value: String) {
         public val REPORT_LOST_DEVICE: GuardedAction = GuardedAction("reportLostDevice")
         public val TURN_OFF: GuardedAction = GuardedAction("turnOff")
         public val DELETE_BACKUPS: GuardedAction = GuardedAction("deleteBackups")
+        public val TURN_ON: GuardedAction = GuardedAction("turnOn")
+        public val FINISH_RESET: GuardedAction = GuardedAction("finishReset")
+        public val RESTORE: GuardedAction = GuardedAction("restore")
+        public val OPEN_BACKUP: GuardedAction = GuardedAction("openBackup")
     }
 }
 

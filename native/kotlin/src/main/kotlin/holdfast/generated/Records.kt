@@ -30,7 +30,7 @@ public data class AccountAlert(
     public val count: Long? = null,
     /** When the last of them was made. */
     public val lastGuessAtMs: Long? = null,
-    /** What an interrupted change, or the change of another device, was about. */
+    /** What a change was about, or the only method of the account. */
     public val method: MethodKind? = null,
     /** Of a passkey that another device has added or removed. Show it as text: a thief may have chosen it. */
     public val name: String? = null,
@@ -157,7 +157,7 @@ public data class BackupAlert(
     public val count: Long? = null,
     /** When the last of them was made. */
     public val lastGuessAtMs: Long? = null,
-    /** What an interrupted change, or the change of another device, was about. */
+    /** What a change was about, or the only method of the account. */
     public val method: MethodKind? = null,
     /** Of a passkey that another device has added or removed. Show it as text: a thief may have chosen it. */
     public val name: String? = null,
