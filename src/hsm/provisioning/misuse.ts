@@ -22,8 +22,8 @@ import { properUse, TEST_MESSAGE } from './node-keys.ts';
 
 export interface Misuse {
   readonly attempt: string;
-  readonly refused: boolean;
-  /** The HSM's answer, CKR_*; undefined if it allowed the attempt. */
+  readonly result: 'refused' | 'allowed' | 'not-tried';
+  /** The HSM's answer, CKR_*, or why the attempt was not made; undefined if the HSM allowed it. */
   readonly answer?: string;
 }
 
@@ -135,8 +135,8 @@ function otherPurpose(
     const outcomes = candidates
       .filter((mechanism) => listed.has(mechanism))
       .map((other) => sign(name, other));
-    const untried = { attempt: name, refused: true, answer: 'not tried, because the token lists no other' };
-    return outcomes.find(({ refused }) => !refused) ?? outcomes[0] ?? untried;
+    const untried: Misuse = { attempt: name, result: 'not-tried', answer: 'the token lists no other' };
+    return outcomes.find(({ result }) => result === 'allowed') ?? outcomes[0] ?? untried;
   };
   switch (spec.kind) {
     case 'p256-derive':
@@ -179,17 +179,17 @@ function lookWithoutPin(session: Session, locked: (look: () => void) => void): M
     }
   };
   const outcome = attempt(name, search, look);
-  return outcome.refused || visible.length > 0
+  return outcome.result === 'refused' || visible.length > 0
     ? outcome
-    : { attempt: name, refused: true, answer: 'C_FindObjects finds none' };
+    : { attempt: name, result: 'refused', answer: 'C_FindObjects finds none' };
 }
 
 /** @param undo reverts a successful attempt. It is separate, so that its failure cannot look like a refusal. */
 function attempt<T>(name: string, control: () => unknown, run: () => T, undo?: (result: T) => void): Misuse {
   const { value, refusal } = judge(run, control);
-  if (refusal !== undefined) return { attempt: name, refused: true, answer: refusal.message };
+  if (refusal !== undefined) return { attempt: name, result: 'refused', answer: refusal.message };
   undo?.(value);
-  return { attempt: name, refused: false };
+  return { attempt: name, result: 'allowed' };
 }
 
 function wrapUnderNewKey(session: Session, { role, key, control }: Target, suite: ShareSuite): Misuse {
@@ -203,8 +203,8 @@ function wrapUnderNewKey(session: Session, { role, key, control }: Target, suite
   if (refusal !== undefined)
     return {
       attempt: name,
-      refused: true,
-      answer: `not tried, but CKA_EXTRACTABLE is false (${refusal.message})`,
+      result: 'not-tried',
+      answer: `the token makes no wrapping key (${refusal.message}), but CKA_EXTRACTABLE is false`,
     };
   return using(session, own, () =>
     attempt(name, control, () => session.wrap({ mechanism: suite.wrapping }, own, key)),

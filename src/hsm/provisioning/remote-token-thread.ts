@@ -25,7 +25,7 @@ import { drillSpare } from './drill.ts';
 import { beginDrill, type DrillFeed } from './drill-snapshot.ts';
 import type { Facts } from './facts.ts';
 import { inSession } from './in-session.ts';
-import type { Targets } from './misuse.ts';
+import type { Misuse, Targets } from './misuse.ts';
 import { finishInitialisation, initialiseToken, readSlotInfo, type SlotConfig } from './slot.ts';
 
 export interface CreationSlot extends SlotConfig {
@@ -177,8 +177,12 @@ function pagesFacts(token: Creation): Facts | undefined {
 
 function misuseFacts(token: Creation, targets?: Targets): Facts {
   const attempts = token.tryMisuse(targets);
-  const refused = attempts
-    .filter((attempt) => attempt.refused)
-    .map(({ attempt, answer: handle }) => `${attempt}: ${handle}`);
-  return { refused, open: attempts.filter((attempt) => !attempt.refused).map(({ attempt }) => attempt) };
+  const having = (wanted: Misuse['result']) => attempts.filter(({ result }) => result === wanted);
+  const withAnswer = ({ attempt, answer }: Misuse) => `${attempt}: ${answer}`;
+  const notTried = having('not-tried').map(withAnswer);
+  return {
+    refused: having('refused').map(withAnswer),
+    open: having('allowed').map(({ attempt }) => attempt),
+    ...(notTried.length > 0 && { notTried }),
+  };
 }

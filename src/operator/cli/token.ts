@@ -239,11 +239,14 @@ function showContents({ keys, counters, misuse }: Contents): void {
   print(
     `\ncounters  ${'found' in counters ? `${counters.found.pages || 'no'} pages, ${counters.found.slots} slots in use` : counters.problem}`,
   );
-  const open = misuse.filter(({ refused }) => !refused);
+  const refused = misuse.filter(({ result }) => result === 'refused');
   print(
-    `misuse    ${misuse.length === 0 ? 'not tried: keys are missing' : `${misuse.length - open.length} of ${misuse.length} attempts refused`}`,
+    `misuse    ${misuse.length === 0 ? 'not tried: keys are missing' : `${refused.length} of ${misuse.length} attempts refused`}`,
   );
-  for (const { attempt } of open) print(`          open: ${attempt}`);
+  for (const { attempt, result, answer } of misuse) {
+    if (result === 'allowed') print(`          open: ${attempt}`);
+    if (result === 'not-tried') print(`          not tried: ${attempt}: ${answer}`);
+  }
 }
 
 function keyRow([label, finding]: [string, Contents['keys'][string]]): Cell[] {

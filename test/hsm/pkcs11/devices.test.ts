@@ -84,9 +84,9 @@ it.each(['lunaFips', 'nShield'] as const)(
     }
     // A ceremony must record that the PIN gets a result of ECDH out, also where that takes C_WrapKey.
     const creation = openCreation(config);
-    const open = creation.tryMisuse().filter(({ refused }) => !refused);
+    const open = creation.tryMisuse().filter(({ result }) => result === 'allowed');
     creation.close();
-    expect(open).toEqual([{ attempt: 'derive a readable value with the sealing key', refused: false }]);
+    expect(open).toEqual([{ attempt: 'derive a readable value with the sealing key', result: 'allowed' }]);
   },
 );
 
@@ -102,9 +102,10 @@ it('the test that misuses a key with another mechanism tries only mechanisms tha
     creation.close();
     return found;
   };
-  expect(otherMechanism('CKM_SHA512_HMAC,')).toMatchObject({ refused: false });
+  expect(otherMechanism('CKM_SHA512_HMAC,')).toMatchObject({ result: 'allowed' });
   expect(otherMechanism('CKM_SHA_1_HMAC,CKM_SHA224_HMAC,CKM_SHA384_HMAC,CKM_SHA512_HMAC,')).toMatchObject({
-    answer: 'not tried, because the token lists no other',
+    result: 'not-tried',
+    answer: 'the token lists no other',
   });
 });
 

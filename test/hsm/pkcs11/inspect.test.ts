@@ -58,8 +58,12 @@ describe('the report on a token', () => {
   it('tries operations that a token should forbid: SoftHSM forbids all except deriving a readable value from the sealing key', () => {
     const { misuse } = inspectToken(hsm.config('node'));
     expect(misuse.length).toBeGreaterThan(20);
-    expect(misuse.filter(({ refused }) => !refused).map(({ attempt }) => attempt)).toEqual([
-      'derive a readable value with the sealing key',
+    const having = (wanted: string) =>
+      misuse.flatMap(({ attempt, result }) => (result === wanted ? attempt : []));
+    expect(having('allowed')).toEqual(['derive a readable value with the sealing key']);
+    expect(having('not-tried')).toEqual([
+      'sign with the identity key by another mechanism',
+      'sign with the tls key by another mechanism',
     ]);
     expect(inspectToken(hsm.config('node')).objects).toHaveLength(12);
   });

@@ -120,7 +120,9 @@ describe('on a simulated Luna HSM', () => {
   const probe = () => probeToken(module, token.slot, session, token.info).suite;
   let suite: ReturnType<typeof probe>;
   const allowed = (targets?: Parameters<typeof tryMisuse>[1]) =>
-    tryMisuse(session, targets, suite).flatMap(({ attempt, refused }) => (refused ? [] : attempt));
+    tryMisuse(session, targets, suite).flatMap(({ attempt, result }) =>
+      result === 'allowed' ? attempt : [],
+    );
 
   beforeAll(() => {
     session = new Session({ call }, module.openSession(token, config.pin).handle);
@@ -319,8 +321,11 @@ describe('on a simulated Luna HSM', () => {
 
     test('the misuse test reports wrapping as not tried if the token cannot generate a key for it', () => {
       fails = (call) => call === 'C_GenerateKey';
-      const { answer } = tryMisuse(session, weak, suite).find(({ attempt }) => attempt.startsWith('wrap'))!;
-      expect(answer).toMatch(/^not tried.*C_GenerateKey answers/);
+      const wrapping = tryMisuse(session, weak, suite).find(({ attempt }) => attempt.startsWith('wrap'))!;
+      expect(wrapping).toMatchObject({
+        result: 'not-tried',
+        answer: expect.stringMatching(/C_GenerateKey answers/),
+      });
     });
 
     test('a failed login is not repeated', () => {

@@ -197,11 +197,12 @@ export function misuseStep(
     readBack: (workspace) => requireToken(workspace, token).tryMisuse(targets),
     postconditions: [
       {
-        must: `reading, changing, copying, wrapping and misusing each key was tried, and looking without the PIN: ${attempts} attempts or more`,
-        holds: ({ refused, open: allowedAttempts }) =>
+        must: `reading, changing, copying, wrapping and misusing each key, and looking without the PIN, was tried or is recorded as not tried: ${attempts} attempts or more`,
+        holds: ({ refused, open: allowedAttempts, notTried = [] }) =>
           Array.isArray(refused) &&
           Array.isArray(allowedAttempts) &&
-          refused.length + allowedAttempts.length >= attempts,
+          Array.isArray(notTried) &&
+          refused.length + allowedAttempts.length + notTried.length >= attempts,
       },
       {
         must: 'the token refused every attempt, except those known to succeed on this HSM',
