@@ -6,12 +6,14 @@
 import type { Id } from '#protocol/base';
 import { custodyOf, type EntryFleet, type EntryNode, type FleetEntry } from '#protocol/fleet';
 import { replacementsOf, successionOf, tokensOf, withdrawnOf } from '#protocol/spares';
+import { tryVerify } from '#protocol/statements';
 import {
   type Check,
   Checklist,
   type CheckName,
   checkFleetSpread,
   checkSimulated,
+  parseRoot,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -68,12 +70,15 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
   const fleet = anyFleet(registering.unverified.entry);
   const recovering = fleet && verifyBundle(text, { ...options, purpose: { kind: 'recover', fleet } });
   const ofFleets = checkFleets(registering.unverified, options);
-  const findings = registering.checks.map((check) =>
+  const checked = registering.checks.map((check) =>
     findingOf(
       worst([check, ...ofFleets.filter(({ name }) => name === check.name)]),
       recovering?.checks.find(({ name }) => name === check.name),
       registering.unverified,
     ),
+  );
+  const findings = checked.map((found) =>
+    isUnreadable(found, given.roots) ? { ...found, result: 'unknown' as const } : found,
   );
   const { bundle, entry, roots, seenAfter } = recovering ?? registering;
   if (entry !== undefined)
@@ -88,6 +93,15 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
   if (roots !== undefined) findings.push(...auditStandbyWitness(roots));
   const trusted = bundle && entry && roots && seenAfter ? { bundle, entry, roots, seenAfter } : undefined;
   return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
+}
+
+/**
+ * Tells whether a check failed because the bundle or the auditor's own root does not parse. That proves nothing,
+ * because a copy or an editor may have damaged the file.
+ */
+function isUnreadable({ name, result }: Finding, pinnedRoot: string): boolean {
+  if (result !== 'bad') return false;
+  return name === 'bundle-form' || (name === 'roots' && !tryVerify(() => parseRoot(pinnedRoot.trim())));
 }
 
 /**

@@ -2,32 +2,53 @@
  * Compares a log with the checkpoints that its cosigners show (c2sp.org/tlog-witness, "Monitors"). A log that hides
  * entries from its auditors, or has a second history, then differs from what its cosigners have seen.
  */
-import { equalBytes, HoldfastError, utf8 } from '#protocol/base';
-import type { Vkey } from '#protocol/notes';
-import { hash } from '#protocol/statements';
-import { type MemoryTree, type SignedCheckpoint, treeRoot } from '#protocol/tlog';
+import { equalBytes, fromUtf8, HoldfastError, utf8 } from '#protocol/base';
+import { isSignedBy, parseNote } from '#protocol/notes';
+import { hash, tryVerify } from '#protocol/statements';
+import { cosignatureTime, type MemoryTree, parseCheckpoint, type TreeHead, treeRoot } from '#protocol/tlog';
 import type { Root } from '#protocol/trust';
-import { type LogSource, readCheckpoint, Unreadable } from './log-source.ts';
+import { type LogSource, readWhole, Unreadable } from './log-source.ts';
 import { type Finding, finding } from './report.ts';
+
+/** The name of the finding which says that no cosigner was compared. */
+export const NONE_COMPARED = 'cosigners';
 
 /** Returns a reader for the files below a URL. */
 export type OpenUrl = (url: string) => LogSource;
 
+interface Shown extends TreeHead {
+  /** False if only a cosigner vouches for the checkpoint, as when the log has a key that the auditor does not know. */
+  readonly isSignedByLog: boolean;
+}
+
 /** A cosigner's checkpoint, or why there is none. */
 export interface CosignerView {
   readonly name: string;
-  readonly shown: SignedCheckpoint | string;
+  readonly shown: Shown | string;
 }
 
 /**
- * Fetches the checkpoint that a cosigner shows, or the reason why there is none. A checkpoint that the log did not
- * sign is returned as such a reason, because it is not the log's fault.
+ * Accepts a checkpoint of this log that the log or one of its cosigners has signed. (Attack: operator and witness
+ * replace the log's key, and hide the new root from the auditor together with the entries that follow.)
+ * @throws `malformed`
  */
-async function viewAt(url: string | undefined, log: Vkey, open: OpenUrl): Promise<CosignerView['shown']> {
+function openShown(text: string, { log, cosigners }: Root): CosignerView['shown'] {
+  const note = parseNote(text);
+  const { origin, size, root } = parseCheckpoint(note.text);
+  if (origin !== log.name) return 'the checkpoint belongs to another log';
+  const isSignedByLog = tryVerify(() => isSignedBy(note, log)) === true;
+  const isCosigned = cosigners.some((vkey) => tryVerify(() => cosignatureTime(note, vkey)) !== undefined);
+  if (!isSignedByLog && !isCosigned) return 'neither the log nor a cosigner signed the checkpoint';
+  return { size, root, isSignedByLog };
+}
+
+/** Fetches the checkpoint that a cosigner shows, or the reason why there is none. */
+async function viewAt(url: string | undefined, root: Root, open: OpenUrl): Promise<CosignerView['shown']> {
   if (url === undefined) return 'the root does not say where it shows its checkpoint';
   if (!/^https?:\/\//.test(url)) return 'the root has no web address for it';
   try {
-    return await readCheckpoint(open(`${url.replace(/\/$/, '')}/${hash(utf8(log.name))}`), log);
+    const source = open(`${url.replace(/\/$/, '')}/${hash(utf8(root.log.name))}`);
+    return openShown(fromUtf8(await readWhole(source, 'checkpoint')), root);
   } catch (error) {
     if (error instanceof Unreadable || error instanceof HoldfastError) return error.message;
     throw error;
@@ -42,12 +63,24 @@ export function readCosignerViews(root: Root, open: OpenUrl): Promise<CosignerVi
   return Promise.all(
     root.cosigners.map(async ({ name }) => {
       const { url } = root.cosignerUrls?.find((listed) => listed.name === name) ?? {};
-      return { name, shown: await viewAt(url, root.log, open) };
+      return { name, shown: await viewAt(url, root, open) };
     }),
   );
 }
 
-export async function compareWithCosigner(
+/** Returns a finding for each view, and a further one if none of them has a checkpoint to compare. */
+export async function compareWithCosigners(
+  views: readonly CosignerView[],
+  tree: MemoryTree,
+): Promise<Finding[]> {
+  const findings = await Promise.all(views.map((view) => compareWithCosigner(view, tree)));
+  if (views.some(({ shown }) => typeof shown !== 'string')) return findings;
+  const message =
+    'No cosigner was compared, so this audit cannot notice entries that the log hides from you.';
+  return [...findings, finding(NONE_COMPARED, 'noted', message)];
+}
+
+async function compareWithCosigner(
   { name: cosigner, shown }: CosignerView,
   tree: MemoryTree,
 ): Promise<Finding> {
@@ -61,12 +94,19 @@ export async function compareWithCosigner(
       'Has seen more entries than the log shows here. If that lasts, the log hides entries.',
       evidence,
     );
-  return equalBytes(await treeRoot(shown.size, tree.read), shown.root)
-    ? finding(name, 'good', `Shows the same history, up to entry ${shown.size}.`, evidence)
-    : finding(
-        name,
-        'bad',
-        "Shows a different history, which the log has signed too. Keep the cosigner's checkpoint and a copy of the log as proof.",
-        evidence,
-      );
+  if (equalBytes(await treeRoot(shown.size, tree.read), shown.root))
+    return finding(name, 'good', `Shows the same history, up to entry ${shown.size}.`, evidence);
+  if (!shown.isSignedByLog)
+    return finding(
+      name,
+      'unknown',
+      'Has cosigned a different history, under a key of the log that the root does not name. Either the log hides a newer root, or the cosigner is wrong.',
+      evidence,
+    );
+  return finding(
+    name,
+    'bad',
+    "Shows a different history, which the log has signed too. Keep the cosigner's checkpoint and a copy of the log as proof.",
+    evidence,
+  );
 }

@@ -122,6 +122,10 @@ const OTHERS = {
     means: 'The checkpoint that this cosigner shows is part of the history that you were shown.',
     provesNot: 'That the cosigner shows everybody the same, or that the entries are true.',
   },
+  cosigners: {
+    means: 'No cosigner showed a checkpoint of this log, or the audit read a folder and asked none.',
+    provesNot: 'That the log hides entries, or that it does not.',
+  },
   keeper: {
     means: 'The root says that the operator runs the log.',
     provesNot: 'That a log without this note is run by somebody else.',

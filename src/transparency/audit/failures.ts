@@ -74,6 +74,7 @@ export function failureOf(found: Finding): Failure | undefined {
   const { name, result, evidence } = found;
   const message = found.message;
   if (result === 'good' || result === 'noted') return undefined;
+  if (name === 'bundle-form') return FAILED[name];
   if (result === 'unknown') return { problem: message, next: 'why' in evidence ? RETRY : ASK };
   if (hasSoftwareTokens(found))
     return { problem: message, next: 'Decide whether that is enough for your backups.' };

@@ -4,7 +4,7 @@
  */
 
 import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
-import type { Vkey } from '#protocol/notes';
+import { type Note, signaturesOf, type Vkey } from '#protocol/notes';
 import { openCheckpoint, type SignedCheckpoint } from '#protocol/tlog';
 import { leavesOf, tilePath } from '../tiles/tile.ts';
 import { type Finding, finding } from './report.ts';
@@ -38,6 +38,16 @@ export function errorFinding(name: string, error: unknown): Finding {
   throw error;
 }
 
+/**
+ * Reports an error of reading a log. A file that does not parse proves nothing, because a copy, an editor or a proxy
+ * may have damaged it.
+ */
+export function readingFinding(name: string, error: unknown): Finding {
+  const found = errorFinding(name, error);
+  const isDamaged = error instanceof HoldfastError && error.code !== 'not-signed';
+  return isDamaged ? { ...found, result: 'unknown' } : found;
+}
+
 export async function readOptional(source: LogSource, path: string): Promise<Uint8Array | undefined> {
   try {
     return await source.read(path);
@@ -55,9 +65,22 @@ export async function readWhole(source: LogSource, path: string): Promise<Uint8A
   return bytes;
 }
 
-/** @throws `not-signed`, `malformed`; `Unreadable` */
+export const ROOT_MAY_BE_MISSING = 'A root that names the key may be missing here.';
+
+/** @throws `malformed`; `Unreadable`, also if this key did not sign the checkpoint */
 export async function readCheckpoint(source: LogSource, log: Vkey): Promise<SignedCheckpoint> {
-  return openCheckpoint(fromUtf8(await readWhole(source, 'checkpoint')), log);
+  const text = fromUtf8(await readWhole(source, 'checkpoint'));
+  try {
+    return openCheckpoint(text, log);
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || error.code !== 'not-signed') throw error;
+    throw new Unreadable(`${source.name}: ${error.message}. ${ROOT_MAY_BE_MISSING}`, { cause: error });
+  }
+}
+
+/** Counts the signatures of a note that name none of these keys. */
+export function unknownSignatures(note: Note, known: readonly Vkey[]): number {
+  return note.signatures.length - new Set(known.flatMap((vkey) => signaturesOf(note, vkey))).size;
 }
 
 /** Yields all leaves of a tree of this size, in order. @throws `malformed`; `Unreadable` */

@@ -20,14 +20,16 @@ import {
   viewOf,
 } from '#protocol/trust';
 import { newTiles, tileBytes, tilePath } from '../tiles/tile.ts';
-import { compareWithCosigner, type OpenUrl, readCosignerViews } from './cosigners.ts';
+import { compareWithCosigners, type OpenUrl, readCosignerViews } from './cosigners.ts';
 import {
-  errorFinding,
   type LogSource,
+  ROOT_MAY_BE_MISSING,
   readCheckpoint,
+  readingFinding,
   readLeaves,
   readOptional,
   readWhole,
+  unknownSignatures,
 } from './log-source.ts';
 import { Replay } from './replay.ts';
 import { type Finding, finding, type Report, reportOf } from './report.ts';
@@ -67,7 +69,7 @@ const LOG_PROVES_NOT: readonly string[] = [
  * mirrors.
  * @param options the trusted root, the log, its mirrors, and what an earlier audit saw
  * @returns a report, the changes of each entry in words, and `seenAfter` for the next audit
- * @throws nothing: an unreadable log gives an `unknown` finding, and an invalid one a `bad` finding
+ * @throws nothing: a missing or damaged file gives an `unknown` finding, and evidence of wrongdoing a `bad` one
  * @example
  * const policy = { minCosigners: 1, nowMs: Date.now(), verify: verifyP256 };
  * const { outcome, changes, seenAfter } = await auditLog({ root, log, mirrors: [], ...policy });
@@ -80,7 +82,7 @@ export async function auditLog(options: AuditLogOptions): Promise<LogAudit> {
     const report = reportOf(findings, LOG_PROVES_NOT);
     return { ...report, changes, ...(report.outcome !== 'bad' && seenAfter !== undefined && { seenAfter }) };
   } catch (error) {
-    findings.push(errorFinding('reading', error));
+    findings.push(readingFinding('reading', error));
     return { ...reportOf(findings, LOG_PROVES_NOT), changes };
   }
 }
@@ -110,7 +112,7 @@ async function audit(
   findings.push(await treeFinding(checkpoint, tree), await tilesFinding(source, tree));
   if (options.seen !== undefined) findings.push(await seenFinding(options.seen, checkpoint, tree));
   for (const mirror of options.mirrors) findings.push(await mirrorFinding(mirror, root.log, tree));
-  for (const view of views) findings.push(await compareWithCosigner(view, tree));
+  findings.push(...(await compareWithCosigners(views, tree)));
   return replay.latest && viewOf(replay.latest, checkpoint, root);
 }
 
@@ -136,9 +138,17 @@ async function readRoots(
 }
 
 function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogOptions): readonly Finding[] {
+  const mayLackRoot = unknownSignatures(note, [root.log, root.witness, root.operator, ...root.cosigners]) > 0;
   const findingFor = (name: string, vkeys: readonly Vkey[], wanted: number, toRecover = wanted): Finding => {
     const times = vkeys.flatMap((vkey) => cosignatureTime(note, vkey) ?? []).sort((a, b) => b - a);
     const evidence = { got: times.length, expected: wanted };
+    if (times.length < toRecover && mayLackRoot)
+      return finding(
+        name,
+        'unknown',
+        `Another key cosigned the checkpoint. ${ROOT_MAY_BE_MISSING}`,
+        evidence,
+      );
     if (times.length < wanted)
       return times.length < toRecover
         ? finding(name, 'bad', 'Did not cosign the checkpoint, or too few did.', evidence)
@@ -188,7 +198,11 @@ async function tilesFinding(source: LogSource, tree: MemoryTree): Promise<Findin
   const tiles = newTiles(0, tree.size).filter(({ level }) => level !== 'entries');
   for (const tile of tiles) {
     const path = tilePath(tile);
-    if (!equalBytes(await readWhole(source, path), await tileBytes(tile, tree.read)))
+    const found = await readWhole(source, path);
+    const expected = await tileBytes(tile, tree.read);
+    if (found.length !== expected.length)
+      return finding('tiles', 'unknown', 'A tile of hashes has the wrong length. Fetch it again.', { path });
+    if (!equalBytes(found, expected))
       return finding(
         'tiles',
         'bad',
@@ -242,7 +256,7 @@ async function mirrorFinding(mirror: LogSource, log: Vkey, tree: MemoryTree): Pr
           evidence,
         );
   } catch (error) {
-    return errorFinding(name, error);
+    return readingFinding(name, error);
   }
 }
 

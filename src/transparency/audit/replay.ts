@@ -34,8 +34,14 @@ import {
 } from '../rules/entry-history.ts';
 import { checkValidity } from '../rules/validity.ts';
 import { changesBetween } from './changes.ts';
-import { errorFinding } from './log-source.ts';
+import { errorFinding, unknownSignatures } from './log-source.ts';
 import { type Finding, finding } from './report.ts';
+
+/** No fault for certain: the keys may be those of a root before the pinned one, or of one that is missing. */
+const UNKNOWN_SIGNERS = {
+  message: 'the entry is signed by keys that no root here names: a root may be missing',
+  evidence: {},
+};
 
 export class Replay {
   readonly findings: Finding[] = [];
@@ -68,8 +74,10 @@ export class Replay {
       ...this.#rules(signed.entry).flatMap((violation) => violation ?? []),
       ...this.#signatures(signed).flatMap((violation) => violation ?? []),
     ];
-    for (const { message, evidence } of faults)
-      this.findings.push(finding(name, 'bad', sentence(message), evidence));
+    for (const fault of faults) {
+      const result = fault === UNKNOWN_SIGNERS ? 'unknown' : 'bad';
+      this.findings.push(finding(name, result, sentence(fault.message), fault.evidence));
+    }
     const { sequence, digest } = signed.entry;
     if (faults.length === 0)
       this.findings.push(
@@ -126,6 +134,7 @@ export class Replay {
       .slice(this.#root)
       .filter(({ release }) => entrySigners(signed, release.keys).length >= release.threshold);
     const root = released.find((candidate) => spreadUnder(candidate).length === 0) ?? released[0];
+    if (root === undefined && this.#hasUnknownSigners(signed)) return [UNKNOWN_SIGNERS];
     if (root === undefined)
       return [
         ...spreadUnder(this.#newest),
@@ -133,6 +142,13 @@ export class Replay {
       ];
     this.#root = this.#roots.indexOf(root);
     return spreadUnder(root);
+  }
+
+  /** Tells whether the entry has more signatures than its nodes and the known entry-signing keys account for. */
+  #hasUnknownSigners({ entry, note }: SignedEntry): boolean {
+    const known = this.#roots.flatMap(({ release }) => release.keys);
+    const nodes = signingFleets(entry).flatMap((fleet) => fleet.nodes);
+    return unknownSignatures(note, known) > nodes.length;
   }
 
   #nodes(signed: SignedEntry): void {

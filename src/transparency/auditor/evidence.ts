@@ -1,8 +1,7 @@
 /** Checks the files of an evidence folder or page, other than the bundle. */
 
-import { fromUtf8, HoldfastError, type Id, sentence } from '#protocol/base';
+import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
 import type { EntryNode, FleetEntry } from '#protocol/fleet';
-import { hash } from '#protocol/statements';
 import { type Finding, finding } from '../audit/report.ts';
 import { auditPublication, type VerifiedKeys } from '../evidence/audit.ts';
 import { auditFiles } from '../evidence/named-files.ts';
@@ -32,7 +31,7 @@ export function auditEvidence(
   verifyTranscript: VerifyTranscript,
 ): readonly Finding[] {
   if (files === undefined) return findings;
-  const named = certain === undefined ? [] : auditFiles(certain.entry, digestsOf(files));
+  const named = certain === undefined ? [] : auditFiles(certain.entry, evidenceFilesIn(files));
   // A folder that somebody put together by hand has no checksum list.
   if (!files.has(LIST_FILE)) return [...findings, ...named];
   return [
@@ -43,10 +42,10 @@ export function auditEvidence(
   ];
 }
 
-/** Returns the digests of the evidence files, by their names below `files/`. */
-function digestsOf(files: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, Id> {
+/** Returns the evidence files, by their names below `files/`. */
+function evidenceFilesIn(files: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, Uint8Array> {
   const below = [...files].filter(([path]) => path.startsWith('files/'));
-  return new Map(below.map(([path, bytes]) => [path.slice('files/'.length), hash(bytes)]));
+  return new Map(below.map(([path, bytes]) => [path.slice('files/'.length), bytes]));
 }
 
 /**

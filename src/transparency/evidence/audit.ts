@@ -21,6 +21,7 @@ import {
   LIST_NOTE_FILE,
   parseAbout,
 } from './publication.ts';
+import { isLeftover } from './resaved.ts';
 
 export type VerifiedKeys = Pick<Trusted, 'bundle' | 'entry' | 'roots'>;
 
@@ -81,9 +82,7 @@ function compareWithList(list: ReadonlyMap<string, Id>, files: Files): readonly 
   const listed = [...list].flatMap(([path, digest]): readonly Finding[] => {
     const bytes = files.get(path);
     if (bytes === undefined)
-      return [
-        finding(`file ${path}`, 'bad', 'Is listed, but missing: it was removed.', { expected: digest }),
-      ];
+      return [finding(`file ${path}`, 'unknown', 'Is listed, but missing.', { expected: digest })];
     const got = hash(bytes);
     return got === digest
       ? []
@@ -97,15 +96,20 @@ function compareWithList(list: ReadonlyMap<string, Id>, files: Files): readonly 
   const added = namesToList(files).filter((path) => !list.has(path));
   return [
     ...listed,
-    ...added.map((path) => finding(`file ${path}`, 'bad', 'Is here, but not listed: it was added.')),
+    ...added.map((path) =>
+      finding(`file ${path}`, isLeftover(path) ? 'unknown' : 'bad', 'Is here, but not listed: it was added.'),
+    ),
   ];
 }
+
+const missing = (path: string): Finding => finding(`file ${path}`, 'unknown', 'Is missing.');
 
 /** Recomputes the files that are derived from the bundle, and compares them with the published ones. */
 function compareDerived({ bundle, roots }: VerifiedKeys, files: Files): readonly Finding[] {
   return [...derive(bundle, roots).files].flatMap(([path, expected]): readonly Finding[] => {
     const bytes = files.get(path);
-    if (bytes !== undefined && equalBytes(bytes, expected)) return [];
+    if (bytes === undefined) return [missing(path)];
+    if (equalBytes(bytes, expected)) return [];
     return [
       finding(`file ${path}`, 'bad', 'Does not match the bundle: it was changed.', {
         expected: hash(expected),
@@ -116,14 +120,9 @@ function compareDerived({ bundle, roots }: VerifiedKeys, files: Files): readonly
 
 function checkAbout({ bundle, entry }: VerifiedKeys, files: Files): readonly Finding[] {
   const bytes = files.get(ABOUT_FILE);
-  if (bytes !== undefined && isAbout(parseAbout(bytes), { bundle, entry })) return [];
-  return [
-    finding(
-      `file ${ABOUT_FILE}`,
-      'bad',
-      'Is about another bundle or entry than the one here, or is missing.',
-    ),
-  ];
+  if (bytes === undefined) return [missing(ABOUT_FILE)];
+  if (isAbout(parseAbout(bytes), { bundle, entry })) return [];
+  return [finding(`file ${ABOUT_FILE}`, 'bad', 'Is about another bundle or entry than the one here.')];
 }
 
 function isAbout(about: About, { bundle, entry }: Pick<VerifiedKeys, 'bundle' | 'entry'>): boolean {

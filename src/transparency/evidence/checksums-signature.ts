@@ -20,7 +20,7 @@ import { cosign, cosignatureTime } from '#protocol/tlog';
 import { isoTime } from '#protocol/trust';
 import { type Finding, finding } from '../audit/report.ts';
 import type { Files } from './derived.ts';
-import { type About, folderName, LIST_FILE, LIST_NOTE_FILE } from './publication.ts';
+import { ABOUT_FILE, type About, folderName, LIST_FILE, LIST_NOTE_FILE } from './publication.ts';
 
 const TYPE = 'holdfast/evidence-list/v1';
 
@@ -50,8 +50,8 @@ export function auditListNote(files: Files, about: About | undefined, operator: 
   if (note === undefined && about?.signer !== undefined)
     return finding(
       'list',
-      'bad',
-      'The operator signed the list of files when this was published, and the signature was removed.',
+      'unknown',
+      'The operator signed the list of files when this was published, but the signature is missing.',
       evidence,
     );
   if (note === undefined)
@@ -61,6 +61,8 @@ export function auditListNote(files: Files, about: About | undefined, operator: 
       `NOBODY SIGNED the list of files: it was published without the operator's key, or somebody else replaced the list. Only its digest protects the page, VERIFY.txt and the certificates: compare it with the feed as you or others got it: ${list}`,
       evidence,
     );
+  if (!files.has(ABOUT_FILE))
+    return finding('list', 'unknown', `Its signature cannot be checked without ${ABOUT_FILE}.`, evidence);
   try {
     const read = parseNote(fromUtf8(note));
     if (about === undefined || read.text !== listText(folderName(about.published, about.sequence), list))

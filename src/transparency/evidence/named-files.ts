@@ -5,7 +5,10 @@
 import type { Id } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
 import { namedTokensOf } from '#protocol/spares';
+import { hash } from '#protocol/statements';
 import { type Finding, finding } from '../audit/report.ts';
+import type { Files } from './derived.ts';
+import { mismatchFinding } from './resaved.ts';
 
 export interface NamedFile {
   /** The subject of the file, according to the entry. */
@@ -43,20 +46,19 @@ export function nameOf({ url }: Pick<NamedFile, 'url'>): string {
   );
 }
 
-/** @param digests SHA-256 of each file in the folder, by name */
-export function auditFiles(entry: FleetEntry, digests: ReadonlyMap<string, Id>): readonly Finding[] {
-  const found = new Set(digests.values());
+/** @param files the files in the folder, by name */
+export function auditFiles(entry: FleetEntry, files: Files): readonly Finding[] {
+  const found = new Set([...files.values()].map(hash));
   return filesNamedBy(entry).map((file) => {
     const name = `evidence ${nameOf(file)}`;
     const evidence = { about: file.about, digest: file.digest };
     if (found.has(file.digest))
       return finding(name, 'good', `Is the file that the entry names (${file.about}).`, evidence);
-    const other = digests.get(nameOf(file));
-    if (other !== undefined)
-      return finding(name, 'bad', 'Is not the file that the entry names: it was changed.', {
-        ...evidence,
-        got: other,
-      });
+    const other = files.get(nameOf(file));
+    if (other !== undefined) {
+      const mismatch = mismatchFinding(name, other, file.digest, 'the entry');
+      return { ...mismatch, evidence: { ...evidence, got: hash(other) } };
+    }
     return finding(name, 'unknown', 'Is not in this folder.', { ...evidence, url: file.url });
   });
 }

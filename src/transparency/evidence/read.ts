@@ -4,13 +4,14 @@
  * index and with the next publication.
  */
 
-import { fail, fromUtf8, HoldfastError } from '#protocol/base';
-import { hash } from '#protocol/statements';
+import { equalBytes, fail, fromUtf8, type Id } from '#protocol/base';
+import { hash, tryVerify } from '#protocol/statements';
 import { errorFinding, type LogSource, readOptional, readWhole, Unreadable } from '../audit/log-source.ts';
 import { type Finding, finding } from '../audit/report.ts';
 import { parseList } from './checksums.ts';
 import type { Files } from './derived.ts';
 import { ABOUT_FILE, BUNDLE_FILE, folderName, LIST_FILE, LIST_NOTE_FILE, parseAbout } from './publication.ts';
+import { asWritten, mismatchFinding, originalOf, resavedFinding } from './resaved.ts';
 import { INDEX_FILE, type Index, type Listed, parseIndex } from './site-index.ts';
 
 /**
@@ -27,7 +28,7 @@ export interface PublicationSource extends LogSource {
 export interface PublicationFiles {
   readonly bundle: string;
   readonly files: Files;
-  /** Findings about the index and the earlier publications. */
+  /** Findings about the index, the earlier publications, and files that were saved again. */
   readonly findings: readonly Finding[];
 }
 
@@ -42,7 +43,10 @@ export interface PublicationFiles {
  */
 export async function readPublication(source: PublicationSource): Promise<PublicationFiles | undefined> {
   const bundle = await readOptional(source, BUNDLE_FILE);
-  if (bundle !== undefined) return { bundle: fromUtf8(bundle), files: await filesIn(source), findings: [] };
+  if (bundle !== undefined) {
+    const { files, findings } = withOriginals(await filesIn(source));
+    return { bundle: fromUtf8(files.get(BUNDLE_FILE) ?? bundle), files, findings };
+  }
   const bytes = await readOptional(source, INDEX_FILE);
   if (bytes === undefined) return undefined;
   const index = parseIndex(fromUtf8(bytes));
@@ -52,7 +56,11 @@ export async function readPublication(source: PublicationSource): Promise<Public
     throw new Unreadable(`${source.name}: ${INDEX_FILE} lists ${newest.folder}, and it is not there`);
   return {
     ...read,
-    findings: [...(await checkIndexPages(source, index)), ...(await checkChain(source, index))],
+    findings: [
+      ...read.findings,
+      ...(await checkIndexPages(source, index)),
+      ...(await checkChain(source, index)),
+    ],
   };
 }
 
@@ -73,7 +81,7 @@ async function filesIn(source: PublicationSource): Promise<Files> {
   const list = await readOptional(source, LIST_FILE);
   const paths = new Set([
     ...(await namesIn(source)),
-    ...(list === undefined ? [] : [...listedIn(list), LIST_NOTE_FILE]),
+    ...(list === undefined ? [] : [...listedIn(list).keys(), LIST_NOTE_FILE]),
   ]);
   const files = new Map<string, Uint8Array>();
   for (const path of paths) {
@@ -84,18 +92,32 @@ async function filesIn(source: PublicationSource): Promise<Files> {
   return files;
 }
 
+/**
+ * Puts the published bytes in the place of each file that was saved again, and reports it. So all other checks still
+ * give their true result.
+ */
+function withOriginals(found: Files): Pick<PublicationFiles, 'files' | 'findings'> {
+  const listed = listedIn(found.get(LIST_FILE) ?? new Uint8Array());
+  const files = new Map(found);
+  const findings: Finding[] = [];
+  for (const [path, bytes] of found) {
+    const digest = listed.get(path);
+    const isListOrNote = path === LIST_FILE || path === LIST_NOTE_FILE;
+    const original = isListOrNote ? asWritten(bytes) : digest && originalOf(bytes, digest);
+    if (!original || equalBytes(original, bytes)) continue;
+    files.set(path, original);
+    findings.push(resavedFinding(`file ${path}`));
+  }
+  return { files, findings };
+}
+
 async function namesIn({ list }: PublicationSource): Promise<readonly string[]> {
   return list === undefined ? [] : await list();
 }
 
-/** Returns the paths in a checksum list, or none if the list is invalid. The audit reports that. */
-function listedIn(list: Uint8Array): readonly string[] {
-  try {
-    return [...parseList(fromUtf8(list)).keys()];
-  } catch (error) {
-    if (error instanceof HoldfastError) return [];
-    throw error;
-  }
+/** Returns the digests in a checksum list by path, or none if the list is invalid. The audit reports that. */
+function listedIn(list: Uint8Array): ReadonlyMap<string, Id> {
+  return tryVerify(() => parseList(fromUtf8(asWritten(list)))) ?? new Map();
 }
 
 /** Checks the pages beside the index. */
@@ -103,14 +125,10 @@ async function checkIndexPages(source: PublicationSource, { files }: Index): Pro
   const findings: Finding[] = [];
   for (const [name, expected] of Object.entries(files)) {
     const bytes = await readOptional(source, name);
-    const got = bytes === undefined ? 'nothing' : hash(bytes);
-    if (got !== expected)
-      findings.push(
-        finding(`file ${name}`, 'bad', 'Is not the file that the index names: it was changed or removed.', {
-          expected,
-          got,
-        }),
-      );
+    if (bytes === undefined)
+      findings.push(finding(`file ${name}`, 'unknown', 'Is in the index, but missing.'));
+    else if (hash(bytes) !== expected)
+      findings.push(mismatchFinding(`file ${name}`, bytes, expected, 'the index'));
   }
   return findings;
 }
@@ -141,10 +159,10 @@ async function faultOf(
   listed: Listed,
   before: Listed | undefined,
 ): Promise<string | undefined> {
-  if (hash(await readWhole(source, LIST_FILE)) !== listed.list)
+  if (originalOf(await readWhole(source, LIST_FILE), listed.list) === undefined)
     return `Its ${LIST_FILE} is not the one that the index names: it, or the index, was changed.`;
   const { previous, published, namespace, sequence, entry, development } = parseAbout(
-    await readWhole(source, ABOUT_FILE),
+    asWritten(await readWhole(source, ABOUT_FILE)),
   );
   const described = JSON.stringify({
     folder: folderName(published, sequence),

@@ -261,9 +261,12 @@ describe('the verify page, opened as a file,', () => {
       expect(await check(page, saved)).toBe('good');
       const other = join(folder, 'other-root.json');
       writeFileSync(other, readFileSync(trustedRoot(), 'utf8').replace('"version":1', '"version":2'));
-      for (const wrong of [other, join(fleet.folder, 'ca.pem')]) {
-        expect(await check(page, () => page.setInputFiles('#root', wrong))).toBe('bad');
-        expect(await checksOf(page)).toContain('roots: bad');
+      for (const [wrong, result] of [
+        [other, 'bad'],
+        [join(fleet.folder, 'ca.pem'), 'unknown'],
+      ] as const) {
+        expect(await check(page, () => page.setInputFiles('#root', wrong))).toBe(result);
+        expect(await checksOf(page)).toContain(`roots: ${result}`);
       }
       const node = async () => {
         await page.setInputFiles('#file', []);

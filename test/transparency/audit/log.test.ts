@@ -102,9 +102,23 @@ describe('the comparison with cosigners', () => {
     expect(await compared(await other.checkpoint())).toEqual([1, 'bad', 'noted']);
   });
 
-  it('does not blame the log for a checkpoint that a cosigner has forged', async () => {
-    const forged = await world.checkpoint({ log: noteKey(world.log.vkey.name, 'forged') });
+  it("is inconclusive if a cosigner has seen more or other entries under a log's key that no root here names", async () => {
+    const log = noteKey(world.log.vkey.name, 'second');
+    const other = new PublishedWorld();
+    await other.publish({ fleets: [goodFleet(3, 21)] });
+    for (const shown of [world, other])
+      expect(await compared(await shown.checkpoint({ log }))).toEqual([2, 'unknown', 'noted']);
+    expect(await compared(await world.checkpoint({ log, size: 2 }))).toEqual([0, 'good', 'noted']);
+  });
+
+  it('does not compare a checkpoint that neither the log nor a cosigner has signed', async () => {
+    const forged = await world.checkpoint({ log: noteKey(world.log.vkey.name, 'forged'), cosigners: [] });
     for (const junk of ['junk', forged]) expect(await compared(junk)).toEqual([0, 'noted', 'noted']);
+  });
+
+  it('says below the outcome if it has compared no cosigner', async () => {
+    const { out } = await holdfast('log', 'audit', '--root', join(root, 'root.json'), '--log', folder);
+    expect(out).toContain('GOOD: all checks passed.\nNo cosigner was compared');
   });
 });
 
@@ -116,7 +130,7 @@ describe(
       expect(report).toMatchObject({ code: 0, outcome: 'good' });
       expect(names(report.findings)).toEqual([
         ...['roots', 'checkpoint', 'witness', 'operator', 'third-parties'],
-        ...['entry 0', 'entry 1', 'entry 2', 'tree', 'tiles'],
+        ...['entry 0', 'entry 1', 'entry 2', 'tree', 'tiles', 'cosigners'],
       ]);
       const { out } = await holdfast('log', 'audit', '--root', join(root, 'root.json'), '--log', folder);
       const { fleet } = world.leaves[1]!.entry.fleets[0]!;

@@ -6,6 +6,7 @@
 import { styleText } from 'node:util';
 import { plainLine, print, printJson, printStyled } from '#platform/output';
 import type { Colour } from '#platform/table';
+import { NONE_COMPARED } from '../../audit/cosigners.ts';
 import { meaningOf } from '../../audit/explanations.ts';
 import { type Failure, hasSoftwareTokens, worstOf } from '../../audit/failures.ts';
 import { type Finding, OUTCOMES, type Outcome, type Report, type Result } from '../../audit/report.ts';
@@ -67,6 +68,8 @@ export function showReport(
   }
   const worst = worstOf(report.findings, report.outcome);
   print(`\n${worst && hasSoftwareTokens(worst) ? ONLY_SOFTWARE : OUTCOMES[report.outcome]}`);
+  const uncompared = report.findings.find(({ name }) => name === NONE_COMPARED);
+  if (uncompared !== undefined) print(uncompared.message);
   const next = worst && failureOf?.(worst)?.next;
   if (next !== undefined) print(`What to do: ${next}${explain ? '' : ' --explain shows details.'}`);
   print('\nThis does not prove:');
