@@ -94,8 +94,15 @@ it('the ceremony shows what each HSM lets the PIN holder do, and SoftHSM behaves
   const { lines } = new Transcript(file('transcript.jsonl'), Date.now);
   const tried = lines.filter(({ step }) => step.endsWith('/misuse'));
   expect(tried.map(({ role }) => role)).toEqual(['observer', 'observer', 'observer']);
-  for (const { facts } of tried)
+  for (const { facts } of tried) {
     expect(facts['open']).toEqual(['derive a readable value with the sealing key']);
+    expect(facts['notTried']).toEqual(
+      ['identity', 'tls'].map(
+        (key) => `sign with the ${key} key by another mechanism: the token lists no other`,
+      ),
+    );
+    expect(String(facts['refused'])).not.toContain('the token lists no other');
+  }
 });
 
 it('the ceremony makes a fleet entry that clients accept only if they allow simulated tokens', () => {
