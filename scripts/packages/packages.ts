@@ -42,6 +42,7 @@ export const CONDITIONAL: Readonly<Record<string, Readonly<Record<string, string
     browser: 'src/client/platforms/browser/main.ts',
   },
   'src/client/history.ts': { node: 'src/client/platforms/node/history/main.ts' },
+  'src/client/platforms/backend/history/index.ts': { node: 'src/client/platforms/node/history/server.ts' },
 };
 
 export const packages: readonly PackagePlan[] = [

@@ -130,7 +130,8 @@ class Backend {
         expect(this.#day - Number(this.#announcedOnDay)).toBeGreaterThanOrEqual(7);
         expect(this.#cancelledIn.has(atStart.fleet), 'the owner has not cancelled').toBe(false);
       } else {
-        expect(this.#day - Number(this.notifiedOnDays[0])).toBeGreaterThanOrEqual(30);
+        if (limit?.lastUploadMs === 0 && this.notifiedOnDays.length === 0) expect(atStart.uploadMs).toBe(0);
+        else expect(this.#day - Number(this.notifiedOnDays[0])).toBeGreaterThanOrEqual(30);
         expect(hadKey && during?.[0] !== 'turn off', 'no fleet had a key').toBe(false);
         expect(atStart.uploadMs, 'no object is newer').toBeLessThanOrEqual(Number(this.#uploadAtRequestMs));
       }
@@ -220,6 +221,23 @@ describe('an account for which no fleet has a key', () => {
     expect([results, backend.notifiedOnDays]).toEqual(['waiting,waiting,done', [2]]);
   });
 
+  it('is deleted at once, without a notification, if it has no object and no old version', async () => {
+    const fleet = new MemoryFleet();
+    const histories = { lastUploadMs: async () => 0, deleteAccount: vi.fn(async () => undefined) };
+    const backend = { ...stubOf(fleet), histories, notify: vi.fn(async () => undefined) };
+    expect(await deleteAccount({ user: 'dana' }, backend)).toMatchObject({ outcome: 'done' });
+    // With this limit, the deletion stops at any object that is uploaded meanwhile.
+    expect(histories.deleteAccount.mock.calls).toEqual([['dana', { lastUploadMs: 0 }]]);
+    expect(backend.notify).not.toHaveBeenCalled();
+    const promised = {
+      user: 'dana',
+      hasNoKey: true,
+      lastUploadMs: 0,
+      dueAtMs: fleet.nowMs + DAY_MS,
+    } as const;
+    expect(await deleteAccount(promised, backend)).not.toHaveProperty('outcome');
+  });
+
   it('counts the 30 days from when the notification was sent, not from a call that crashed before sending it', async () => {
     const steps: Step[] = [{ days: 0, during: ['crash before', 4] }, { days: 30 }, { days: 29 }, { days: 1 }];
     expect(await resultsOf(new Backend(), ...steps)).toBe('crash,waiting,waiting,done');
@@ -270,11 +288,11 @@ describe('an account for which no fleet has a key', () => {
   });
 });
 
-/** Returns a backend without backups, which takes every request. */
+/** Returns a backend with one old object, which takes every request. */
 function stubOf(fleet: MemoryFleet): DeletionBackend {
   return {
     optionsFor: (user) => fleet.optionsFor(user),
-    histories: { lastUploadMs: async () => 0, deleteAccount: vi.fn() },
+    histories: { lastUploadMs: async () => 1, deleteAccount: vi.fn() },
     notify: vi.fn(),
     save: async () => true,
   };
@@ -312,7 +330,9 @@ it('deletes backups only when the manual allows it, and an undisturbed request t
       const backend = hasKey ? await Backend.withKey() : new Backend();
       await resultsOf(backend, ...steps);
       backend.newRequest();
-      expect(await resultsOf(backend, { days: 0 }, { days: 30 })).toBe('waiting,done');
+      const hasNothing = backend.uploads.length === 0 && (await backend.read()).isEmpty;
+      const results = await resultsOf(backend, { days: 0 }, { days: 30 });
+      expect(results).toBe(hasNothing ? 'done,done' : 'waiting,done');
       expect((await backend.read()).isEmpty).toBe(true);
     }),
     { numRuns: runs(15, 300), plugins: [fc.unbiased()] },

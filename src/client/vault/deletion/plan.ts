@@ -50,7 +50,7 @@ export const ownerIdOf = ({ at, registration }: Slot): string =>
 export function blocksOthers(slot: Slot, slots: readonly Slot[]): boolean {
   const { at, method, generation, reports } = slot;
   const owning = slots.filter((other) => other.at.fleet.id === at.fleet.id && controlsAccount(other));
-  if (method === KEY_HISTORY || slot.isLost || new Set(owning.map(ownerIdOf)).size < 2) return false;
+  if (method === KEY_HISTORY || slot.isLost || countOwners(owning) < 2) return false;
   return isOccupied(slot)
     ? !isAtMost(at, slot, 'voted', generation)
     : reports.filter(({ voted }) => voted > generation).length > maxFaulty(at.fleet);
@@ -59,6 +59,7 @@ export function blocksOthers(slot: Slot, slots: readonly Slot[]): boolean {
 /**
  * Chooses and sorts the slots that a deletion without a key removes. Slots whose open votes block others go first,
  * as after an interrupted rotation. Among them, a slot goes last if its owner key has no slot outside this group.
+ * If some votes would still block, the passcode goes before all others, because nodes ignore open votes from then on.
  * @param slots all slots of the account
  * @param staysLongest chooses the slots that go last, whatever their waiting time
  */
@@ -73,8 +74,21 @@ export function slotsToDelete(
   const rest = owning.filter((slot) => !blocking.includes(slot));
   const endsOwner = (slot: Slot): boolean =>
     isOccupied(slot) && !rest.some((other) => ownerIdOf(other) === ownerIdOf(slot));
-  return [...withLast(blocking, endsOwner), ...inDeletionOrder(rest, staysLongest)];
+  const ordered = [...withLast(blocking, endsOwner), ...inDeletionOrder(rest, staysLongest)];
+  const staysBlocked = ({ at }: Slot): boolean => {
+    const isHere = (slot: Slot): boolean => slot.at.fleet.id === at.fleet.id;
+    const hasVotesLeft = slots.some((slot) => isHere(slot) && !blocking.includes(slot) && hasAnyVote(slot));
+    const blockEachOther = countOwners(blocking.filter(isHere).filter(endsOwner)) > 1;
+    return blockEachOther || (hasVotesLeft && countOwners(owning.filter(isHere)) > 1);
+  };
+  return withLast(ordered, (slot) => slot.method !== PASSCODE || !staysBlocked(slot));
 }
+
+const countOwners = (slots: readonly Slot[]): number => new Set(slots.map(ownerIdOf)).size;
+
+/** Tells whether even one node has an open vote in a slot that gives control over the account. */
+const hasAnyVote = ({ method, reports, generation }: Slot): boolean =>
+  method !== KEY_HISTORY && reports.some(({ voted }) => voted > generation);
 
 /** Moves the chosen slots to the end, and otherwise keeps the order. */
 export const withLast = (slots: readonly Slot[], isChosen: (slot: Slot) => boolean): readonly Slot[] => [

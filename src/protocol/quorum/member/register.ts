@@ -162,7 +162,18 @@ function* checkAuthority(
   if (open !== undefined && !core.tombstone) return open;
   const change = core.tombstone ? 'deletion' : 'replacement';
   const requested = { slot, generation, digest, change, requester: request.caller.clientKeyId } as const;
-  return (yield* checkCoolingOff(member, state, record, account, requested)) ?? open;
+  const waiting = yield* checkCoolingOff(member, state, record, account, requested);
+  return waiting ?? (keepsPasscode(account, registration) ? open : undefined);
+}
+
+/**
+ * Tells whether the account may have a passcode in another slot than the requested one. If not, open votes do not
+ * block a deletion that has waited. Otherwise an interrupted change could make an account with two keys impossible to
+ * delete: each key's last slot would have to go after the other's.
+ */
+function keepsPasscode({ others, isLost }: Account, { core: { place } }: Registration): boolean {
+  if (place.method.kind === 'passcode') return false;
+  return isLost || others.some(({ core }) => core.place.method.kind === 'passcode');
 }
 
 /** @returns a refusal while approvals by this owner key are on hold, after a restore or a key replacement */

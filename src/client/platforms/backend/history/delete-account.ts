@@ -3,7 +3,7 @@
  *
  * If a fleet has the key, the nodes make the deletion wait, and the owner's devices can cancel it. If none has, the
  * person may have turned backups off. But a wrong issuer and a restored fleet look the same, and then no device
- * learns of the request. So the app notifies the person, and the backups stay for 30 days.
+ * learns of the request. So the app notifies the person, and the backups stay for 30 days, unless there are none.
  */
 import { fail, propertiesOf, systemClock, systemRandom, toHex } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -84,13 +84,19 @@ const requestSchema: v.Schema<Omit<DeletionRequest, 'outcome'>> = v.looseObject(
  * const finish = async (stored: { user: string }, backend: Parameters<typeof deleteAccount>[1]) =>
  *   (await deleteAccount(stored, backend)).outcome === 'done';
  */
-export async function deleteAccount(
+export function deleteAccount(request: DeletionRequest, backend: DeletionBackend): Promise<DeletionRequest> {
+  return deleteAccountWith(connect, request, backend);
+}
+
+/** As `deleteAccount`, with a platform's own `connect`. */
+export async function deleteAccountWith(
+  platformConnect: typeof connect,
   request: DeletionRequest,
   backend: DeletionBackend,
 ): Promise<DeletionRequest> {
   const stored = parseRequest(request);
   requireBackend(backend);
-  return stored.outcome === undefined ? new Deletion(stored, backend).advance() : stored;
+  return stored.outcome === undefined ? new Deletion(stored, backend).advance(platformConnect) : stored;
 }
 
 /** Checks a stored request. A database may give `null` for an absent member, which must not count as the time 0. */
@@ -127,12 +133,12 @@ class Deletion {
     this.#options = backend.optionsFor(request.user);
   }
 
-  async advance(): Promise<DeletionRequest> {
+  async advance(platformConnect: typeof connect): Promise<DeletionRequest> {
     const { id = toHex(systemRandom(16)), handle, hasNoKey } = this.#request;
     const lastUploadMs = this.#request.lastUploadMs ?? (await this.#lastUploadMs());
     // Save first: a repeated announcement must have the same id, and a withdrawn request must delete no key.
     await this.#save({ id, lastUploadMs });
-    const { account } = await connect({ ...this.#options, storage: memoryTexts() });
+    const { account } = await platformConnect({ ...this.#options, storage: memoryTexts() });
     if (handle !== undefined) return this.#follow(await account.finishDeletion(handle));
     if (hasNoKey) return this.#continueWithoutKey(account);
     const announced = await account.announceDeletion(id);
@@ -161,9 +167,12 @@ class Deletion {
     const { isEmpty } = await account.read({ isThorough: true });
     if (!isEmpty) return this.#save({ outcome: 'changed' });
     // Both upload times come from the bucket's clock. The listing also checks this machine's clock against it.
-    if ((await this.#lastUploadMs()) > lastUploadMs) return this.#save({ outcome: 'in-use' });
+    const latestMs = await this.#lastUploadMs();
+    if (latestMs > lastUploadMs) return this.#save({ outcome: 'in-use' });
     if (dueAtMs !== undefined)
       return this.#nowMs() < dueAtMs ? this.#request : this.#deleteBackups(lastUploadMs);
+    // Without an object or an old version there is nothing to lose, even if the login is wrong.
+    if (latestMs === 0) return this.#deleteBackups(0);
     await this.#backend.notify(user, this.#nowMs() + NO_KEY_WAIT_MS);
     // The wait begins only now, so that it is never shorter than the message says.
     return this.#save({ dueAtMs: this.#nowMs() + NO_KEY_WAIT_MS });
