@@ -55,7 +55,7 @@ test(
 );
 
 test(
-  'a guess delay starts again after the nodes restart, but only for the passcode that was guessed',
+  'a guess delay goes on after the nodes restart, but only for the passcode that was guessed',
   async () => {
     const bob = await Person.of(fleet, 'bob');
     const code = await Person.of(fleet, 'bob', RECOVERY_CODE);

@@ -7,7 +7,7 @@ import { Bench } from '../protocol/quorum/bench.ts';
 import { anyId, anyRecord } from './server/store/records.ts';
 
 const now = { wallMs: 1_800_000_000_000, run: 'since the last start', steadyMs: 0 };
-const rules = { now, lockDelayMs: 0, waitMaxMs: 30 * DAY_MS, expiryMs: 30 * DAY_MS };
+const rules = { now, lockDelayMs: 0, guessDelaysMs: [], waitMaxMs: 30 * DAY_MS, expiryMs: 30 * DAY_MS };
 
 it.each([
   [29, 'note'],

@@ -25,6 +25,7 @@ export { isLocked, learn } from '../quorum/member/catch-up.ts';
 export { passedMs, SAVE_PROGRESS_MS, startWaiting, withProgress } from '../quorum/member/cooling-off.ts';
 export { keepOwnCopy } from '../quorum/member/copy.ts';
 export { DeviceRateLimit } from '../quorum/member/device-rate-limit.ts';
+export { unfinishedDelay, withGuessDelay } from '../quorum/member/guess-delay.ts';
 export { handleRequest, type StatementRequest } from '../quorum/member/handler.ts';
 export {
   hasAnnouncedOpenVote,

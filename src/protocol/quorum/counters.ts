@@ -8,7 +8,7 @@ import type { SlotRecord } from './record.ts';
 
 /**
  * The guesses that remain for each passcode after a readmission (member/readmission.ts). A readmission gives an
- * attacker at most this many. The owner can mistype twice.
+ * attacker at most this many. The owner can mistype twice, and then waits as after the same number of wrong guesses.
  */
 export const GUESSES_LEFT = 3;
 

@@ -169,6 +169,12 @@ export interface SlotRecord extends Proof {
     readonly tried: number;
     readonly skipped: number;
   };
+  /** The time since the token has held this generation and attempt number (member/guess-delay.ts). */
+  readonly guessDelay?: {
+    readonly generation: number;
+    readonly tried: number;
+    readonly waited: WaitProgress;
+  };
   /** Use of the active passkey. */
   readonly passkey?: PasskeyUse;
   /** Newest first. The driver keeps it through all changes of the record. */

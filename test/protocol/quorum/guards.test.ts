@@ -291,8 +291,11 @@ it('a correct guess is recorded as one event, however often it is confirmed', ()
   expect(a.events.filter((kind) => kind === 'success')).toHaveLength(1);
 });
 
-it('attempt numbers that were skipped when a rolled-back node was readmitted do not count towards the guess delay', () => {
+it('a readmission lifts the guess delay only if it has left exactly three guesses at an earlier passcode', () => {
   bench.guessDelaysMs = [0, 5000];
+  const earlier = deal;
+  deal = bench.deal(2, false, { guesses: 10 });
+  bench.activateEverywhere(deal, bench.replacing(deal, earlier));
   const { slot } = deal.registration;
   const waitMs = () => {
     const query = { ...deal.registration, generation: 0, digest: NO_ID };
@@ -306,8 +309,14 @@ it('attempt numbers that were skipped when a rolled-back node was readmitted do 
   expect(a.handle(bench.attempt('attempt-vote', deal, 3, element(3)))).toMatchObject({
     evidence: { secondsLeft: 5 },
   });
-  a.records.set(slot, { ...recordOf(a), raised: { entry: 1, generation: 1, tried: 2, skipped: 1 } });
-  expect(waitMs()).toBe(0);
+  const waitAfterRaise = (entry: number, guessesLeft: number): number => {
+    const tried = 10 - guessesLeft;
+    a.counters.set(slot, { ...a.counters.get(slot)!, tried });
+    a.records.set(slot, { ...recordOf(a), raised: { entry, generation: 2, tried, skipped: 1 } });
+    return waitMs();
+  };
+  expect([4, 3, 2].map((left) => waitAfterRaise(1, left))).toEqual([5000, 0, 5000]);
+  expect(waitAfterRaise(0, 3)).toBe(5000);
 });
 
 it('a tenant at its account limit cannot create another account, but can add recovery methods to existing ones', () => {

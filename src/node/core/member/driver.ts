@@ -26,6 +26,7 @@ import {
   type SlotRecord,
   type SlotState,
   startWaiting,
+  withGuessDelay,
   withoutUnlistedAnnouncements,
   withProgress,
 } from '#protocol/member';
@@ -303,7 +304,7 @@ export class Driver {
 
   /**
    * Updates a slot before it is read. Restores counters that the token lost, raises the guess count after a
-   * readmission, advances the waiting times, and drops announcements that the history no longer shows.
+   * readmission, advances the waiting times and the delay between guesses, and drops announcements that the history no longer shows.
    */
   async #refreshed(
     slot: Id,
@@ -320,9 +321,11 @@ export class Driver {
     const readmitted = resyncs && token.counters.quarantined ? 0 : token.counters.readmitted;
     const applied = this.limits.appliedReadmission >= readmitted ? inToken : undefined;
     const raised = current && raiseForReadmission(readmitted, recalled, noted, current, applied);
-    const { counters, record } = raised ?? { counters: recalled, record: noted };
+    const counters = raised?.counters ?? recalled;
+    if (recalled !== found) this.#counted.note(slot, found, recalled);
     // Write to the token first, so that the raised count holds whatever happens to the disk.
     if (counters !== found) await token.counters.commit(slot, counters);
+    const record = this.#withGuessDelay(slot, raised?.record ?? noted, counters);
     if (record !== stored) await this.#store(slot, record, counters);
     return { counters, record };
   }
@@ -339,12 +342,17 @@ export class Driver {
     const notice = needsNotice
       ? { tenant, text: noticeOf(slot, record, event, this.#dependencies.clock(), core) }
       : undefined;
-    await this.#store(
-      slot,
-      { ...record, ...forgetting, ...(history.length > 0 && { history }) },
-      seen.get(slot),
-      notice,
-    );
+    const counters = seen.get(slot);
+    const saved = { ...record, ...forgetting, ...(history.length > 0 && { history }) };
+    await this.#store(slot, this.#withGuessDelay(slot, saved, counters), counters, notice);
+  }
+
+  /** @param counters must be in the token already, or the delay would begin before its guess */
+  #withGuessDelay(slot: Id, record: SlotRecord, counters: Counters | undefined): SlotRecord {
+    const registration = record.activeRegistration && this.#registration(slot, record.activeRegistration);
+    if (registration === undefined || counters === undefined) return record;
+    const { guessDelaysMs } = this.#dependencies.rulesOf(record.place.tenant);
+    return withGuessDelay({ guessDelaysMs, counters, record, registration }, this.#now());
   }
 
   async #store(slot: Id, record: SlotRecord, counters: Counters | undefined, notice?: Notice): Promise<void> {
@@ -384,11 +392,12 @@ export class Driver {
 
   #dueAction(slot: Id, record: SlotRecord, counters: Counters | undefined): DueAction | undefined {
     const { lockDelayMs, rulesOf } = this.#dependencies;
-    const { coolingOff } = rulesOf(record.place?.tenant);
+    const { coolingOff, guessDelaysMs } = rulesOf(record.place?.tenant);
     const current = record.activeRegistration && this.#registration(slot, record.activeRegistration);
     return nextDueAction(record, current, counters, {
       now: this.#now(),
       lockDelayMs,
+      guessDelaysMs,
       waitMaxMs: coolingOff.maxSeconds * 1000,
       expiryMs: coolingOff.expirySeconds * 1000,
     });

@@ -1,7 +1,7 @@
 /**
  * Remembers when a member last counted a guess in a slot. It uses this process's monotonic clock, and stores
  * nothing that somebody could roll back. A guess from before the start of the process counts as made at the
- * start (member/guess-delay.ts).
+ * start. The slot's record has the time before that (member/guess-delay.ts).
  */
 import { type Id, LruCache } from '#protocol/base';
 import type { Counters } from '#protocol/votes';

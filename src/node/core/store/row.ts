@@ -59,6 +59,7 @@ const own = v.strictObject({
   announcements: v.exactOptional(v.array(announcement)),
   freeing: v.exactOptional(v.strictObject({ digest: id, waited, for: v.exactOptional(id) })),
   raised: v.exactOptional(v.strictObject({ entry: u32, generation: u32, tried: u32, skipped: u32 })),
+  guessDelay: v.exactOptional(v.strictObject({ generation: u32, tried: u32, waited })),
   passkey: v.exactOptional(v.strictObject({ element: id, signCount: u32, used: u32, copied: u32 })),
   history: v.exactOptional(history),
 });

@@ -26,7 +26,7 @@ import { isSameEpoch } from '../rollback-evidence.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { checkCoolingOff } from './announce.ts';
 import { accountOfOne } from './authority.ts';
-import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
+import { guessDelayMs, noteMissedGuess, refuseTooSoon } from './guess-delay.ts';
 import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
 import { awaitsReadmission } from './readmission.ts';
@@ -73,11 +73,14 @@ export function* voteForAttempt(
   if (!isInRange) return yield* refuseNumber(member, state, guesses, guess, nonce);
   if (awaitsReadmission(member, counters, registration, attempt))
     return refuse('no-quorum', 'this member has yet to follow the latest readmission', { starting: true });
-  const leftMs =
-    registration.core.place.method.kind === 'passcode'
-      ? guessDelayMs(member, state, registration, attempt)
-      : yield* perform('rateLimit', { slot, device: request.caller.clientKeyId });
-  if (leftMs > 0) return yield* refuseTooSoon(member, { ...guess, nonce }, leftMs);
+  const isPasscode = registration.core.place.method.kind === 'passcode';
+  const leftMs = isPasscode
+    ? guessDelayMs(member, state, registration, attempt)
+    : yield* perform('rateLimit', { slot, device: request.caller.clientKeyId });
+  if (leftMs > 0) {
+    if (isPasscode) yield* noteMissedGuess(member, state, guess);
+    return yield* refuseTooSoon(member, { ...guess, nonce }, leftMs);
+  }
   // Check the element before counting anything: an invalid element, or one that hides a second guess, must
   // not cost the owner a guess. Members that answer need not check it again. The certificate names these
   // bytes, and at least one of its voters has checked them.

@@ -37,7 +37,8 @@ export function clockBoundsMs({ now, began }: Pick<Member, 'now' | 'began'>): {
   return { earliest: Math.min(now.wallMs, steady), latest: Math.max(now.wallMs, steady) };
 }
 
-function checkpoint(waited: WaitProgress, now: Moment): WaitProgress {
+/** @returns the progress to save; the same object if it was saved recently */
+export function checkpoint(waited: WaitProgress, now: Moment): WaitProgress {
   const isFresh = waited.noted.run === now.run && now.steadyMs - waited.noted.steadyMs < SAVE_PROGRESS_MS;
   return isFresh ? waited : { passedMs: passedMs(waited, now), noted: now };
 }

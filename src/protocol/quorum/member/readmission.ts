@@ -80,8 +80,8 @@ export function raiseAgain(
 }
 
 /**
- * @returns how many attempt numbers a readmission has skipped since the last success. They do not count as wrong
- *   guesses, and cause no delay.
+ * @returns how many attempt numbers a readmission has skipped since the last success. They are not reported as
+ *   wrong guesses.
  */
 export function skippedIn({ raised }: Pick<SlotRecord, 'raised'>, { active, cleared }: Counters): number {
   return raised !== undefined && raised.generation === active && cleared < raised.tried ? raised.skipped : 0;
