@@ -30,7 +30,7 @@ async function serve(node: string): Promise<string> {
   const server = createServer(tls, async (request, response) => {
     const headers = { authorization: String(request.headers.authorization) };
     const answer = await fetch(`${node}${request.url}`, { headers, body: await text(request) });
-    response.writeHead(answer.status).end(await answer.text());
+    response.writeHead(answer.status).end(await (answer as Response).text());
   });
   onTestFinished(() => server.close().closeAllConnections());
   await once(server.listen(0, '127.0.0.1'), 'listening');
