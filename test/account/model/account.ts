@@ -42,7 +42,7 @@ export interface Announcement {
 
 export interface Guesses {
   readonly left: number;
-  /** The wrong guesses in a row. Guesses that a disaster has taken away do not count. */
+  /** The wrong guesses in a row. Guesses that a disaster has taken away count from the next wrong one on. */
   readonly wrong: number;
 }
 

@@ -6,6 +6,7 @@ import {
   changed,
   differences,
   doubted,
+  GUESSES,
   type Item,
   type Items,
   type Known,
@@ -157,7 +158,8 @@ function outcomesOf(account: Account, device: string, call: Call): Outcome[] {
       const delayed = guesses.wrong >= DELAY_AFTER ? same('delayed') : [];
       if (call.id === passcode.id)
         return [[`key ${passcode.key}`, { ...account, guesses: ALL_GUESSES }], ...delayed];
-      const counted = { left: guesses.left - 1, wrong: guesses.wrong + 1 };
+      const left = guesses.left - 1;
+      const counted = { left, wrong: GUESSES - left };
       // A device forgets a passcode that it sees locked.
       const later = counted.left === 0 ? account.later.map(uncertain) : account.later;
       return [['wrong', { ...account, guesses: counted, later }], ...delayed];
