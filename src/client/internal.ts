@@ -12,6 +12,8 @@ export {
 } from '#protocol/client';
 export { ALL_METHODS, CONTACTS, DEFAULT_KDF, PASSCODE, RECOVERY_CODE, SECRETS } from '#protocol/registration';
 export { CHECK_SUMMARIES } from '#protocol/trust';
+export { parseKey } from './account/actions/typed-key.ts';
+export { cancelsEverywhere } from './account/device/cancel-key.ts';
 export { parseTrustState, serialiseTrustState } from './vault/device-state/trust-store.ts';
 export { learnFleet } from './vault/fleet-keys/learn.ts';
 export { minCosignersOf } from './vault/fleet-keys/profile.ts';

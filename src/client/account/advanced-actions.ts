@@ -5,6 +5,7 @@ import type { Overview } from '../vault/reading/overview.ts';
 import type { AccountReading } from '../vault/reading/reading.ts';
 import type { CallOptions, MoveOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
+import { dropCancelKey } from './actions/cancel-key.ts';
 import { openSealedKey } from './actions/check-passcode.ts';
 import { addContact, listContacts, removeContact } from './actions/contacts.ts';
 import { requireCurrentKey } from './actions/guards.ts';
@@ -142,6 +143,7 @@ export abstract class AdvancedActions {
    */
   move({ endSuperseded, signal }: Omit<MoveOptions, 'beforeDeletion'> = {}): Promise<ActionResult> {
     const move = async (context: ActionContext): Promise<ActionResult> => {
+      await dropCancelKey(context.device);
       const moved = await context.vault.move(requireCurrentKey(context), { endSuperseded, signal });
       context.device.session.disconnect();
       return { kind: 'done', moved, message: 'Your key is on the newest servers.' };

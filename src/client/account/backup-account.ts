@@ -75,8 +75,8 @@ export class BackupAccount extends AdvancedActions {
   constructor(options: BackupAccountOptions, platform: () => Promise<AccountPlatform>) {
     if (typeof options?.userId !== 'string' || options.userId === '')
       fail('configuration', 'pass "userId": a string that names the person who is signed in');
-    if (![undefined, 'backup-key', 'owner-key'].includes(options.keep))
-      fail('configuration', 'keep: expected "backup-key" or "owner-key"');
+    if (![undefined, 'backup-key', 'owner-key', 'cancel-key'].includes(options.keep))
+      fail('configuration', 'keep: expected "backup-key", "owner-key" or "cancel-key"');
     requireRequestGlobals();
     const { clock = systemClock, verifyPerson } = options;
     const open = async (): Promise<AccountSession> => AccountSession.open(options, await platform());

@@ -20,9 +20,10 @@ export interface BackupAccountOptions
   readonly keyStore?: TextStorage;
   /**
    * Which key the device saves. With `owner-key`, the backup key stays only in this object's memory, from an unlock
-   * until `lock`, and the account moves to another fleet only when you call `move`. Default: `backup-key`.
+   * until `lock`, and the account moves to another fleet only when you call `move`. `cancel-key` is like that, but once
+   * the account has a recovery code, it replaces the owner key with one that can only cancel. Default: `backup-key`.
    */
-  readonly keep?: 'backup-key' | 'owner-key';
+  readonly keep?: 'backup-key' | 'owner-key' | 'cancel-key';
   /**
    * Derives a public encryption key (a recipient) from a backup key, so that a device can encrypt backups without
    * the backup key. The result is saved before the key is used, and `prepareBackup` returns it.

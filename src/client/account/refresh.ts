@@ -4,6 +4,7 @@ import type { Overview } from '../vault/reading/overview.ts';
 import type { AccountReading } from '../vault/reading/reading.ts';
 import { ignoreFleetFailure } from '../vault/transport/fleet-failure.ts';
 import type { Vault } from '../vault/vault.ts';
+import { renewCancelKey } from './actions/cancel-key.ts';
 import type { Device } from './device/device.ts';
 import {
   backupKeysIn,
@@ -84,6 +85,7 @@ async function read(device: Device, options: RefreshOptions): Promise<ActionCont
     await device.updateKeys((keys) =>
       reconcile(withReportedExposure(keys, device.notes.report), reading, isVerified),
     );
+    await renewCancelKey(device, vault, options.signal);
     const hasAllKeys = await copyEarlierKeys(context);
     const isPaused = !isVerified && device.currentKey?.status === 'pending';
     await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(context) });

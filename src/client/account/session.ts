@@ -39,7 +39,7 @@ export class AccountSession {
   /** Set if other apps use the same key store. */
   readonly shared: SharedStore | undefined;
   readonly otherUserIds: OtherUserIds;
-  /** Set if the device saves only owner keys. */
+  /** Set if the device saves no backup keys. */
   readonly memory: KeyMemory | undefined;
   readonly clock: () => number;
   /** Why the last try to read the account failed. */
@@ -72,7 +72,8 @@ export class AccountSession {
     };
     this.#person = person;
     this.otherUserIds = new OtherUserIds(keyStore, storage, person);
-    this.memory = options.keep === 'owner-key' ? new KeyMemory() : undefined;
+    const { keep = 'backup-key' } = options;
+    this.memory = keep === 'backup-key' ? undefined : new KeyMemory(keep === 'cancel-key');
     this.clock = options.clock ?? systemClock;
     this.#platform = platform;
   }

@@ -64,6 +64,24 @@ test('the device backs up and cancels without the key, and changes a method only
   expectNoKeyWritten();
 });
 
+test('the device reminds of the passcode, and offers a guess only while all are left', async () => {
+  const { laptop, passcode, memory } = await turnedOn();
+  const reminder = async () =>
+    (await laptop.account.refresh()).alerts.find(({ kind }) => kind === 'passcode-reminder');
+  expect(await reminder()).toBeUndefined();
+  memory.advance(DAY_MS);
+  expect(await reminder()).toMatchObject({ isUrgent: true, actions: ['unlock', 'dismiss'] });
+  await laptop.account.unlock({ passcode: 'not the passcode' });
+  expect(await reminder()).toMatchObject({ actions: ['changePasscode', 'dismiss'] });
+
+  await laptop.account.unlock({ passcode });
+  await laptop.account.addMethod({ recoveryCode: laptop.account.newRecoveryCode() });
+  laptop.restart();
+  expect(await reminder()).toBeUndefined();
+  memory.advance(3 * DAY_MS);
+  expect(await reminder()).toMatchObject({ isUrgent: false, actions: ['unlock', 'dismiss'] });
+});
+
 test('a backup takes two requests, both before and after an unlock', async () => {
   const { laptop, passcode } = await turnedOn();
   await laptop.account.unlock({ passcode });

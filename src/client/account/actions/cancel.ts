@@ -1,10 +1,13 @@
 /** Cancels changes that were requested without the backup key. `BackupAccount` documents this action. */
+import { HoldfastError } from '#protocol/base';
 import type { CancelResult } from '../../vault/changes/announcements.ts';
-import { type KeyName, ownerIn } from '../device/key-list.ts';
+import { canApprove, ownerIn, type StoredKey } from '../device/key-list.ts';
 import type { ActionContext } from '../refresh.ts';
-import { type ActionResult, STATE_CHANGED } from '../results.ts';
+import { type ActionResult, EarlyResult, NEEDS_UNLOCK, STATE_CHANGED } from '../results.ts';
 import { counted } from '../state/messages.ts';
 import { requireCurrent } from './guards.ts';
+
+type Canceller = Pick<StoredKey, 'key' | 'ownerScalar' | 'cancelKey'>;
 
 const TOO_LATE: ActionResult = {
   kind: 'refused',
@@ -30,7 +33,7 @@ export const cancelPendingChanges = (context: ActionContext): Promise<ActionResu
  * Cancels all pending requests with this key.
  * @returns `done` only if no request is still pending or has already taken effect
  */
-export async function cancelWith(context: ActionContext, key: KeyName): Promise<ActionResult> {
+export async function cancelWith(context: ActionContext, key: Canceller): Promise<ActionResult> {
   const { requests } = context.reading;
   // The person needs no alert about a reset that they cancel here.
   if (context.device.notes.ownReset) await context.device.note({ ownReset: undefined });
@@ -47,14 +50,30 @@ export async function cancelWith(context: ActionContext, key: KeyName): Promise<
 
 /** Cancels with the current key, and with earlier keys in any fleet that a rotation has not reached. */
 async function cancelInAllFleets(
-  { device, vault, signal }: ActionContext,
-  current: KeyName,
+  context: ActionContext,
+  current: Canceller,
 ): Promise<readonly CancelResult[]> {
+  if (!canApprove(current)) return cancelWithCancelKey(context, current);
+  const { device, vault, signal } = context;
   const owner = ownerIn(current);
   const first = await vault.account.cancel(owner, { signal });
   const done = first.filter(({ outcome }) => outcome !== 'skipped');
   if (done.length === first.length) return first;
   const inFleet = current.key === undefined ? [] : await vault.earlierKeys(current.key, { signal });
-  const earlierOwners = [...inFleet, ...(device.keys ?? []).map(ownerIn)];
+  const earlierOwners = [...inFleet, ...(device.keys ?? []).filter(canApprove).map(ownerIn)];
   return [...done, ...(await vault.account.cancel(owner, { earlierOwners, signal }))];
+}
+
+/** @throws the result `refused` if the key is not that of the account's recovery code any more */
+async function cancelWithCancelKey(
+  { vault, signal }: ActionContext,
+  { cancelKey }: Canceller,
+): Promise<readonly CancelResult[]> {
+  if (cancelKey === undefined) throw new EarlyResult(NEEDS_UNLOCK);
+  try {
+    return await vault.account.cancel(ownerIn({ ownerScalar: cancelKey.scalar }), { signal });
+  } catch (error) {
+    if (error instanceof HoldfastError && error.code === 'not-allowed') throw new EarlyResult(NEEDS_UNLOCK);
+    throw error;
+  }
 }

@@ -1,7 +1,7 @@
 /** Replaces the account's key at the end of a reset. `BackupAccount` documents this action. */
 import { fail } from '#protocol/base';
 import type { StoreOptions } from '../../vault/results.ts';
-import { ownerIn } from '../device/key-list.ts';
+import { canApprove, ownerIn } from '../device/key-list.ts';
 import type { FinishResetOptions, FirstMethod } from '../options.ts';
 import type { PersonVerifier } from '../person-check.ts';
 import type { ActionContext } from '../refresh.ts';
@@ -71,6 +71,7 @@ function replacementOptions(context: ActionContext, { resetOrder, key }: FinishR
     return { replace: true, resetOrder, owner };
   }
   const { currentKey } = context.device;
-  if (key === undefined && currentKey !== undefined) return { replace: true, owner: ownerIn(currentKey) };
+  if (key === undefined && currentKey !== undefined && canApprove(currentKey))
+    return { replace: true, owner: ownerIn(currentKey) };
   return { replace: true };
 }

@@ -4,10 +4,11 @@ import { InDoubt, RefusedInput } from '#protocol/client';
 import type { MethodKind } from '../../vault/reading/reading.ts';
 import { ConsentNeeded } from '../../vault/rotation/consent.ts';
 import { generateKey } from '../../vault/vault.ts';
-import { backupKeysIn, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
+import { backupKeysIn, canApprove, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
 import type { Notes } from '../device/records.ts';
 import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, EarlyResult, NEEDS_UNLOCK, STATE_CHANGED } from '../results.ts';
+import { dropCancelKey } from './cancel-key.ts';
 
 const MUST_MOVE: ActionResult = {
   kind: 'refused',
@@ -23,6 +24,16 @@ export function requireCurrent({ device }: ActionContext): StoredKey {
   device.requireKeys();
   const current = device.currentKey;
   if (current === undefined) throw new EarlyResult(STATE_CHANGED);
+  return current;
+}
+
+/**
+ * Returns the current key's entry, to approve a change with its owner key.
+ * @throws the result `refused` if the device has only a cancel key; otherwise as `requireCurrent`
+ */
+export function requireApprover(context: ActionContext): StoredKey {
+  const current = requireCurrent(context);
+  if (!canApprove(current)) throw new EarlyResult(NEEDS_UNLOCK);
   return current;
 }
 
@@ -83,6 +94,7 @@ export async function changeMethod(
   // A new passcode or code invalidates the person's proof of the old one, even if the change's outcome is unknown.
   const endsProof = method === proof?.method && method !== 'passkey';
   await device.noteBeforeChange({ interrupted: [...others, method], ...(endsProof && { proof: undefined }) });
+  if (method === 'recovery-code') await dropCancelKey(device);
   try {
     await change();
   } catch (error) {

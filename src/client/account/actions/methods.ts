@@ -9,8 +9,9 @@ import type { ConfirmOptions, ExtraMethod, NewMethod } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
 import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted, STATE_CHANGED } from '../results.ts';
+import { dropCancelKey } from './cancel-key.ts';
 import { noteProof } from './check-passcode.ts';
-import { changeMethod, requireCurrent, requireCurrentKey, requireMoved } from './guards.ts';
+import { changeMethod, requireApprover, requireCurrentKey, requireMoved } from './guards.ts';
 
 const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
   passcode: 'Your passcode is saved.',
@@ -129,7 +130,7 @@ export async function addMethod(
 
 export async function removeMethod(context: ActionContext, id: string): Promise<ActionResult> {
   const { device, vault, reading, signal } = context;
-  const current = requireCurrent(context);
+  const current = requireApprover(context);
   // Removing works in a retiring fleet too, so a device that never moves by itself need not move first.
   const key = device.session.memory ? (current.key ?? ownerIn(current)) : await requireMoved(context);
   const { kind } = reading.methods.find((method) => method.id === id) ?? {};
@@ -141,6 +142,7 @@ export async function removeMethod(context: ActionContext, id: string): Promise<
   const found = methods.find(
     (method) => method.id === id && ['recovery-code', 'passkey', 'contacts'].includes(method.method.kind),
   );
+  if (kind === 'recovery-code') await dropCancelKey(device);
   if (found !== undefined) await vault.account.remove(found, key, { keepsOneOf: key, signal });
   // Check that the method is gone. The lower layer skips an unavailable retiring fleet, which may still have
   // it.

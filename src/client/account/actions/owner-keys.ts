@@ -11,6 +11,7 @@ import {
   scalarOf,
   withKey,
 } from '../device/key-list.ts';
+import { withoutBackupKey } from '../device/key-memory.ts';
 import type { ConfirmOptions } from '../options.ts';
 import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
@@ -20,8 +21,13 @@ import { noteTurnedOff } from './turn-off.ts';
 export interface OwnerKey {
   /** The public owner key, in hex, as in `AccountState.owner`. */
   readonly owner: string;
-  /** The private owner key, in hex. It controls the account, and opens no backup. */
+  /**
+   * The private owner key, in hex. It controls the account, and opens no backup. With `keep: 'cancel-key'`, it is empty
+   * unless the key store has it.
+   */
   readonly ownerScalar: string;
+  /** With `keep: 'cancel-key'`: the id of the recovery code with whose unlock key the device cancels. */
+  readonly cancelMethod?: string;
   /** The key's status: one of those of `DeviceKey`, or `earlier` for a key that is only used to open backups. */
   readonly status: 'pending' | 'active' | 'replaced' | 'earlier';
   /** The recipient that the option `recipientOf` derived from the backup key. */
@@ -35,14 +41,16 @@ export interface OwnerKey {
 }
 
 export function describeKey(stored: StoredKey): OwnerKey {
-  const { key, status, recipient, isInMemory, isExposed = false, sealedKey } = stored;
+  const { key, status, recipient, isInMemory, isExposed = false, sealedKey, cancelKey } = stored;
+  const isSaved = key !== undefined && !isInMemory;
   return {
     owner: publicKeyIn(stored),
-    ownerScalar: scalarOf(stored),
+    ownerScalar: isSaved ? scalarOf(stored) : (stored.ownerScalar ?? ''),
+    ...(cancelKey && { cancelMethod: cancelKey.method }),
     status,
     isExposed,
     ...(recipient && { recipient }),
-    isSaved: key !== undefined && !isInMemory,
+    isSaved,
     hasSealedKey: sealedKey !== undefined,
   };
 }
@@ -61,8 +69,9 @@ export async function forgetKeys(device: Device, { accept }: ConfirmOptions): Pr
   const saved = await device.session.keys.load();
   if (saved.some(({ key }) => key !== undefined)) {
     requireAccepted('keys-on-device', accept);
+    const usesCancelKey = device.session.memory?.usesCancelKey ?? false;
     await device.session.keys.save(
-      saved.map(({ key, hasEarlierKeys, ...rest }) => ({ ...rest, ownerScalar: scalarOf({ key, ...rest }) })),
+      saved.map((stored) => withoutBackupKey(stored, device.notes, usesCancelKey)),
     );
     await device.reload();
   }

@@ -6,7 +6,7 @@ import { claimOf, type ResetOrder } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
 import { generateKey } from '../../vault/vault.ts';
 import type { Device } from '../device/device.ts';
-import { ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
+import { canApprove, ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
 import type { ActionContext } from '../refresh.ts';
 
 /**
@@ -30,7 +30,7 @@ export function claimantOf({ device, vault }: ActionContext, order: ResetOrder, 
   const named = order
     .statementsFor(vault.fleet.fleet.id)
     .map(({ bytes }) => toHex(decodeMessage('tenant/free', bytes).owner));
-  const keys = [...device.requireKeys(), ...(given === undefined ? [] : [{ key: given }])];
+  const keys = [...device.requireKeys().filter(canApprove), ...(given === undefined ? [] : [{ key: given }])];
   return ownerIn(
     keys.find((key) => named.includes(publicKeyIn(key))) ??
       refuseInput('not-allowed', 'this reset order names the claim of another device', {

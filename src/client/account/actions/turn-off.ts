@@ -1,12 +1,13 @@
 /** Turns backups off for all devices. `BackupAccount` documents these actions. */
 import type { Deletion } from '../../vault/deletion/delete.ts';
 import type { Device } from '../device/device.ts';
-import { activate, ownerIn, withKey } from '../device/key-list.ts';
+import { activate, canApprove, ownerIn, withKey } from '../device/key-list.ts';
 import type { ConfirmOptions, DeletionOptions } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
 import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted, waitUntil } from '../results.ts';
-import { requireCurrent } from './guards.ts';
+import { dropCancelKey } from './cancel-key.ts';
+import { requireApprover } from './guards.ts';
 import { claimantOf } from './reset-order.ts';
 
 export async function turnOff(
@@ -16,15 +17,16 @@ export async function turnOff(
 ): Promise<ActionResult> {
   const { device, vault, reading, signal } = context;
   if (reading.isEmpty) return finishDeletion(device, []);
-  const current = requireCurrent(context);
+  const current = requireApprover(context);
   requireAccepted('backups', accept);
   requirePerson();
   await device.noteBeforeChange({ isInDoubt: true });
   // An earlier key may still own part of the account. Its approval lets that part be deleted immediately too.
   const others = device
     .requireKeys()
-    .filter((stored) => reading.otherOwners.length > 0 && stored !== current);
+    .filter((stored) => reading.otherOwners.length > 0 && stored !== current && canApprove(stored));
   const owners = [current, ...others].map(ownerIn);
+  await dropCancelKey(device);
   const deletions = await vault.account.delete({ owners, requiresOwner: true, signal });
   // Mark the key as an earlier one. It may never have been active, and a later `turnOn` must not reuse it.
   if (deletions.every(isDeleted))

@@ -6,7 +6,7 @@ import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED } from '../results.ts';
 import { isPasscodeLocked } from '../state/facts.ts';
 import { isCurrentPasscode } from './check-passcode.ts';
-import { changeMethod, requireCurrent, requireMoved } from './guards.ts';
+import { changeMethod, requireApprover, requireMoved } from './guards.ts';
 import { methodKindOf, noteChosen, storeMethod } from './methods.ts';
 import { beginWithNewKey, type FirstMethods, noteSetup, parseFirstMethods, TURNED_ON } from './new-key.ts';
 import { parseKey } from './typed-key.ts';
@@ -99,7 +99,7 @@ function isAbandoned({ device, reading }: ActionContext): boolean {
 
 async function deleteAbandoned(context: ActionContext): Promise<ActionContext> {
   const { device, vault, signal } = context;
-  await vault.account.delete({ owners: [ownerIn(requireCurrent(context))], requiresOwner: true, signal });
+  await vault.account.delete({ owners: [ownerIn(requireApprover(context))], requiresOwner: true, signal });
   const after = await refresh(device, { signal });
   if (!after.reading.isEmpty) throw new EarlyResult(STATE_CHANGED);
   return after;

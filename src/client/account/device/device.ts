@@ -128,11 +128,14 @@ export class Device {
    */
   async updateKeys(change: (keys: KeyList) => KeyList): Promise<void> {
     const known = this.requireKeys();
-    if (isSameList(change(known), known) && !known.some((stored) => this.#lacksRecipient(stored))) return;
     const { keys: record, memory } = this.session;
+    // With a cancel key, what is saved of a backup key also depends on the last reading.
+    const mayChangeForm = memory?.usesCancelKey && known.some(({ key }) => key !== undefined);
+    const isComplete = !mayChangeForm && !known.some((stored) => this.#lacksRecipient(stored));
+    if (isComplete && isSameList(change(known), known)) return;
     const saved = await record.load();
     const changed = await this.#withRecipients(change(memory?.attach(saved) ?? saved));
-    const toSave = memory?.detach(changed, saved) ?? changed;
+    const toSave = memory?.detach(changed, saved, this.#notes) ?? changed;
     if (!isSameList(toSave, saved)) await record.save(toSave);
     this.#keys = memory?.attach(toSave) ?? toSave;
   }
@@ -147,9 +150,11 @@ export class Device {
   }
 
   #lacksRecipient(stored: StoredKey): boolean {
-    return Boolean(
-      this.session.options.recipientOf && stored.key && isCandidate(stored) && !stored.recipient,
-    );
+    const { options, memory } = this.session;
+    if (options.recipientOf === undefined || stored.key === undefined) return false;
+    // An entry that may lose its private owner key needs all that today's `recipientOf` derives, even an earlier key's.
+    if (memory?.usesCancelKey) return stored.owner === undefined || !stored.recipient;
+    return isCandidate(stored) && !stored.recipient;
   }
 
   /** Saves notes, or keeps them in memory while the storage fails. */

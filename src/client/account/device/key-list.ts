@@ -12,6 +12,16 @@ export interface KeyName {
   readonly key?: string | undefined;
   /** The private part of its owner key, as 64 hex digits. */
   readonly ownerScalar?: string | undefined;
+  /** The public part of its owner key, in hex. Set if the device does not save the private part (cancel-key.ts). */
+  readonly owner?: string | undefined;
+}
+
+/** The unlock key of a recovery code. It cancels announced changes, and approves none. */
+export interface CancelKey {
+  /** The private key, as 64 hex digits. */
+  readonly scalar: string;
+  /** The id of the code, as in `AccountReading.methods`. */
+  readonly method: string;
 }
 
 export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnfinished'> {
@@ -28,6 +38,7 @@ export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnf
   readonly recipient?: string | undefined;
   /** The key of an unfinished rotation, encrypted under the new passcode, if the device must not save it in clear. */
   readonly sealedKey?: string | undefined;
+  readonly cancelKey?: CancelKey | undefined;
   /** True for an owner key that exists only to be named in a reset order. It has no backup key. */
   readonly isClaim?: boolean | undefined;
   /** True if the backup key is only in memory, and must not be saved. */
@@ -48,22 +59,27 @@ export type KeyList = readonly StoredKey[];
 
 export const ownerKeyOf = (key: string): string => toHex(ownerOf(secretOf(key)).publicKey);
 
+/** Tells whether the device has the private owner key, with which it can approve changes. */
+export const canApprove = ({ key, ownerScalar }: KeyName): boolean => (key ?? ownerScalar) !== undefined;
+
+/** Returns the private owner key of a key for which `canApprove` is true. */
 export const scalarOf = (name: KeyName): string =>
   name.ownerScalar ?? toHex(ownerScalar(name.key as string).reveal());
 
 export const ownerIn = (name: KeyName): Owner => ownerFrom(new Secret(idToBytes(scalarOf(name) as Id)));
 
 /** Returns the public owner key in hex, as in `AccountReading.owner`. */
-export const publicKeyIn = (name: KeyName): string => toHex(ownerIn(name).publicKey);
+export const publicKeyIn = (name: KeyName): string => name.owner ?? toHex(ownerIn(name).publicKey);
 
 /**
  * Tells whether both name the same key. It compares the backup keys if both are known, because deriving an owner
  * key is slow on phones.
  */
-export const isSameKey = (first: KeyName, second: KeyName): boolean =>
-  first.key !== undefined && second.key !== undefined
-    ? first.key === second.key
-    : scalarOf(first) === scalarOf(second);
+export function isSameKey(first: KeyName, second: KeyName): boolean {
+  if (first.key !== undefined && second.key !== undefined) return first.key === second.key;
+  if (canApprove(first) && canApprove(second)) return scalarOf(first) === scalarOf(second);
+  return publicKeyIn(first) === publicKeyIn(second);
+}
 
 /** Returns the backup keys of the entries that have one. */
 export const backupKeysIn = (keys: readonly KeyName[]): readonly string[] =>
@@ -102,10 +118,16 @@ export function withReportedExposure(keys: KeyList, report: LossReport | undefin
   );
 }
 
+/** Returns the one member that tells the most about a key. */
+function nameOf({ key, ownerScalar, owner }: KeyName): KeyName {
+  if (key !== undefined) return { key };
+  return ownerScalar === undefined ? { owner } : { ownerScalar };
+}
+
 /** Updates one key's entry. An unknown key is added at the front, by default with the status `earlier`. */
 export function withKey(keys: KeyList, which: string | KeyName, change: Partial<StoredKey> = {}): KeyList {
-  const key = typeof which === 'string' ? which : which.key;
-  const name = key === undefined ? { ownerScalar: scalarOf(which as KeyName) } : { key };
+  const name = typeof which === 'string' ? { key: which } : nameOf(which);
+  const { key } = name;
   if (!keys.some((stored) => isSameKey(stored, name)))
     return [{ ...name, status: 'earlier', ...change }, ...keys];
   // Clear `isClaim` once the backup key is known: releases up to 0.8 used a deleted backup key's owner key as the

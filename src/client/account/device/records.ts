@@ -9,12 +9,15 @@ import type { Baseline } from './baseline.ts';
 import type { KeyList, LossReport } from './key-list.ts';
 
 const flag = v.optional(v.boolean());
-const secret = v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)));
+const digits = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
+const secret = v.optional(digits);
 const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
   keys: v.array(
     v.object({
       key: secret,
       ownerScalar: secret,
+      owner: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{66}$/))),
+      cancelKey: v.optional(v.object({ scalar: digits, method: v.string() })),
       status: v.picklist(['pending', 'active', 'replaced', 'earlier']),
       unusedAt: v.optional(v.array(v.string())),
       isExposed: flag,
@@ -66,7 +69,7 @@ export class KeyRecord {
     if (text === undefined || text === null) return [];
     try {
       const { keys } = parseRecord(keysSchema, text, 'the key store');
-      if (keys.every(({ key, ownerScalar }) => key ?? ownerScalar)) return keys;
+      if (keys.every(({ key, ownerScalar, owner }) => key ?? ownerScalar ?? owner)) return keys;
     } catch (error) {
       if (error instanceof HoldfastError && error.code === 'unrecognised') throw error;
     }

@@ -302,8 +302,8 @@ function leftSoftwareFleet(input: AlertInput): readonly AlertCondition[] {
 }
 
 /**
- * Asks for the passcode only on a device with the backup key. On other devices the answer would cost a guess, and a
- * forgotten passcode could not be changed.
+ * Reminds the person of their passcode. On a device without the backup key, the answer is a real guess, so `unlock` is
+ * offered only while all guesses are left. There a forgotten passcode can be replaced only through another method.
  */
 function passcodeReminder({
   reading,
@@ -311,15 +311,15 @@ function passcodeReminder({
   key,
   nowMs,
 }: AlertInput): readonly AlertCondition[] {
-  if (key === undefined || key.needsUnlock || reading.passcode?.state !== 'usable') return [];
+  const { passcode, methods } = reading;
+  if (key === undefined || passcode?.state !== 'usable') return [];
   if (reminder === undefined || !isReminderDue(reminder, nowMs)) return [];
-  return [
-    {
-      details: { kind: 'passcode-reminder' },
-      isUrgent: false,
-      actions: ['checkPasscode', 'changePasscode', 'dismiss'],
-    },
-  ];
+  const details = { kind: 'passcode-reminder' } as const;
+  if (!key.needsUnlock)
+    return [{ details, isUrgent: false, actions: ['checkPasscode', 'changePasscode', 'dismiss'] }];
+  const hasAllGuesses = passcode.guessesUsed === 0 && passcode.guessesLeft > 1 && !passcode.isLow;
+  const next = hasAllGuesses ? 'unlock' : 'changePasscode';
+  return [{ details, isUrgent: methods.length === 1, actions: [next, 'dismiss'] }];
 }
 
 function noSecondMethod({ reading, device, screen, nowMs }: AlertInput): readonly AlertCondition[] {

@@ -50,8 +50,6 @@ const FIXED_MESSAGES = {
     'Somebody has asked for your key with the help of your contacts, and may have it now. If that was not you, replace your key as after a lost device.',
   'left-software-fleet':
     'Your key has moved to new servers, but the disks of the old ones could still reveal it. Choose a new passcode to replace your key.',
-  'passcode-reminder':
-    'Do you still know your passcode? Enter it to check, or choose a new one while this device has your key.',
   'passcode-locked': 'Your passcode no longer opens your backups. Choose a new one.',
   'no-recovery-method':
     'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.',
@@ -87,6 +85,10 @@ export function describeAlert(
       return describeWrongGuesses(alert);
     case 'interrupted-change':
       return `Saving your new ${METHOD_NAMES[alert.method]} was interrupted, so it may or may not work. Repeat it to be sure.`;
+    case 'passcode-reminder':
+      return needsUnlock
+        ? 'Do you still know your passcode? This device does not keep your key, so it cannot open your backups for you.'
+        : 'Do you still know your passcode? Enter it to check, or choose a new one while this device has your key.';
     case 'fleet-retiring':
       return screen === 'on' && !needsUnlock
         ? 'Your key must move to newer servers. That has not worked yet, and will be tried again.'

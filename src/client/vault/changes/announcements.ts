@@ -123,7 +123,9 @@ async function cancelIn(
   );
   const cancellersOf = (canceller: Owner): readonly Objector[] =>
     registrations
-      .filter(({ core }) => equalBytes(core.ownerKey, canceller.publicKey))
+      .filter(({ core }) =>
+        [core.ownerKey, core.unlockKey].some((key) => equalBytes(key, canceller.publicKey)),
+      )
       .map((registration) => ({ registration, owner: canceller }));
   const own = cancellersOf(owner);
   const cancellers = own.length > 0 || at === account ? own : (await earlierOwners()).flatMap(cancellersOf);

@@ -253,14 +253,19 @@ export function isMadeWith(
   registration: Registration | undefined,
   key: BackupKey,
 ): registration is Registration {
-  if (registration === undefined) return false;
+  return registration !== undefined && unlockScalarOf(registration, key) !== undefined;
+}
+
+/** Decrypts the private unlock key of a registration. @returns undefined unless it was made with this key */
+export function unlockScalarOf(registration: Registration, key: BackupKey): Secret<Uint8Array> | undefined {
   const { unlockKey, kdf, secret, kept } = registration.core;
   const opened = openKept(key, { slot: registration.slot, unlockKey, salt: kdf.salt, secret }, kept);
-  if (opened === undefined || !keeps(registration, key)) return false;
+  if (opened === undefined || !keeps(registration, key)) return undefined;
   // Check that the decrypted bytes are valid scalars. A thief may have stored others, and every later use
   // would throw.
   const [unlock, oprf] = [opened.unlock, opened.oprfKey].map(pointOf);
-  return oprf !== undefined && unlock !== undefined && equalBytes(unlock, unlockKey);
+  const isValid = oprf !== undefined && unlock !== undefined && equalBytes(unlock, unlockKey);
+  return isValid ? opened.unlock : undefined;
 }
 
 function pointOf(scalar: Secret<Uint8Array>): Uint8Array | undefined {
