@@ -10,11 +10,13 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -223,13 +225,43 @@ it.each([
   await expect(restoreWithSync(once)).rejects.toMatchObject({ code: 'path' });
 });
 
-it('a restore syncs all disks where sync has no -f', async () => {
-  const script = '[ $# = 0 ] || { echo "sync: illegal option -- f" >&2; exit 1; }; echo >>"$0.log"';
+/** Returns the prototype of all file handles, to watch their syncs. */
+async function fileHandles(): Promise<FileHandle> {
+  await using any = await open(root);
+  onTestFinished(() => void vi.restoreAllMocks());
+  return Object.getPrototypeOf(any);
+}
+
+it.each([
+  ['has no -f', 'echo "sync: illegal option -- f" >&2; exit 1'],
+  ['cannot be run', 'exit 127'],
+])('where sync %s, a restore syncs each file before it appears, and then the folders', async (_, script) => {
+  const handles = await fileHandles();
+  const { sync } = handles;
+  const synced: string[] = [];
+  vi.spyOn(handles, 'sync').mockImplementation(function (this: FileHandle) {
+    synced.push(readlinkSync(`/proc/self/fd/${this.fd}`).replace(/\.holdfast-restore-[^/]*/, 'staging'));
+    return sync.call(this);
+  });
   await restoreWithSync(script, path('back'), Infinity);
-  expect(readFileSync(path('sync.log'), 'utf8')).toBe('\n\n');
+  const staged = readdirSync(path('back'), { recursive: true }).map((name) => path('staging', String(name)));
+  expect(staged.length).toBeGreaterThanOrEqual(FILES);
+  expect(synced).toEqual(expect.arrayContaining([...staged, path('staging')]));
+  expect(synced.slice(-2)).toEqual([path('back'), root]);
 });
 
-it('a restore that cannot sync succeeds, whatever its folder is called', async () => {
+it('without sync, a restore fails if a file does not reach the disk', async () => {
+  const handles = await fileHandles();
+  const { sync } = handles;
+  vi.spyOn(handles, 'sync').mockImplementation(function (this: FileHandle) {
+    const isRestored = readlinkSync(`/proc/self/fd/${this.fd}`).includes('.holdfast-restore-');
+    return isRestored ? Promise.reject(new Error('EIO: i/o error, fsync')) : sync.call(this);
+  });
+  await expect(restoreWithSync('exit 127', path('back'), Infinity)).rejects.toThrow('did not take all');
+  expect(readdirSync(root).sort()).toEqual(['folder', 'store', 'sync']);
+});
+
+it('a restore succeeds where sync is not implemented, whatever its folder is called', async () => {
   mkdirSync(path('no space left on laptop'));
   const unsupported = `echo "sync: error syncing '$2': Function not implemented" >&2; exit 1`;
   expect(await restoreWithSync(unsupported, path('no space left on laptop', 'back'))).toEqual([]);

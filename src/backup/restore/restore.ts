@@ -107,7 +107,7 @@ export async function restore(
     await journal?.close();
     journal?.requireWritten();
     // Sync before the files get their final names, so that a power cut leaves no truncated file at the target.
-    await requireOnDisk(parent);
+    await requireOnDisk(staging, parent);
     await rm(journalOf(staging), { force: true });
   };
   const moveContents = async (): Promise<string> => {
@@ -132,7 +132,7 @@ export async function restore(
       await finishWriting();
       await rename(staging, path);
     }
-    await requireOnDisk(parent);
+    await requireOnDisk(path, parent);
     return notRestored;
   } catch (error) {
     await journal?.close();
